@@ -76,6 +76,7 @@ if TYPE_CHECKING:
     from clusterlab.notebook.network_game import be_the_network
     from clusterlab.notebook.overview import progress
     from clusterlab.notebook.questions import observe, predict
+    from clusterlab.notebook.run_answer import run_answer
     from clusterlab.protocols import load
     from clusterlab.protocols.client import Client, counting_writes, mixed_workload
     from clusterlab.protocols.paxos import Acceptor, Learner, Proposer
@@ -115,6 +116,7 @@ _HOMES = {
     "notebook.network_game": "be_the_network",
     "notebook.overview": "progress",
     "notebook.questions": "observe predict",
+    "notebook.run_answer": "run_answer",
     "protocols": "load",
     "protocols.client": "Client counting_writes mixed_workload",
     "protocols.paxos": "Acceptor Learner Proposer",
@@ -205,6 +207,7 @@ __all__ = [
     "observe",
     "predict",
     "progress",
+    "run_answer",
     "run_experiment",
     "save_html",
     "share",

@@ -26,6 +26,7 @@ def begin() -> None:
     replacements: list[tuple[object, str, object]] = [
         (clusterlab, "check_exercise", _show_exercise),
         (clusterlab, "observe", lambda *_: HTML("")),
+        (clusterlab, "run_answer", lambda *_, **__: HTML("")),
         (clusterlab, "predict", _show_question),
         (clusterlab.interview, "studio", lambda: HTML("")),
         (ClusterView, "_ipython_display_", _show_placeholder),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from clusterlab.core.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from clusterlab.exercises.demo import Demo
     from clusterlab.exercises.exercise import Exercise, Mistake, Quiz
     from clusterlab.exercises.feedback import Feedback
     from clusterlab.exercises.searches import Storms, every_schedule
@@ -35,12 +36,15 @@ if TYPE_CHECKING:
         sets_no,
     )
 else:
-    __getattr__ = lazy_exports(__name__, "feedback", "exercise", "wants", "steps", "searches")
+    __getattr__ = lazy_exports(
+        __name__, "feedback", "demo", "exercise", "wants", "steps", "searches"
+    )
 
 __all__ = [
     "Ask",
     "ByHand",
     "Crash",
+    "Demo",
     "Exercise",
     "Feedback",
     "Mistake",
@@ -66,6 +70,9 @@ __all__ = [
 
 def check_exercise(name: str, answer: Any = None) -> Any:
     """Check an answer to an exercise. Without an answer, show what the exercise asks for.
+
+    In a notebook, the feedback on a failed answer offers hints. After three different answers have
+    failed, it also offers the worked solution.
 
     Args:
         name: The name of the exercise, such as `14/acceptor`.

@@ -5,6 +5,7 @@ A lab's folder can contain any of these files:
 - `questions.toml` lists the questions (see `experiments/question.py`).
 - `questions.py` has one function per question. It returns the option that matches a run.
 - `exercises.py` defines `EXERCISES`.
+- `hints.toml` lists each exercise's hints (see `exercises/hints.py`).
 - `answers.py` defines `RIGHT`, the correct answers other than the reference solution.
 - `answers.toml` lists the edits that turn those answers into known mistakes.
 

@@ -3,6 +3,7 @@
 import inspect
 from dataclasses import replace
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import ScenarioError
@@ -13,9 +14,13 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.exercise import Answer, Exercise, Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.grader_warning import warning_in_notebook
+from clusterlab.exercises.hints import with_help
 from clusterlab.exercises.limits import is_empty
 from clusterlab.replay.story import Sentence, Story
 from clusterlab.workspace import progress
+
+_verdicts: WeakKeyDictionary[Answer, dict[str, bool]] = WeakKeyDictionary()
+"""For each class that has been checked, whether it passed each exercise."""
 
 
 def check(name: str, answer: Any) -> Any:
@@ -27,10 +32,20 @@ def check(name: str, answer: Any) -> Any:
         return Asked(exercise)
     else:
         feedback = _check_class(exercise, answer)
-    if isinstance(feedback, Feedback) and feedback.passed:
+        _verdicts.setdefault(answer, {})[name] = feedback.passed
+    if not isinstance(feedback, Feedback) or feedback.interrupted:
+        return feedback
+    if feedback.passed:
         progress.note("passed", name)
-        feedback = replace(feedback, warning=warning_in_notebook(name))
-    return feedback
+        return replace(feedback, warning=warning_in_notebook(name))
+    is_attempt = isinstance(exercise, Quiz) or not unwritten(exercise, answer)
+    return with_help(feedback, answer, is_attempt=is_attempt)
+
+
+def has_passed(name: str, answer: Answer) -> bool:
+    """Whether a class passes an exercise. The class is checked only if it hasn't been already."""
+    verdict = _verdicts.get(answer, {}).get(name)
+    return bool(check(name, answer)) if verdict is None else verdict
 
 
 class Asked:
@@ -49,7 +64,7 @@ class Asked:
 
 
 def _check_class(exercise: Exercise, answer: Any) -> Feedback:
-    _require_subclass(exercise, answer)
+    require_subclass(exercise, answer)
     missing = unwritten(exercise, answer)
     if missing:
         return Feedback(exercise.name, False, missing)
@@ -93,7 +108,8 @@ def _examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     return examine(exercise, answer)
 
 
-def _require_subclass(exercise: Exercise, answer: Any) -> None:
+def require_subclass(exercise: Exercise, answer: Any) -> None:
+    """Raise ScenarioError unless the answer is a subclass of the exercise's base class."""
     base = exercise.base.__name__
     if isinstance(answer, Node):
         kind = type(answer).__name__

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.limits import in_words
 from clusterlab.replay.story import Story
@@ -69,6 +70,8 @@ class Exercise(NamedTuple):
     """Whether state that the learner adds must survive a crash if the answer relies on it."""
     acts: tuple[str, ...] = ()
     """Methods that return a value and are also allowed to have side effects."""
+    demo: Callable[[Answer], Demo] | None = None
+    """Builds the cluster for `run_answer`. By default, the cluster is derived from the checks."""
 
     def returns(self, name: str) -> str:
         """Return a method's return annotation in the base class, or "None" for a handler.

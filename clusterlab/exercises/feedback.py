@@ -1,11 +1,12 @@
 """The feedback that a learner sees after a check, as plain text and as HTML."""
 
 import builtins
+import re
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from html import escape
-from typing import Any
+from typing import Any, NamedTuple
 
 from clusterlab.core.trace import Trace
 from clusterlab.replay.story import Story
@@ -15,6 +16,33 @@ _BOX = (
     "max-width:56em;line-height:1.45"
 )
 _GREEN, _ORANGE = "#009e73", "#d55e00"
+
+
+class Help(NamedTuple):
+    """The hints and the worked solution that come with the feedback on a failed answer."""
+
+    hints: tuple[str, ...] = ()
+    solution: str = ""
+    """The solution's code, or "" if it isn't offered yet."""
+    attempts_left: int = 0
+    """How many more different answers must fail before the solution is offered."""
+
+    def html(self) -> str:
+        """Return collapsed sections. Opening a hint reveals the heading of the next one."""
+        html = ""
+        if self.attempts_left:
+            attempts = "attempt" if self.attempts_left == 1 else "attempts"
+            html = (
+                f"<div><i>Still stuck? You can see the worked solution after {self.attempts_left} "
+                f"more {attempts} with different code.</i></div>"
+            )
+        for number, hint in reversed([*enumerate(self.hints, 1)]):
+            text = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(hint))
+            body = f"<div style='margin:2px 0 4px 1.1em'>{text}</div>{html}"
+            html = f"<details>{_summary(f'Hint {number} of {len(self.hints)}')}{body}</details>"
+        if self.solution:
+            html += _folded("Show the worked solution", self.solution.splitlines())
+        return html
 
 
 @dataclass(frozen=True)
@@ -45,6 +73,8 @@ class Feedback:
     interrupted: bool = False
     warning: str = field(default="", kw_only=True)
     """Why `clusterlab grade` might not accept an answer that passed here."""
+    help: Help = field(default=Help(), kw_only=True, repr=False, compare=False)
+    """The hints and the worked solution. Only notebooks show them, and only on request."""
 
     def __post_init__(self) -> None:
         for name in ("sentence", "mistake"):
@@ -90,6 +120,7 @@ class Feedback:
             parts.append(f"<div>{escape(self.mistake)}</div>")
         if self.warning:
             parts.append(f"<div><b>Warning.</b> {escape(self.warning)}</div>")
+        parts.append(self.help.html())
         if self.covered:
             items = "".join(f"<li>{escape(what)}</li>" for what in self.covered)
             parts.append(f"<ul style='margin:2px 0'>{items}</ul>")
@@ -115,10 +146,14 @@ def ended(text: str) -> str:
     return text if not text or text.rstrip("”\"')`")[-1:] in (*".?!…",) else f"{text}."
 
 
+def _summary(title: str) -> str:
+    return f"<summary style='cursor:pointer'>{escape(title)}</summary>"
+
+
 def _folded(title: str, lines: Sequence[str], *, opened: bool = False) -> str:
     text = escape("\n".join(lines))
     style = "white-space:pre-wrap;margin:4px 0;font-size:0.92em"
-    head = f"<summary style='cursor:pointer'>{escape(title)}</summary>"
+    head = _summary(title)
     return f"<details{' open' if opened else ''}>{head}<pre style='{style}'>{text}</pre></details>"
 
 

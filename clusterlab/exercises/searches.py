@@ -50,10 +50,24 @@ def every_schedule(
     Returns:
         A check to list in `Exercise.looks`.
     """
+    return EverySchedule(says, nodes, idle, partly, world)
 
-    def check(answer: Answer, say: Say) -> Finding:
+
+@dataclass(frozen=True, eq=False)
+class EverySchedule:
+    """The check that `every_schedule` creates."""
+
+    says: str
+    nodes: Callable[[Answer], Iterable[Node]]
+    idle: str
+    partly: bool
+    world: dict[str, Any]
+
+    def __call__(self, answer: Answer, say: Say) -> Finding:
+        """Explore the model with the learner's class, and return the result."""
+        says, world = self.says, self.world
         limits = {"states_max": STATES_MAX, "hygiene": False}
-        members = list(nodes(answer))
+        members = list(self.nodes(answer))
 
         def report_progress(now: Progress) -> None:
             say(f"{says}, {now.states:,} states")
@@ -71,13 +85,11 @@ def every_schedule(
                 f"can't happen with your class. Steps so far: {before}"
             )
             return Finding("", UNREACHED, message)
-        if partly and report.verdict == "not finished" and not report.never:
+        if self.partly and report.verdict == "not finished" and not report.never:
             return Finding(
                 f"{report.states:,} states (partial search, shortest runs first): {says}"
             )
-        return finding_of(report, says, idle)
-
-    return check
+        return finding_of(report, says, self.idle)
 
 
 @dataclass(frozen=True)

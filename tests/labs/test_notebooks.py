@@ -22,6 +22,7 @@ PASSES_ALL = """
 from unittest import mock
 from clusterlab.exercises.feedback import Feedback
 mock.patch("clusterlab.check_exercise", lambda name, *_: Feedback(name, True, "")).start()
+mock.patch("clusterlab.notebook.run_answer.has_passed", lambda *_: True).start()
 """
 LOOKS_AT_RUNS = """
 from unittest import mock

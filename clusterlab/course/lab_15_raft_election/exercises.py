@@ -5,9 +5,11 @@ from itertools import product
 
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.search.moves import arrives
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.course.planted_bugs.raft_election import COMPLETE, R8_PREFIX, R9_PREFIX
-from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.demo import Demo
+from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Case, Crash, Try, in_every_case
 from clusterlab.exercises.wants import has, keeps, same, sends, sets
@@ -111,10 +113,20 @@ def _every_role() -> Iterator[Case]:
             yield (*events, Deliver("n3", RequestVote(4, 9, 3))), follows
 
 
+def _five_servers(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(5),
+        network=Network(delay_ms=(10, 30)),
+        invitation="Pause the leader until the others elect a new one, and then resume it. Does "
+        "it step down when it sees the higher term? Right-click a server to find Pause.",
+    )
+
+
 STEP_DOWN = Exercise(
     name="15/step-down",
     base=Raft,
     writes=("see_higher_term",),
+    demo=_five_servers,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.1",
     tries=(
         Try(

@@ -1,0 +1,131 @@
+"""`run_answer`, which starts a cluster made of the class that a learner wrote for an exercise."""
+
+from dataclasses import dataclass
+from html import escape
+from typing import Any
+
+from clusterlab.cluster import Cluster
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.node import Node
+from clusterlab.exercises.catalog import find_exercise
+from clusterlab.exercises.check import has_passed, require_subclass, unwritten
+from clusterlab.exercises.demo import Demo, User
+from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.searches import EverySchedule, Storms
+from clusterlab.fuzz.targets import TARGETS
+from clusterlab.fuzz.trial import Trial
+from clusterlab.protocols.client import Client
+from clusterlab.views import watch
+
+CLIENT_PAUSE_MS = 300
+"""The pause between a client's operations. A fuzzer's clients are too fast to watch."""
+_started: list[BaseCluster] = []
+"""The cluster that the latest call started, if any."""
+
+
+@dataclass(frozen=True, repr=False)
+class AnswerRun:
+    """The result of `run_answer`. A notebook displays the message and a live view."""
+
+    message: str
+    cluster: BaseCluster | None = None
+    """The running cluster, or None if the answer hasn't passed yet."""
+
+    def __repr__(self) -> str:
+        return self.message
+
+    def _ipython_display_(self) -> None:
+        from IPython.display import display  # noqa: PLC0415 - only IPython calls this
+
+        html = f"<p style='max-width:56em;line-height:1.45'>{escape(self.message)}</p>"
+        data: dict[str, Any] = {"text/plain": self.message, "text/html": html}
+        display(data, raw=True)  # type: ignore[no-untyped-call]
+        if self.cluster is not None:
+            display(watch(self.cluster))  # type: ignore[no-untyped-call]
+
+
+def run_answer(name: str, answer: type[Node], *, engine: str | None = None) -> AnswerRun:
+    """Start a cluster that runs your answer to an exercise, so that you can try to break it.
+
+    Make this call the last line of a cell to see the cluster. Each call stops the cluster that the
+    previous call started. If the answer hasn't passed yet, the result says so and nothing starts.
+
+    Args:
+        name: The name of the exercise, such as `15/request-vote`.
+        answer: The class that you passed to `check_exercise`.
+        engine: `"live"` or `"sim"`. The default is the same as for `Cluster`.
+
+    Returns:
+        An object that a notebook displays as a live view. Its `cluster` attribute is the running
+        cluster, or None if nothing was started.
+
+    Raises:
+        ScenarioError: The exercise doesn't exist or has no cluster, or `answer` isn't a subclass of
+            the exercise's base class.
+    """
+    exercise = find_exercise(name)
+    if not isinstance(exercise, Exercise):
+        raise ScenarioError(f"{name} is a quiz, so it has no cluster to run. Use check_exercise.")
+    require_subclass(exercise, answer)
+    while _started:
+        _started.pop().stop()
+    yours, then = answer.__name__, "Once it passes, run this cell again to see it in a cluster."
+    if unwritten(exercise, answer):
+        return AnswerRun(f"{yours} isn't finished yet. Complete the exercise above. {then}")
+    if not has_passed(name, answer):
+        return AnswerRun(f"{yours} hasn't passed yet. See the feedback above. {then}")
+    demo = demo_of(exercise, answer)
+    cluster = Cluster(demo.nodes, engine=engine, network=demo.network, speed=demo.speed)
+    _started.append(cluster)
+    _add_load(cluster, demo)
+    nodes = [node.id for node in (*demo.nodes, *demo.clients) if isinstance(node, answer)]
+    return AnswerRun(f"Your {yours} is running on {', '.join(nodes)}. {demo.invitation}", cluster)
+
+
+def _add_load(cluster: BaseCluster, demo: Demo) -> None:
+    for client in demo.clients:
+        cluster.add_client(client)
+    if demo.invoke and demo.every_ms:
+        cluster.add_client(User("user", requests=tuple(demo.invoke), every_ms=demo.every_ms))
+    else:
+        for node, operation in demo.invoke:
+            cluster.submit(node, operation)
+
+
+def demo_of(exercise: Exercise, answer: Answer) -> Demo:
+    """Return the exercise's own demo, or else derive one from a fuzz trial or a bounded model.
+
+    Raises:
+        ScenarioError: There is nothing to derive a demo from.
+    """
+    if exercise.demo is not None:
+        return exercise.demo(answer)
+    for look in exercise.looks:
+        if isinstance(look, Storms):
+            return _from_trial(look.trial(answer))
+    for target in TARGETS.values():
+        if exercise.base in (target.base, *target.family):
+            return _from_trial(target.trials(answer)[0])
+    for look in exercise.looks:
+        if isinstance(look, EverySchedule):
+            nodes = list(look.nodes(answer))
+            servers = [node for node in nodes if not isinstance(node, Client)]
+            clients = [node for node in nodes if isinstance(node, Client)]
+            return Demo(servers, clients, tuple(look.world.get("invoke", ())))
+    raise ScenarioError(
+        f"{exercise.name} has no cluster to run. The lab's author can define one in Exercise.demo."
+    )
+
+
+def _from_trial(trial: Trial) -> Demo:
+    servers, clients = trial.cluster(seed=0)
+    return Demo(servers, [*map(_slow_and_endless, clients)], trial.invoke, network=trial.network)
+
+
+def _slow_and_endless(client: Node) -> Node:
+    if not isinstance(client, Client):
+        return client
+    settings = {**client.configuration(), "every_ms": CLIENT_PAUSE_MS, "operations": None}
+    settings.pop("id", None)
+    return type(client)(client.id, **settings)
