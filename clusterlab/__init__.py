@@ -64,6 +64,7 @@ if TYPE_CHECKING:
     )
     from clusterlab.core.plot import Plot
     from clusterlab.core.quorum import majority
+    from clusterlab.core.replica import ReplicaState
     from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec
     from clusterlab.core.trace import Trace
     from clusterlab.exercises import check_exercise
@@ -104,6 +105,7 @@ _HOMES = {
     "core.node": "Deliver Message Node NodeId Timer WORLD durable step volatile",
     "core.plot": "Plot",
     "core.quorum": "majority",
+    "core.replica": "ReplicaState",
     "core.spec": "CompareAndSet Get KeyValue Put Register Spec",
     "core.trace": "Trace",
     "exercises": "check_exercise",
@@ -171,6 +173,7 @@ __all__ = [
     "Raft",
     "RealCluster",
     "Register",
+    "ReplicaState",
     "Restart",
     "Resume",
     "Returned",

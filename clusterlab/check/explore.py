@@ -57,6 +57,7 @@ from typing import Literal, TypeAlias
 
 from clusterlab.check.hygiene import quick_hygiene
 from clusterlab.check.invariants import named
+from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.orders import order_hygiene
 from clusterlab.check.properties import Answer, Property, always, check_properties
 from clusterlab.check.search.breadth_first import Limits, Search
@@ -132,7 +133,8 @@ def explore(
         nodes: The nodes to check, including any clients.
         properties: The properties to check. Each is a `Property`, a function that takes a `World`,
             or the name of a built-in invariant such as "ElectionSafety" (see `check/invariants/`).
-            An exception in a handler always counts as a violation.
+            An exception in a handler always counts as a violation. If the nodes implement
+            `replica_state`, the invariants of a replicated log are added.
         network: The network model. With "set", a message can arrive any number of times or never.
             With "multiset", it arrives at most once, in any order. With "fifo", each link delivers
             its messages in order.
@@ -196,6 +198,7 @@ def explore(
     nodes = list(nodes)
     check_nodes(nodes)
     found = _check_kinds(check_properties(_resolve_properties(properties)))
+    found = with_replica_invariants(found, nodes)
     must_apply = () if allow_vacuous or goal is not None else found
     refuse_if_none_applies(must_apply, nodes)
     limits = {"crashes": crashes, **_network_budgets(network, losses, duplicates, partitions)}

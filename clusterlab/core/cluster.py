@@ -470,7 +470,9 @@ class BaseCluster(ABC):
         shown = ((node, self.status(node)) for node in self.servers)
         leaders = [(node, status) for node, status in shown if status.get("role") in LEADING]
         up = [
-            (status.get("epoch", 0), node) for node, status in leaders if self.health(node) == "up"
+            ((status.get("epoch", 0), status.get("ballot", ())), node)
+            for node, status in leaders
+            if self.health(node) == "up"
         ]
         return max(up, key=lambda pair: pair[0], default=(0, None))[1]
 

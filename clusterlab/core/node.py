@@ -69,6 +69,7 @@ from clusterlab.core.errors import (
 from clusterlab.core.fields import durable, volatile
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
 from clusterlab.core.outputs import Outputs
+from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
 from clusterlab.core.values import FIXED, apply_change, changes, copy_value, freeze, remember
 
 __all__ = [
@@ -133,6 +134,14 @@ class Node(Outputs):
         if answer is not None:
             self._refuse_reply(answer, type(t), "'n2'")
 
+    def replica_state(self) -> ReplicaState | None:
+        """Return this node's role, epoch, log and commit point, if it is a replica of a log.
+
+        Overriding this method gives your protocol the standard invariants of a replicated log, and
+        defaults for `status` and `drawing`. It must not modify the node. See `ReplicaState`.
+        """
+        return None
+
     def status(self) -> Mapping[str, Any]:
         """Return the values that views display for this node.
 
@@ -143,8 +152,9 @@ class Node(Outputs):
                 and a "leader" is drawn with a crown. `epoch` is the node's current term, ballot
                 round or view number, or 0 if it has none. `label` is a short caption that appears
                 under the node. `title` is displayed instead of the role, such as "primary".
+                By default, `role` and `epoch` come from `replica_state`.
         """
-        return {}
+        return replica_status(self.replica_state())
 
     def gauges(self) -> Mapping[str, Any]:
         """Return fast-changing metrics for the views. Only full traces record them.
@@ -172,9 +182,10 @@ class Node(Outputs):
         """Return the figures that views use to draw this node's state.
 
         Return a list of figures from `clusterlab.draw`, such as `[draw.Log(self.entries)]`, without
-        modifying the node. By default, each field that `marks` names is drawn as a log.
+        modifying the node. By default, each field that `marks` names is drawn as a log. If there
+        are none, the log of `replica_state` is drawn.
         """
-        return marked_logs(self, self.marks())
+        return marked_logs(self, self.marks()) or replica_figures(self.replica_state())
 
     def in_words(self, name: str, before: Self) -> str | None:  # noqa: ARG002 - for subclasses
         """Describe how a step changed one field, for use in the explanation of a counterexample.

@@ -375,6 +375,10 @@ def showing(kind: type[Node], *, record: bool) -> Callable[[Any], Mapping[str, A
     Return None if the class has no such data.
     """
     has_status = kind.status is not Node.status
+    if kind.replica_state is not Node.replica_state:
+        if record and kind.gauges is not Node.gauges:
+            return lambda node: {**_status_of_replica(node), **node.gauges()}
+        return _status_of_replica if has_status else kind.status
     if record and kind.gauges is not Node.gauges:
         return _status_and_gauges if has_status else kind.gauges
     return kind.status if has_status else None
@@ -387,6 +391,11 @@ def epoch_of(shown: Mapping[str, Any]) -> Any:
     True
     """
     return shown.get("epoch") or None
+
+
+def _status_of_replica(node: Node) -> Mapping[str, Any]:
+    """Fill in the role and the epoch if a replica's own `status` leaves them out."""
+    return {**Node.status(node), **node.status()}
 
 
 def _status_and_gauges(node: Node) -> Mapping[str, Any]:

@@ -13,7 +13,9 @@ after every step.
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.properties import Property, call, changed, said, why
+from clusterlab.check.replica_notes import Replica, has_replica_state, notes_between, replica_of
 from clusterlab.check.vacuity import needs_of
 from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.faults import Fault, Kill
@@ -162,7 +164,8 @@ class Watch:
 
     def __init__(self, sim: Simulation, properties: Iterable[Property]) -> None:
         self._sim = sim
-        properties = tuple(properties)
+        nodes = [host.node for host in sim._hosts.values()]
+        properties = with_replica_invariants(properties, nodes)
         self._steps = [one for one in properties if one.kind == "step"]
         asked = [one for one in properties if one.kind != "step"]
         named = {name for one in asked for name in one.reads or ()}
@@ -178,6 +181,11 @@ class Watch:
         for seen in self._nodes.values():
             self._unmet -= {need for need in self._unmet if need.is_met_by_node(seen.node)}
         self._update_ghosts()
+        self._replicas: dict[NodeId, Replica | None] = {
+            node.id: None for node in nodes if has_replica_state(node)
+        }
+        for name in self._replicas:
+            self._follow_replica(self._nodes[name])
         self._raise(self._check_state())
 
     def _world(self, prop: Property) -> World:
@@ -235,6 +243,8 @@ class Watch:
                 self._depending_on_state = [n for n in self._depending_on_state if n is not need]
         if self._folding:
             self._update_ghosts()
+        if (changed or died or birth) and host.id in self._replicas:
+            self._follow_replica(seen)
         broken = self._check_state()
         if changed or died or birth:
             broken = self._check_step(seen, across=died or birth) + broken
@@ -268,16 +278,25 @@ class Watch:
         events = self._sim.trace.events
         for seq in range(self._heard, len(events)):
             event = events[seq]
-            if event.kind not in _HEARD:
-                continue
-            note = _note(event)
-            for monitor in self._folding:
-                about, world = monitor.about, monitor.world
-                assert about.ghost is not None
-                after = call(about.name, about.ghost.fold, world.ghost, event.node, *note)
-                if after is not world.ghost:
-                    world.ghost, monitor.due = after, True
+            if event.kind in _HEARD:
+                self._fold(event.node, *_note(event))
         self._heard = len(events)
+
+    def _follow_replica(self, seen: _Seen) -> None:
+        """Update the ghost variables with the changes to a node's `replica_state`."""
+        name = seen.host.id
+        before = self._replicas[name]
+        after = self._replicas[name] = replica_of(seen.node, before) if seen.up else None
+        for note in notes_between(before, after):
+            self._fold(name, *note)
+
+    def _fold(self, node: NodeId | None, name: str, data: Any) -> None:
+        for monitor in self._folding:
+            about, world = monitor.about, monitor.world
+            assert about.ghost is not None
+            after = call(about.name, about.ghost.fold, world.ghost, node, name, data)
+            if after is not world.ghost:
+                world.ghost, monitor.due = after, True
 
     # --- evaluation ---
 

@@ -15,7 +15,16 @@ from clusterlab.core.node import Node
 
 EVERY = 10
 """One in this many seeds is traced."""
-FOR_PEOPLE = {"status", "marks", "gauges", "in_words", "__post_init__", "__str__", "__repr__"}
+FOR_PEOPLE = {
+    "replica_state",
+    "status",
+    "marks",
+    "gauges",
+    "in_words",
+    "__post_init__",
+    "__str__",
+    "__repr__",
+}
 
 Line: TypeAlias = tuple[str, int]
 """A file name and a line number."""

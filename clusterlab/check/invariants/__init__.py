@@ -26,6 +26,7 @@ __all__ = [
     "raft_logs",
     "raft_membership",
     "raft_snapshots",
+    "replicas",
     "transactions",
 ]
 

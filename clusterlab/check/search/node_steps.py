@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.properties import Property, call, changed, said
+from clusterlab.check.replica_notes import has_replica_state, notes_between, replica_of
 from clusterlab.check.search.moves import Move
 from clusterlab.check.world import Envelope, NodeView, NoteTaker
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
@@ -278,6 +279,10 @@ class StepTable:
             except NodeError as error:
                 outcomes.append(Outcome(-1, (), (), move, (HANDLERS, str(error))))
                 continue
+            if has_replica_state(node):
+                before = replica_of(local.node) if local.up else None
+                after = replica_of(node, before)
+                notes += tuple((node.id, *note) for note in notes_between(before, after))
             new = self.intern(i, Local(node, frozenset(timers), True, local.clock))
             wrong = self._judge(local.node, node, birth=trigger is None)
             outcomes.append(Outcome(new, sends, notes, move, wrong))
