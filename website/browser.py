@@ -69,7 +69,7 @@ def _settings() -> dict[str, Any]:
     kernel = {"disablePyPIFallback": True, "loadPyodideOptions": {"packages": PRELOADED}}
     data = {
         "appName": "clusterlab",
-        "contentsStorageName": "clusterlab",  # `sphinx/static/backup.js` opens this database
+        "contentsStorageName": "clusterlab",  # `sphinx/static/storage.js` opens this database
         "exposeAppInBrowser": True,  # for `lite/page.js`
         "litePluginSettings": {f"{KERNEL}:kernel": kernel},
     }

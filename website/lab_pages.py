@@ -13,6 +13,7 @@ from typing import Any
 import nbformat
 from nbformat import NotebookNode, v4
 
+from clusterlab._authoring.release import MAP_CELL
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.workspace.progress import VARIABLE as PROGRESS_VARIABLE
 from tests.labs.client import client_of
@@ -24,6 +25,7 @@ CELL_TIMEOUT_S = 600
 STATIC_TYPES = ("text/html", "text/markdown", "image/svg+xml", "image/png", "text/plain")
 """The output types that a page can show without a kernel, in order of preference."""
 PLAYER = '<iframe class="player" src="{}" loading="lazy" title="A recorded run"></iframe>'
+MAP_LINK = "[Open the course map](index.md#course-map)"
 RUN_BUTTON = (
     '<p class="run-lab"><a class="button" href="{}">Run this lab</a> It runs in your browser, '
     "with nothing to install, and your work is saved there.</p>"
@@ -77,6 +79,8 @@ def page(lab: Path, recordings: Path) -> str:
             cell.outputs = [_static(output, lab.stem) for output in recorded]
         else:
             cell.source = relink(cell.source)
+    if notebook.cells[-1].id == MAP_CELL["id"]:
+        notebook.cells[-1] = v4.new_markdown_cell(MAP_LINK, id=MAP_CELL["id"])
     title, _, introduction = notebook.cells[0].source.partition("\n")
     notebook.cells[0].source = f"{title}\n\n{RUN_BUTTON.format(run_url(lab))}\n\n{introduction}"
     notebook.metadata["language_info"] = {"name": "python", "pygments_lexer": "ipython3"}

@@ -1,13 +1,17 @@
 """Collect the sources of all pages in one folder, and build them with Sphinx."""
 
+import json
 import os
 import re
 import shutil
 import subprocess
 import sysconfig
+from html import escape
 from pathlib import Path
 from string import Template
 
+from clusterlab.exercises.catalog import asked_in, exercises
+from clusterlab.workspace.lab_list import PROJECT
 from website import lab_pages, reference
 from website.links import relink
 from website.paths import HERE, ROOT
@@ -76,14 +80,24 @@ def course_map() -> str:
     """Return the table and suggested paths from `labs/README.md`, with a link to run each lab."""
     readme = (ROOT / "labs" / "README.md").read_text(encoding="utf-8")
     header, rule, *rows = re.findall(r"^\|.*\|$", readme, re.MULTILINE)
-    lines = [f"{header} in your browser |", f"{rule}---|"]
+    lines = [f"{header} your progress | in your browser |", f"{rule}---|---|"]
     for lab in lab_pages.labs([]):
         row = next(row for row in rows if f"/{lab.name})" in row.split("|")[1])
         label = f'aria-label="Run lab {lab.stem[:2]}"'
-        lines.append(f'{row} <a class="button" href="{lab_pages.run_url(lab)}" {label}>Run</a> |')
+        run = f'<a class="button" href="{lab_pages.run_url(lab)}" {label}>Run</a>'
+        lines.append(f"{row} {_progress_cell(lab.stem[:2])} | {run} |")
     paths = readme.partition("<!-- ways -->")[2].partition("<!-- end of ways -->")[0]
+    if (ROOT / "docs" / PROJECT).exists():
+        paths += f"- **After the labs:** [the term project]({PROJECT}).\n"
     table = "\n".join(lines)
     return relink(f"{table}\n\n### Suggested paths\n{paths}")
+
+
+def _progress_cell(lab: str) -> str:
+    """Return an element that lists the records of a finished lab, for `progress.js` to count."""
+    steps = [f"guessed {name}" for name in asked_in(lab)]
+    steps += [f"passed {name}" for name in exercises(lab)]
+    return f'<span class="lab-progress" data-steps="{escape(json.dumps(steps))}"></span>'
 
 
 def _sidebar(pages: list[str]) -> str:

@@ -26,6 +26,15 @@ _SOLUTION = re.compile(
     re.DOTALL | re.MULTILINE,
 )
 KERNEL = {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"}
+MAP_CELL = {
+    "cell_type": "code",
+    "id": "course-map",
+    "metadata": {"slideshow": {"slide_type": "skip"}},
+    "source": "from clusterlab import progress\n\nprogress()",
+    "outputs": [],
+    "execution_count": None,
+}
+"""The last cell of every lab, which shows the course map."""
 
 
 def release(solution: dict[str, Any]) -> dict[str, Any]:
@@ -98,11 +107,12 @@ def as_text(notebook: dict[str, Any]) -> str:
 
 
 def _add_end(lab: dict[str, Any], text: str) -> None:
-    """Append text to the last cell. If the last cell contains code, add a new cell for the text."""
+    """Append text to the last cell, or to a new cell if that is code. Then add the course map."""
     if lab["cells"][-1]["cell_type"] == "code":
         cell = {"cell_type": "markdown", "id": "and-now", "metadata": {}, "source": ""}
         lab["cells"].append(cell)
     lab["cells"][-1]["source"] += text
+    lab["cells"].append(MAP_CELL)
 
 
 def _end(path: Path, found: list[Path]) -> str:
@@ -111,9 +121,8 @@ def _end(path: Path, found: list[Path]) -> str:
     after = next_lab(number) if number in WAYS[0].labs else None
     to = next((one for one in found if after and one.stem.startswith(after)), None)
     go_on = f"Continue with **[{_title(to)}](../{to.parent.name}/{to.name})**." if to else ""
-    return (
-        f"\n\n## Next steps\n\n{go_on} To see your progress, run `clusterlab labs` in a terminal."
-    )
+    course_map = "The course map below shows your progress and opens any lab."
+    return f"\n\n## Next steps\n\n{go_on} {course_map}"
 
 
 def _title(path: Path) -> str:

@@ -1,31 +1,67 @@
-"""The table of a learner's progress through the labs."""
+"""The course map: every lab's title and prerequisites, and the learner's progress through it."""
 
+import os
+import shutil
 import sys
-from typing import Any
+from collections.abc import Sequence
+from contextlib import suppress
+from html import escape
+from pathlib import Path
+from typing import Any, NamedTuple
 
+from clusterlab._runtime.background import IN_BROWSER
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.tables import Figure, Table
 from clusterlab.exercises.catalog import WAYS, asked_in, exercises
-from clusterlab.workspace.my_labs import labs_folder
+from clusterlab.workspace.lab_list import PROJECT, ListedLab, listed_labs
+from clusterlab.workspace.my_labs import desk_around, labs_folder, lay_out
 from clusterlab.workspace.progress import chosen_options, newest, save_pending
+
+_CELL = "padding:2px 8px;text-align:left;vertical-align:top"
+_HEADINGS = ("Lab", "Minutes", "Prerequisites", "Predictions", "Exercises", "Status")
+
+
+class _Count(NamedTuple):
+    done: int
+    total: int
+
+    def __str__(self) -> str:
+        return f"{self.done} of {self.total}" if self.total else "-"
+
+
+class _Progress(NamedTuple):
+    """What the learner has done in one lab."""
+
+    predicted: _Count
+    correct: _Count
+    passed: _Count
+
+    @property
+    def status(self) -> str:
+        done = self.predicted.done + self.passed.done
+        if not done:
+            return ""
+        return "✓ done" if done == self.predicted.total + self.passed.total else "started"
 
 
 def progress() -> Table:
-    """Show your predictions and passed exercises for each lab. Click a lab to open it."""
+    """Show the course map: the labs, their prerequisites and your progress. Click a lab to open it.
+
+    Showing the map in a notebook also copies any labs that are missing from your `my-labs` folder.
+    """
     if warning := save_pending():
         sys.stderr.write(f"{warning}\n")
-    guessed, saw, done = chosen_options("guessed"), chosen_options("saw"), newest("passed")
-    rows: dict[str, dict[str, Figure]] = {}
-    for lab in WAYS[0].labs:
-        asked, given = asked_in(lab), exercises(lab)
+    guessed, saw, passed = chosen_options("guessed"), chosen_options("saw"), newest("passed")
+    labs = {}
+    for lab in listed_labs():
+        asked, given = asked_in(lab.number), exercises(lab.number)
         seen = [name for name in asked if name in saw]
-        right = [name for name in seen if guessed.get(name) == saw[name]]
-        passed = [name for name in given if name in done]
-        rows[f"lab {lab}"] = {
-            "guessed": _of([name for name in asked if name in guessed], asked),
-            "guessed right": _of(right, seen),
-            "exercises passed": _of(passed, given),
-        }
-    return _Linked(rows)
+        labs[lab] = _Progress(
+            _Count(sum(name in guessed for name in asked), len(asked)),
+            _Count(sum(guessed.get(name) == saw[name] for name in seen), len(seen)),
+            _Count(sum(name in passed for name in given), len(given)),
+        )
+    return _CourseMap(labs)
 
 
 def overview() -> str:
@@ -33,17 +69,78 @@ def overview() -> str:
     return "\n".join([str(progress()), "", *(f"{way.title}: {way.order}" for way in WAYS)])
 
 
-class _Linked(Table):
-    """A table in which each row links to its lab."""
+class _CourseMap(Table):
+    """A table of progress. In a notebook, it also has titles, prerequisites and links."""
+
+    def __init__(self, labs: dict[ListedLab, _Progress]) -> None:
+        self._labs = labs
+        rows: dict[str, dict[str, Figure]] = {
+            f"lab {lab.number}": {
+                "guessed": str(done.predicted),
+                "guessed right": str(done.correct),
+                "exercises passed": str(done.passed),
+            }
+            for lab, done in labs.items()
+        }
+        super().__init__(rows)
+
+    def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
+        return {"text/html": self._html(), "text/plain": repr(self)}
 
     def _html(self) -> str:
-        html = super()._html()
-        for path in labs_folder().glob("*/*.ipynb"):
-            name = f"lab {path.stem[:2]}"
-            link = f"<a href='../{path.parent.name}/{path.name}'>{name}</a>"
-            html = html.replace(f">{name}<", f">{link}<")
-        return html
+        urls = {lab.number: _url_of(lab.path) for lab in self._labs}
+        head = "".join(f"<th scope='col' style='{_CELL}'>{name}</th>" for name in _HEADINGS)
+        body = "".join(_row(lab, done, urls[lab.number]) for lab, done in self._labs.items())
+        notes = [
+            f"<b>{escape(way.title)}:</b> "
+            + ", ".join(_link(number, urls.get(number, "")) for number in way.labs)
+            for way in WAYS
+        ]
+        if (labs_folder() / PROJECT).exists() and (url := _url_of(Path(PROJECT))):
+            notes.append(f"<b>After the labs:</b> {_link('the term project', url)}")
+        hint = "Click a lab to open it."
+        if not all(urls.values()):
+            hint = "To open a lab, run <code>clusterlab lab NUMBER</code> in a terminal."
+        return (
+            f"<p><b>Course map.</b> {hint}</p><div style='overflow-x:auto'>"
+            "<table style='margin:0 0 1em;table-layout:auto'>"
+            f"<thead><tr>{head}</tr></thead><tbody>{body}</tbody></table></div>"
+            f"<p>Suggested paths:</p>{_bullets(notes)}"
+        )
 
 
-def _of(some: Any, every: Any) -> str:
-    return f"{len(some)} of {len(every)}" if every else "-"
+def _row(lab: ListedLab, done: _Progress, url: str) -> str:
+    link = _link(f"{lab.number} {lab.title}", url)
+    tooltip = escape(f"You will learn to {lab.goals}.")
+    cells = [f"<th scope='row' style='{_CELL}' title='{tooltip}'>{link}</th>"]
+    for text in (lab.minutes, lab.prerequisites, done.predicted, done.passed, done.status):
+        wrap = "" if text is lab.prerequisites else ";white-space:nowrap"
+        cells.append(f"<td style='{_CELL}{wrap}'>{escape(str(text))}</td>")
+    return f"<tr>{''.join(cells)}</tr>"
+
+
+def _bullets(items: Sequence[str]) -> str:
+    return f"<ul>{''.join(f'<li>{item}</li>' for item in items)}</ul>"
+
+
+def _link(text: str, url: str) -> str:
+    return f"<a href='{escape(url)}'>{escape(text)}</a>" if url else escape(text)
+
+
+def _url_of(path: Path) -> str:
+    """Return a link from the current notebook to a file of the course, or "" if there is none.
+
+    Jupyter can only open files below its own folder, so a missing file is copied to `my-labs`.
+    """
+    if IN_BROWSER:  # the site has all of the files
+        return f"../{path.as_posix()}"
+    with suppress(OSError, ScenarioError):
+        desk = desk_around(Path.cwd())
+        target = (desk or Path.cwd().parent) / path
+        if desk is not None and path.suffix == ".ipynb":
+            lay_out(path.stem, to=desk)
+        elif desk is not None and not target.exists():
+            shutil.copyfile(labs_folder() / path, target)
+        if target.exists():
+            return Path(os.path.relpath(target)).as_posix()
+    return ""

@@ -71,7 +71,8 @@ def test_main_writes_what_is_stale_and_check_only_tells(tmp_path, monkeypatch, c
     assert not (tmp_path / "labs" / "00_a").exists()
     assert release.main([]) == 0
     assert release.main(["--check"]) == 0
-    code, end = json.loads((tmp_path / "labs" / "00_a" / "00_a.ipynb").read_text())["cells"]
+    code, end, last = json.loads((tmp_path / "labs" / "00_a" / "00_a.ipynb").read_text())["cells"]
+    assert last["source"][-1] == "progress()"
     assert ["".join(code["source"]), end["cell_type"]] == ["00_a", "markdown"]
     assert "labs/ is up to date" in capsys.readouterr().out
 

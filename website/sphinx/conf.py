@@ -58,7 +58,7 @@ def _fix_dashes(_app: Any, doctree: Any) -> None:
 
 def _add_scripts(app: Any, page: str, *_: Any) -> None:
     if page == "index":
-        app.add_js_file("backup.js", type="module")
+        app.add_js_file("backup.js", type="module")  # it imports progress.js
     elif page[:2].isdecimal():
         app.add_js_file("lab.js", type="module")
 

@@ -1,33 +1,7 @@
 // Downloads all of a learner's files as one backup, and restores them in this browser or another one.
-// JupyterLite stores the files in IndexedDB, with one record per file.
 
-const DATABASE = "clusterlab";
-const STORE = "files";
-
-const resultOf = (request) =>
-  new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-
-// Calls `action` with the object store and waits for the commit. Returns null if JupyterLite hasn't created the store.
-async function withFiles(mode, action) {
-  const databases = await indexedDB.databases().catch(() => []); // opening a missing database would create it
-  if (!databases.some(({ name }) => name === DATABASE)) return null;
-  const database = await resultOf(indexedDB.open(DATABASE));
-  try {
-    if (!database.objectStoreNames.contains(STORE)) return null;
-    const transaction = database.transaction(STORE, mode);
-    const committed = new Promise((resolve, reject) => {
-      transaction.oncomplete = resolve;
-      transaction.onabort = () => reject(transaction.error);
-    });
-    const [result] = await Promise.all([action(transaction.objectStore(STORE)), committed]);
-    return result;
-  } finally {
-    database.close();
-  }
-}
+import { showProgress } from "./progress.js";
+import { resultOf, withFiles } from "./storage.js";
 
 function showStatus(text) {
   document.querySelector("#backup-status").textContent = text;
@@ -68,6 +42,7 @@ document.querySelector("#restore").addEventListener("change", async ({ target })
     showStatus(
       restored ? "Your work has been restored." : "Run any lab once to set up the storage, and then try again.",
     );
+    await showProgress();
   } catch (error) {
     showStatus(`The browser could not store the backup (${error?.name}). Free some disk space and try again.`);
   }

@@ -1,0 +1,40 @@
+// Fills in the course map's progress column from the progress file that the labs keep in this browser.
+
+import { resultOf, withFiles } from "./storage.js";
+
+const FILE = "my-labs/progress.jsonl";
+
+// JupyterLite stores a file as text or as Base64, depending on how it was written.
+function textOf(file) {
+  if (typeof file?.content !== "string") return "";
+  return file.format === "base64" ? atob(file.content) : file.content;
+}
+
+// Returns a set of strings such as "passed 14/acceptor". Lines that aren't records are skipped.
+function recordsIn(text) {
+  const records = new Set();
+  for (const line of text.split("\n")) {
+    try {
+      const { did, name } = JSON.parse(line);
+      records.add(`${did} ${name}`);
+    } catch {
+      // an empty or truncated line
+    }
+  }
+  return records;
+}
+
+export async function showProgress() {
+  const file = await withFiles("readonly", (store) => resultOf(store.get(FILE)));
+  const records = recordsIn(textOf(file));
+  for (const cell of document.querySelectorAll(".lab-progress")) {
+    const steps = JSON.parse(cell.dataset.steps);
+    const done = steps.filter((step) => records.has(step)).length;
+    cell.textContent = done === 0 ? "" : done === steps.length ? "✓ done" : `${done} of ${steps.length}`;
+  }
+}
+
+// The learner usually works in another tab, or comes back with the browser's Back button.
+window.addEventListener("pageshow", showProgress);
+document.addEventListener("visibilitychange", showProgress);
+showProgress();
