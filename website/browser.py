@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+from clusterlab.workspace.my_labs import linked_files
 from website.packages import PRELOADED, put_python
 from website.paths import HERE, ROOT
 from website.tools import install_tools
@@ -26,9 +27,10 @@ def build(site: Path, work: Path) -> None:
     kernel = tools / "share" / "jupyter" / "labextensions" / KERNEL
     put_python(lite / "static" / "pyodide", work, kernel)
     for lab in sorted((ROOT / "labs").glob("*/*.ipynb")):
-        copy = lite / "files" / "my-labs" / lab.parent.name / lab.name
-        copy.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(lab, copy)
+        for file in (lab, *linked_files(lab)):
+            copy = lite / "files" / "my-labs" / file.relative_to(ROOT / "labs")
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(file, copy)
     (lite / "jupyter-lite.json").write_text(json.dumps(_settings()), encoding="utf-8")
     shutil.copyfile(PATCHES / "overrides.json", lite / "overrides.json")
     command = [str(tools / "bin" / "jupyter"), "lite", "build", "--apps", "lab", "--no-sourcemaps"]

@@ -78,7 +78,7 @@ def page(lab: Path, recordings: Path) -> str:
             recorded = outputs.get((cell.id, cell.source), [])
             cell.outputs = [_static(output, lab.stem) for output in recorded]
         else:
-            cell.source = relink(cell.source)
+            cell.source = relink(cell.source).replace("](figures/", f"]({lab.stem}/figures/")
     if notebook.cells[-1].id == MAP_CELL["id"]:
         notebook.cells[-1] = v4.new_markdown_cell(MAP_LINK, id=MAP_CELL["id"])
     title, _, introduction = notebook.cells[0].source.partition("\n")

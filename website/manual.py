@@ -12,6 +12,7 @@ from string import Template
 
 from clusterlab.exercises.catalog import asked_in, exercises
 from clusterlab.workspace.lab_list import PROJECT
+from clusterlab.workspace.my_labs import FIGURES
 from website import lab_pages, reference
 from website.links import relink
 from website.paths import HERE, ROOT
@@ -66,6 +67,8 @@ def sources(recordings: Path) -> dict[str, bytes]:
         for path in docs.rglob("*")
         if path.is_file()
     }
+    figures = (ROOT / "labs").glob(f"*/{FIGURES}")
+    files |= {path.relative_to(ROOT / "labs").as_posix(): path.read_bytes() for path in figures}
     texts = {name: relink(files[name].decode()) for name in files if name.endswith(".md")}
     texts |= {lab.name: lab_pages.page(lab, recordings) for lab in lab_pages.labs([])}
     texts |= reference.pages()

@@ -7,6 +7,8 @@ The code between `# BEGIN SOLUTION` and `# END SOLUTION` (markers that nbgrader 
 understand) is replaced with a placeholder. If the block has an `# INSTEAD` line, the block is
 replaced with the commented-out code after that line. That code typically has a bug for the learner
 to find. Outputs, execution counts and machine-specific metadata are removed.
+
+The figures and the glossary are copied too, and each lab's key terms are linked to the glossary.
 """
 
 import argparse
@@ -17,8 +19,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from clusterlab._authoring import glossary
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import WAYS, next_lab
+from clusterlab.workspace.my_labs import FIGURES, GLOSSARY
 
 STUB = "# YOUR CODE HERE"
 _SOLUTION = re.compile(
@@ -142,16 +146,25 @@ def map_of_labs(text: str, found: list[Path]) -> str:
 
 
 def labs_from(solutions: Path) -> dict[Path, str]:
-    """Return the contents of every lab and of their README, keyed by the path within `labs/`."""
+    """Return the contents of every generated file, keyed by its path within `labs/`."""
     paths = sorted(solutions.glob("*/*.ipynb"))
     found = [path for path in paths if ".ipynb_checkpoints" not in path.parts]
     if not found:
         raise ScenarioError(
             f"There are no notebooks in {solutions}. Run this in the project's root folder."
         )
-    texts = {}
+    texts = {
+        figure.relative_to(solutions): figure.read_text(encoding="utf-8")
+        for figure in solutions.glob(f"*/{FIGURES}")
+    }
+    terms = {}
+    if (page := solutions.with_name("docs") / GLOSSARY).exists():
+        texts[Path(GLOSSARY)] = glossary.for_labs(page.read_text(encoding="utf-8"))
+        terms = glossary.headings(texts[Path(GLOSSARY)])
     for path in found:
         lab = release(json.loads(path.read_text(encoding="utf-8")))
+        for cell in lab["cells"]:
+            cell["source"] = glossary.link_key_terms(cell["source"], terms)
         _add_end(lab, _end(path, found))
         texts[path.relative_to(solutions)] = as_text(lab)
     readme = solutions.with_name("labs") / "README.md"
@@ -178,7 +191,7 @@ def stale(solutions: Path, labs: Path) -> list[Path]:
     wanted = labs_from(solutions)
     there = {
         path.relative_to(labs)
-        for path in labs.glob("*/*.ipynb")
+        for path in (*labs.glob("*/*.ipynb"), *labs.glob(f"*/{FIGURES}"))
         if ".ipynb_checkpoints" not in path.parts
     }
     differing = [

@@ -26,7 +26,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.situation import Situation
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, TraceEvent
 
 Health: TypeAlias = Literal["up", "paused", "dead"]
 Condition: TypeAlias = "Callable[[], object] | Callable[[BaseCluster], object]"
@@ -89,6 +89,7 @@ class BaseCluster(ABC):
         self.clients: tuple[NodeId, ...] = ()
         self._client_factory = client
         self._at_stop: list[Callable[[], None]] = []
+        self._recovered_at = 0  # the length of the trace at the last call of `recover`
         self._shown: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
         self.trace = self._trace_class(
             engine=self.engine,
@@ -213,6 +214,16 @@ class BaseCluster(ABC):
             )
         self._run_to(self.now_ms + ms if ms is not None else cast(float, until_ms))
 
+    def finish(self, ms: float = 0) -> None:
+        """Run the cluster for `ms` more milliseconds, and then stop it.
+
+        If the cluster has already stopped, this does nothing, so it is safe to rerun a notebook
+        cell. A stopped cluster keeps its `trace` and its `history`.
+        """
+        if self.is_running:
+            self.run(ms)
+            self.stop()
+
     # --- faults ---
 
     def apply(self, fault: Fault) -> bool:
@@ -234,6 +245,43 @@ class BaseCluster(ABC):
                 if node.id == fault.node:
                     check_name(fault.field, node.saved(), f"durable field of {node}")
         return self._apply(fault)
+
+    def ensure(self, fault: Fault) -> TraceEvent:
+        """Inject a fault, unless a fault of the same kind has been injected already.
+
+        Use this in a notebook that invites the learner to inject a fault by hand. For example,
+        `cluster.ensure(Kill("n3"))` kills n3 only if the learner hasn't killed a node yet. Faults
+        from before the last call of `recover` don't count.
+
+        Returns:
+            The trace event of the latest such fault. Its `node` and `at_ms` say where and when the
+            fault happened.
+
+        Raises:
+            ScenarioError: The fault had no effect, such as restarting a node that is up.
+        """
+
+        def injected() -> list[TraceEvent]:
+            return [event for event in self.trace.of(fault.kind) if event.seq >= self._recovered_at]
+
+        if not injected():
+            self.apply(fault)
+        if not (events := injected()):
+            raise ScenarioError(
+                f"{fault!r} has no effect in the cluster's current state. Call recover() on the "
+                "cluster to undo all faults, and then repeat the experiment."
+            )
+        return events[-1]
+
+    def recover(self) -> None:
+        """Heal the network, resume every paused server and restart every crashed one."""
+        self.heal()
+        for node in self.servers:
+            if self.health(node) == "paused":
+                self.resume(node)
+            if self.health(node) == "dead":
+                self.restart(node)
+        self._recovered_at = len(self.trace.events)
 
     def kill(self, node: NodeId, effects: int | None = None) -> bool:
         """Crash a node. It loses its volatile state and timers, but keeps its disk.
@@ -460,6 +508,14 @@ class BaseCluster(ABC):
         if node not in self._shown:
             check_name(node, self.servers + self.clients)
         return self._shown.get(node, {})
+
+    def roles(self) -> dict[NodeId, str]:
+        """Return each server's role, or "crashed" or "paused" if the server isn't running."""
+        down = {"dead": "crashed", "paused": "paused"}
+        return {
+            node: down.get(self.health(node)) or self.status(node).get("role", "up")
+            for node in self.servers
+        }
 
     def leader(self) -> NodeId | None:
         """Return the ID of the current leader, or None if there isn't one.

@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any, Literal, TypeAlias, TypeVar
 
 from clusterlab.core.node import Message, NodeId
@@ -200,6 +201,25 @@ class History:
     def ok(self) -> list[Operation]:
         """Return the operations that definitely took effect."""
         return [op for op in self.operations if op.outcome == "ok" and op.returned_ms is not None]
+
+    def acknowledged(self, since_ms: float = 0) -> dict[NodeId, int]:
+        """Count each client's successful operations, among those invoked at or after `since_ms`."""
+        counts = dict.fromkeys(sorted({op.client for op in self.operations}), 0)
+        for op in self.ok():
+            counts[op.client] += op.invoked_ms >= since_ms
+        return counts
+
+    def longest_gap_ms(self, client: NodeId | None = None, since_ms: float = 0) -> float:
+        """Return the longest time between two consecutive successful operations.
+
+        This is the longest outage that has ended, or 0 if fewer than two operations succeeded.
+
+        Args:
+            client: Consider only this client. The default is all clients together.
+            since_ms: Ignore gaps that ended before this time.
+        """
+        times = sorted(op.returned_ms or 0.0 for op in self.ok() if client in (None, op.client))
+        return max((end - start for start, end in pairwise(times) if end >= since_ms), default=0.0)
 
     def __repr__(self) -> str:
         counts = dict.fromkeys(("ok", "fail", "info"), 0)

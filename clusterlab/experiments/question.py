@@ -9,6 +9,7 @@ question = "The leader crashes, and the other four time out together. Who leads 
 options.first-candidate = "The first candidate."
 options.nobody = "Nobody: each server votes for itself."
 answer = "nobody"
+hints.first-candidate = "No candidate is first. Look at whom each server votes for."
 explanation = "All the vote requests cross on the network."
 source = "Ongaro and Ousterhout 2014, section 5.2"
 
@@ -49,6 +50,9 @@ class QuestionEntry(TypedDict):
     """The name of the option that describes the usual result."""
     explanation: str
     hint: NotRequired[str]
+    """Where to look in the run. This is used for options that have no hint of their own."""
+    hints: NotRequired[dict[str, str]]
+    """For each wrong option, by name, what is mistaken about it."""
     source: NotRequired[str]
 
 
@@ -60,18 +64,21 @@ class AliasEntry(TypedDict):
 
 
 class NamedOptions(tuple[str, ...]):  # noqa: SLOT001 - a tuple's subclass can't have named slots
-    """A tuple with the text of each option of a question. `names` holds the options' names.
+    """A tuple with the text of each option of a question, along with their names and hints.
 
-    `Question` is a tuple that programs unpack, so the names can't be added to it as a field.
+    `Question` is a tuple that programs unpack, so these can't be added to it as fields.
     """
 
     names: tuple[str, ...]
+    hints: Mapping[str, str]
+    """The hint for each wrong option, keyed by the option's text."""
 
     @classmethod
-    def of(cls, texts: Mapping[str, str]) -> Self:
-        """Build the options from a mapping of names to texts."""
+    def of(cls, texts: Mapping[str, str], hints: Mapping[str, str] | None = None) -> Self:
+        """Build the options from their texts and hints, both keyed by name."""
         options = cls(texts.values())
         options.names = tuple(texts)
+        options.hints = {texts[name]: hint for name, hint in (hints or {}).items()}
         return options
 
 
@@ -125,6 +132,10 @@ class Question(NamedTuple):
         """The index of the option with this name, or None if there is no such option."""
         return self.option_names.index(option_name) if option_name in self.option_names else None
 
+    def hint_for(self, option: str) -> str:
+        """Return the hint for the option with this text, or "" if it has none."""
+        return self.options.hints.get(option, "") if isinstance(self.options, NamedOptions) else ""
+
     def shown_by(self, run: Any) -> int | None:
         """Return the index of the option that matches a run, or None if no option does."""
         if self.seen is not None:
@@ -167,7 +178,10 @@ def read_all(paths: list[Path]) -> dict[str, Question]:
 
 
 def _from_entry(path: Path, name: str, entry: QuestionEntry) -> Question:
-    options = NamedOptions.of(entry["options"])
+    wrong = [option for option in entry["options"] if option != entry["answer"]]
+    for option in entry.get("hints", {}):
+        require_one_of(option, wrong, path, f"{name}.hints")
+    options = NamedOptions.of(entry["options"], entry.get("hints"))
     if len(options) < 2 or len(set(options)) < len(options):
         raise content_error(path, f"{name}.options", "give two or more options, all different.")
     require_one_of(entry["answer"], options.names, path, f"{name}.answer")

@@ -16,7 +16,8 @@ def lost_writes(
 
     This works for clusters whose servers keep every client command in a field named `log` and take
     no snapshots. For other clusters, set `kept` to a function that reads the field in which the
-    writes should be stored. If there is no leader, the call waits for one.
+    writes should be stored. If there is no leader, the call waits for one. For a stopped
+    cluster, it uses the last leader.
 
     You can also pass a history and a log, provided that the log was read after the history was
     recorded.
@@ -27,7 +28,8 @@ def lost_writes(
         return not_in(kept() if callable(kept) else kept, cluster)
     told = cluster.history  # read this first, or writes acknowledged in between would look lost
     if kept is None:
-        return not_in(cluster.state(cluster.run_until_leader())["log"], told)
+        last_leader = None if cluster.is_running else cluster.leader()
+        return not_in(cluster.state(last_leader or cluster.run_until_leader())["log"], told)
     return not_in(kept() if callable(kept) else kept, told)
 
 

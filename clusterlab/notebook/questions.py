@@ -187,7 +187,12 @@ class Sight(Asked):
         elif index == self._shown or self._tries > 1:
             self.tell()
         else:
-            self.said = _paragraph(escape(self.question.hint or HINT))
+            # An option's hint assumes the usual result, so it would mislead after an unusual run.
+            is_usual = self._shown == self.question.answer
+            hint = self.question.hint_for(self.question.options[index]) if is_usual else ""
+            self.said = _paragraph(
+                escape(f"Not quite. {hint}" if hint else self.question.hint or HINT)
+            )
             self.hinted = True
 
     def tell(self) -> None:
@@ -261,7 +266,8 @@ def _compared(question: Question, shown: int, guess: str | None, *, right: bool)
     if guess == question.options[shown]:
         lines.append("That matches your prediction.")
     elif guess is not None:
-        lines.append(f"You predicted: <i>{escape(guess)}</i>")
+        hint = question.hint_for(guess) if shown == question.answer else ""
+        lines.append(f"You predicted: <i>{escape(guess)}</i> {escape(hint)}".rstrip())
     else:
         lines.append(
             "You didn't make a prediction. Try it next time, because it helps you remember."

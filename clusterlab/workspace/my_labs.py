@@ -25,6 +25,9 @@ from clusterlab.core.errors import ScenarioError
 DESK = "my-labs"
 RELEASED = ".released"
 """The file that stores the digest of the original lab. Each copy has such a file next to it."""
+FIGURES = "figures/*.svg"
+"""The figures that a lab shows, relative to the lab's folder."""
+GLOSSARY = "glossary.md"
 
 MANAGERS = [f"{kind}FileManager" for kind in ("Large", "AsyncLarge")]
 MANAGERS += [f"{kind}ContentsManager" for kind in ("File", "AsyncFile")]
@@ -125,9 +128,12 @@ def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     # A full disk can leave an empty file behind. Such a file doesn't count as a copy.
     exists = copy.exists() and copy.stat().st_size > 0
     if exists and not fresh:
+        with suppress(OSError):  # the lab is usable without them
+            _copy_linked_files(lab, desk, update=False)
         return copy
     try:
         copy.parent.mkdir(parents=True, exist_ok=True)
+        _copy_linked_files(lab, desk, update=True)
         _write(copy.parent / RELEASED, _digest(lab))
         _write(copy, lab.read_bytes(), keep=exists)
     except OSError as error:
@@ -136,6 +142,20 @@ def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
             "Free some disk space, or run this in a folder that you can write to."
         ) from error
     return copy
+
+
+def linked_files(lab: Path) -> list[Path]:
+    """Return the files in `labs/` that a lab refers to: its figures and the glossary."""
+    return [*sorted(lab.parent.glob(FIGURES)), *lab.parents[1].glob(GLOSSARY)]
+
+
+def _copy_linked_files(lab: Path, desk: Path, *, update: bool) -> None:
+    """Copy the linked files that are missing, and with `update` also those that differ."""
+    for original in linked_files(lab):
+        copy, content = desk / original.relative_to(lab.parents[1]), original.read_bytes()
+        if not copy.exists() or (update and copy.read_bytes() != content):
+            copy.parent.mkdir(exist_ok=True)
+            _write(copy, content, keep=copy.exists())
 
 
 def _write(path: Path, content: bytes, *, keep: bool = False) -> None:

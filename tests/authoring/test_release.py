@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab._authoring import release
+from clusterlab._authoring import glossary, release
 from clusterlab.core.errors import ScenarioError
 
 ROOT = Path(__file__).parents[2]
@@ -102,3 +102,10 @@ def test_a_lab_is_no_longer_than_a_learner_s_hour():
         asks = ("predict(", "observe(")
         count = sum(not cell.startswith(asks) for cell in cells)
         assert count <= 40, f"{path.name} has {count} cells without its questions"
+
+
+def test_key_terms_link_to_their_glossary_entry_or_its_synonym():
+    known = glossary.headings("## Split brain\n\nText.\n\nAlso called: dual primary. See lab 09.\n")
+    linked = glossary.link_key_terms("**Key terms:** split brain, dual primary, other.", known)
+    anchor = "(../glossary.md#Split-brain)"
+    assert linked == f"**Key terms:** [split brain]{anchor}, [dual primary]{anchor}, other."

@@ -23,9 +23,8 @@ LEADER_LIMIT_MS = 240_000
 def take_copy(folder: Path, lab: str, kind: Literal["labs", "solutions"] = "labs") -> Path:
     """Copy one lab, or its solution, into a project folder; returns the folder."""
     source = path_of(kind, lab)
-    target = folder / "labs" / source.parent.name / source.name
-    target.parent.mkdir(parents=True)
-    shutil.copyfile(source, target)
+    shutil.copytree(source.parent, folder / "labs" / source.parent.name)
+    shutil.copy(path_of("labs", lab).parents[1] / "glossary.md", folder / "labs")
     return folder
 
 
@@ -90,10 +89,10 @@ def _address(server: subprocess.Popen[str], log: Path, limit_s: int) -> str:
 
 
 @contextmanager
-def browser_page(width: int = 1400) -> Iterator[Page]:
-    """A context with a page of a headless browser, `width` pixels wide."""
+def browser_page(width: int = 1400, height: int = 1100) -> Iterator[Page]:
+    """A context with a page of a headless browser, with this size in pixels."""
     with browser() as running:
-        page = running.new_page(viewport={"width": width, "height": 1100})
+        page = running.new_page(viewport={"width": width, "height": height})
         page.set_default_timeout(LIMIT_MS)
         yield page
 

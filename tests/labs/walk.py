@@ -44,7 +44,8 @@ def main() -> int:
     parser.add_argument("folder", type=Path)
     parser.add_argument("--scheme", choices=("light", "dark"), default="light")
     parser.add_argument("--engine", choices=("live", "sim"), default="live")
-    parser.add_argument("--width", type=int, default=1400, help="of the window, in pixels")
+    parser.add_argument("--width", type=int, default=1366, help="of the window, in pixels")
+    parser.add_argument("--height", type=int, default=768, help="of the window, in pixels")
     parser.add_argument("--solved", action="store_true", help="with the exercises written")
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
@@ -53,7 +54,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         lab = take_copy(Path(folder), options.lab, kind)
         server = lab_server(lab, options.lab, CLUSTERLAB_ENGINE=options.engine)
-        with server as (url, _), browser_page(options.width) as page:
+        with server as (url, _), browser_page(options.width, options.height) as page:
+            page.emulate_media(color_scheme=options.scheme, reduced_motion="reduce")
             page.goto(url)
             idle = page.get_by_text("Python 3 (ipykernel) | Idle")
             expect(idle).to_be_visible()

@@ -218,3 +218,18 @@ def test_an_installed_kit_gives_copies_in_the_current_folder(project, monkeypatc
     assert copy == mine / "my-labs" / "00_start_here" / "00_start_here.ipynb"
     monkeypatch.chdir(copy.parent)
     assert my_labs.lay_out("01").parents[1] == mine / "my-labs"
+
+
+def test_a_copy_gets_its_figures_and_keeps_those_that_the_learner_changed(project):
+    figure = project / "labs" / "00_start_here" / "figures" / "a.svg"
+    figure.parent.mkdir()
+    figure.write_text("original")
+    (project / "labs" / "glossary.md").write_text("terms")
+    mine = my_labs.lay_out("00").parent / "figures" / "a.svg"
+    assert (mine.parents[2] / "glossary.md").read_text() == "terms"
+    mine.write_text("changed")
+    my_labs.lay_out("00")
+    assert mine.read_text() == "changed"
+    my_labs.lay_out("00", fresh=True)
+    assert mine.read_text() == "original"
+    assert {file.read_text() for file in mine.parent.iterdir()} == {"original", "changed"}

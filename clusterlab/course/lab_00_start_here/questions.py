@@ -71,21 +71,26 @@ def try_three_dead(cluster: BaseCluster) -> str | None:
 
     Returns None if three servers were never down at the same time.
     """
-    dead: set[str] = set()
-    since = dict.fromkeys(range(len(cluster.servers) + 1), float("inf"))
-    until = dict(since)
-    for event in cluster.trace:
-        if event.kind in ("kill", "restart") and event.node in cluster.servers:
-            until[len(dead)] = min(until[len(dead)], event.at_ms)
-            (dead.add if event.kind == "kill" else dead.discard)(str(event.node))
-            since[len(dead)] = min(since[len(dead)], event.at_ms)
-    if since[3] == float("inf"):
+    down: set[str] = set()
+    changes = []  # when the number of crashed servers changed, and to what
+    for event in cluster.trace.of("kill", "restart"):
+        if event.node in cluster.servers:
+            (down.add if event.kind == "kill" else down.discard)(str(event.node))
+            changes.append((event.at_ms, len(down)))
+    if all(count < 3 for _, count in changes):
         return None
-    invoked_ms = [op.invoked_ms for op in cluster.history.ok()]
-    served = [any(since[n] < at < until[n] for at in invoked_ms) for n in (1, 2, 3)]
-    if served[2]:
-        return "never"
-    return "first-kill" if not served[0] else "second-kill" if not served[1] else "third-kill"
+    done = cluster.history.ok()
+    survived = max(
+        (
+            count
+            for (since_ms, count), (until_ms, _) in pairwise([*changes, (math.inf, 0)])
+            if any(since_ms < op.invoked_ms and (op.returned_ms or 0) < until_ms for op in done)
+        ),
+        default=0,
+    )
+    if survived < 2:
+        return None  # the learner didn't wait for a write between the second and the third crash
+    return "third-kill" if survived == 2 else "never"
 
 
 def try_paused_leader(cluster: BaseCluster) -> str | None:

@@ -1,0 +1,65 @@
+"""The rules of docs/write-a-lab.md that can be checked without running a lab."""
+
+import json
+import re
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from clusterlab.notebook.questions import find_question
+from tests.labs.notebooks import NAMES, path_of
+
+LABS = [name for name in NAMES if (path_of("solutions", name).parent / "figures").exists()]
+BOOKKEEPING = re.compile(r"pairwise|\.is_running|in case you did")
+WITHOUT_EXPERIMENTS = ("21_bug_hunt", "22_interview_studio")
+
+
+def text_of(name, cell_type):
+    cells = json.loads(path_of("solutions", name).read_text(encoding="utf-8"))["cells"]
+    return "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == cell_type)
+
+
+def predictions(name):
+    asked = re.findall(r'predict\("([^"]+)"', text_of(name, "code"))
+    return {question: find_question(question) for question in asked}
+
+
+def is_given_away_by_length(question):
+    lengths = [len(option) for option in question.options]
+    correct = lengths.pop(question.answer)
+    return correct > max(lengths)
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_every_figure_is_shown_with_alt_text_and_has_a_dark_theme(name):
+    shown = re.findall(r"!\[(.*?)\]\(figures/(.+?)\)", text_of(name, "markdown"))
+    files = [*path_of("solutions", name).parent.glob("figures/*")]
+    assert shown
+    assert {file for _, file in shown} == {file.name for file in files}
+    assert all(len(alt.split()) >= 8 for alt, _ in shown)
+    for file in files:
+        assert "prefers-color-scheme: dark" in "".join(ET.parse(file).getroot().itertext())
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_a_lab_asks_for_three_to_five_predictions(name):
+    assert (0 if name in WITHOUT_EXPERIMENTS else 3) <= len(predictions(name)) <= 5
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_every_wrong_option_has_its_own_hint(name):
+    for key, question in predictions(name).items():
+        hints = {question.hint_for(option) for option in question.options}
+        assert len(hints) == len(question.options), key
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_the_correct_option_is_not_usually_the_longest(name):
+    asked = predictions(name)
+    longest = [key for key, question in asked.items() if is_given_away_by_length(question)]
+    assert len(longest) <= len(asked) / 2, longest
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_cells_leave_bookkeeping_to_the_library(name):
+    assert not BOOKKEEPING.findall(text_of(name, "code"))
