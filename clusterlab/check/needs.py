@@ -10,6 +10,7 @@ from inspect import unwrap
 from types import CodeType
 from typing import Any, ClassVar
 
+from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
 
 
@@ -43,7 +44,7 @@ class NeedsNote(Need):
 
     def is_possible(self, node: Node) -> bool:
         """Whether a method of the node calls `note` and mentions the note's name."""
-        members = (member for cls in type(node).__mro__ for member in vars(cls).values())
+        members = (member for cls in classes_in(type(node)) for member in vars(cls).values())
         codes = (getattr(unwrap(member), "__code__", None) for member in members)
         return any(
             isinstance(code, CodeType) and "note" in code.co_names and self.name in code.co_consts

@@ -13,6 +13,7 @@ from functools import partial
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
+from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.core.values import MUTABLE, copy_value
@@ -69,7 +70,7 @@ def _impurity(function: Any, own: bool) -> tuple[str, str] | None:
 def functions(kind: type[Node]) -> list[FunctionType]:
     """The functions that make up a node class, excluding those defined by `Node` itself."""
     found: list[FunctionType] = []
-    for cls in kind.__mro__:
+    for cls in classes_in(kind):
         if cls.__module__.startswith("clusterlab.core.") or cls is object:
             continue
         for value in vars(cls).values():
@@ -99,7 +100,7 @@ class Surroundings:
             for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
                 if name != "__class__":
                     self._readers[f"the variable {name}"] = partial(_contents, cell)
-        for cls in kind.__mro__:
+        for cls in classes_in(kind):
             if not cls.__module__.startswith("clusterlab.core.") and cls is not object:
                 for name in vars(cls):
                     if not name.startswith("_"):

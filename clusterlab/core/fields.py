@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 
 from clusterlab.core.autoreload import support_autoreload
+from clusterlab.core.components import Component, Proxy, component, declare_components
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.initial_values import check_default, factory_of
 from clusterlab.core.message import Message, Timer, message_handlers, snake_case
@@ -80,7 +81,9 @@ NOT_RUN = (
 
 
 # dataclass_transform applies only to subclasses, so Node needs this base class to declare `id`.
-@dataclass_transform(kw_only_default=True, field_specifiers=(durable, volatile, dataclasses.field))
+@dataclass_transform(
+    kw_only_default=True, field_specifiers=(durable, volatile, component, dataclasses.field)
+)
 class Declared:
     """Turns the annotations of a Node class into fields, and checks its handlers."""
 
@@ -89,9 +92,14 @@ class Declared:
     _volatile: ClassVar[tuple[str, ...]] = ()
     _assignable: ClassVar[frozenset[str]] = frozenset()
     _handlers: ClassVar[dict[type[Message], Callable[..., Any]]] = {}
+    _components: ClassVar[dict[str, Component]] = {}
+    _accepts: ClassVar[tuple[type[Message], ...]] = ()
+    """The kinds of messages that `on_message` accepts even if they have no handler."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
+        if issubclass(cls, Proxy):
+            return  # a proxy has the fields and handlers of its base class
         support_autoreload(Declared)
         try:
             dataclasses.dataclass(eq=False, repr=False, kw_only=True)(cls)
@@ -121,6 +129,7 @@ class Declared:
         cls._volatile = tuple(n for n, kind in kinds.items() if kind == "volatile")
         cls._assignable = frozenset(cls._durable + cls._volatile)
         cls._handlers = {}
+        declare_components(cls)
         _check_handlers(cls)
 
     def _refuse_reply(self, answer: Any, handled: type, dst: str) -> None:

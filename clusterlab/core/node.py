@@ -30,8 +30,8 @@ Handlers are looked up by the name of the message's class, not with `isinstance`
 notebook cell, messages of the old class still reach the new handler.
 
 The rest of the contract is in `message.py` (messages and timers), `effects.py` (the inputs and
-outputs of a step), `outputs.py` (the methods that handlers call) and `fields.py` (field
-declarations).
+outputs of a step), `outputs.py` (the methods that handlers call), `fields.py` (field
+declarations) and `components.py` (nodes inside nodes).
 """
 
 import dataclasses
@@ -41,6 +41,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, ClassVar, NamedTuple, Self
 
 from clusterlab.core.aliases import aliases_of, class_names
+from clusterlab.core.components import component, deliver_reports, route, start_components
 from clusterlab.core.delays import Delay
 from clusterlab.core.draw import Figure, marked_logs
 from clusterlab.core.effects import (
@@ -75,11 +76,13 @@ from clusterlab.core.values import FIXED, apply_change, changes, copy_value, fre
 __all__ = [
     "WORLD", "Asked", "CancelTimer", "Delay", "Deliver", "Effect", "Env", "Event", "Fire",
     "Message", "Node", "NodeId", "Note", "Save", "Send", "SetTimer", "Start", "Step", "Timer",
-    "as_effects", "durable", "message_classes", "react", "restart", "run_in_place", "snake_case",
-    "step", "volatile", "write",
+    "as_effects", "component", "durable", "message_classes", "react", "restart", "run_in_place",
+    "snake_case", "step", "volatile", "write",
 ]  # fmt: skip
 
-_FRAMEWORK_FILES = tuple(f"core{slash}{name}.py" for slash in "/\\" for name in ("node", "outputs"))
+_FRAMEWORK_FILES = tuple(
+    f"core{slash}{name}.py" for slash in "/\\" for name in ("node", "outputs", "components")
+)
 
 
 class Node(Outputs):
@@ -245,8 +248,19 @@ class Node(Outputs):
                     "volatile(...)` (in memory)."
                 )
             object.__setattr__(self, name, value)
+        elif name in self._components:
+            raise UndeclaredField(
+                f"{self} assigns {name}, which is a component and can't be replaced. Assign its "
+                "fields or call its methods instead."
+            )
         elif new_name := aliases_of(type(self)).get(name):
             setattr(self, new_name, value)
+        elif isinstance(value, Node):
+            kind = type(value).__name__
+            raise UndeclaredField(
+                f"{self} stores a node in self.{name}. To run a node inside another node, add "
+                f"`{name}: {kind} = component({kind})` to the class instead."
+            )
         else:
             raise UndeclaredField(self._undeclared(name, "assigns", type(value).__name__))
 
@@ -257,7 +271,7 @@ class Node(Outputs):
         """Look up a message's handler by name, and cache the handler on the class."""
         names = [f"on_{snake_case(name)}" for name in class_names(type(m))]
         name = next((name for name in names if hasattr(type(self), name)), names[0])
-        handler: Callable[..., Any] | None = getattr(type(self), name, None)
+        handler: Callable[..., Any] | None = getattr(type(self), name, None) or route(self, m)
         if handler is None:
             if src is not None and type(self).__module__.startswith("clusterlab."):
                 raise UnhandledMessage(
@@ -350,9 +364,13 @@ def react(node: Node, src: NodeId | None, m: Message | None, env: Env) -> list[A
         elif m is not None:
             node.on_timer(m)  # type: ignore[arg-type]
         else:
+            start_components(node)
             answer = node.on_start()  # type: ignore[func-returns-value]
             if answer is not None:
                 node._refuse_reply(answer, Start, "'n2'")
+        if "_reports" in attributes:
+            deliver_reports(node)
+            del attributes["_reports"]
     except NodeError:
         raise
     except Exception as error:
@@ -368,8 +386,8 @@ def react(node: Node, src: NodeId | None, m: Message | None, env: Env) -> list[A
 
 def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception) -> NodeError:
     """Wrap a handler's exception in a NodeError that points to the failing line."""
-    if isinstance(error, AttributeError) and error.obj is node and error.name:
-        return UndeclaredField(node._undeclared(error.name, "reads", "..."))
+    if isinstance(error, AttributeError) and isinstance(error.obj, Node) and error.name:
+        return UndeclaredField(error.obj._undeclared(error.name, "reads", "..."))
     frames = [
         frame
         for frame in traceback.extract_tb(error.__traceback__)

@@ -125,7 +125,8 @@ class Outputs(Declared):
         if outbox is None:
             raise BadValue(
                 f"{self} tried to send a message, use a timer or add a note outside a handler. Add "
-                "the node to a cluster and run the cluster, which calls the handlers for you."
+                "the node to a cluster and run the cluster, which calls the handlers for you. To "
+                "run it inside another node, declare it there with `component(...)`."
             )
         outbox.append(effect)
 

@@ -22,6 +22,7 @@ from typing import Any, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.aliases import aliases_of
+from clusterlab.core.components import declaration_of
 from clusterlab.core.errors import NodeError, is_own, where_raised
 from clusterlab.core.node import Node, react
 from clusterlab.replay.story import in_short
@@ -240,7 +241,7 @@ def in_words(annotation: object) -> str:
 def changed_kind(node: Node) -> str:
     """Report a field whose value no longer has its original type. Return "" if there is none."""
     for name in node._durable + node._volatile:
-        field, value = node.__dataclass_fields__[name], node.__dict__[name]
+        field, value = declaration_of(type(node), name), node.__dict__[name]
         first = field.default_factory()
         kind = next((group for group in KINDS if isinstance(first, group)), None)
         wanted = in_words(field.type)

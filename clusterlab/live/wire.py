@@ -17,6 +17,7 @@ from enum import Enum
 from types import FunctionType
 from typing import Any, ClassVar
 
+from clusterlab.core.components import classes_in
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
 from clusterlab.core.values import Splice, is_named, is_record
@@ -41,7 +42,7 @@ def vocabulary(nodes: Iterable[Node]) -> list[type]:
     newest = {cls.__name__: cls for cls in message_classes()}
     found.update(dict.fromkeys(newest.values()))
     for node in nodes:
-        for cls in type(node).__mro__:
+        for cls in classes_in(type(node)):
             for function in vars(cls).values():
                 if isinstance(function, FunctionType):
                     found.update(_seen_by(function))
