@@ -66,7 +66,7 @@ if TYPE_CHECKING:
     from clusterlab.core.plot import Plot
     from clusterlab.core.quorum import majority
     from clusterlab.core.replica import ReplicaState
-    from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec
+    from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec, Txn
     from clusterlab.core.trace import Trace
     from clusterlab.exercises import check_exercise
     from clusterlab.experiments import compare, run_experiment
@@ -107,7 +107,7 @@ _HOMES = {
     "core.plot": "Plot",
     "core.quorum": "majority",
     "core.replica": "ReplicaState",
-    "core.spec": "CompareAndSet Get KeyValue Put Register Spec",
+    "core.spec": "CompareAndSet Get KeyValue Put Register Spec Txn",
     "core.trace": "Trace",
     "exercises": "check_exercise",
     "experiments": "compare run_experiment",
@@ -185,6 +185,7 @@ __all__ = [
     "Trace",
     "TraceError",
     "Trial",
+    "Txn",
     "UndeclaredField",
     "UnhandledMessage",
     "UnknownName",

@@ -10,7 +10,7 @@ from rich.markup import escape
 
 from clusterlab.cli.exit_codes import FAILED, UNKNOWN
 
-SUMMARY = "check a recorded history against a consistency model"
+SUMMARY = "check a recorded history against a consistency model or isolation level"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -32,7 +32,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--check",
         default="linearizable",
         help="linearizable (default), sequential, sessions, staleness, set, ids, counter "
-        "or final-reads",
+        "or final-reads; for transactions, an isolation level: read-uncommitted, read-committed, "
+        "snapshot-isolation, repeatable-read, serializable, strong-session-snapshot-isolation, "
+        "strong-session-serializable, strong-snapshot-isolation or strict-serializable",
     )
     parser.add_argument(
         "--ms",
@@ -82,7 +84,10 @@ def run(options: argparse.Namespace) -> int:
     )
     color = {True: "green", False: "bold red", None: "yellow"}[verdict.valid]
     console = Console(highlight=False)
-    console.print(f"[{color}]{escape(verdict.explain())}[/]")
+    explanation, _, evidence = verdict.explain().partition("\n")
+    console.print(f"[{color}]{escape(explanation)}[/]", emoji=False)
+    if evidence:
+        console.print(evidence, markup=False, emoji=False)
     for note in verdict.notes:
         console.print(note, markup=False, emoji=False)
     if options.svg is not None:

@@ -74,6 +74,16 @@ class Release(Message):
     owner: str
 
 
+class Txn(Message):
+    """Run a transaction. Returns `ops` with the result of each read filled in.
+
+    Each operation is `("r", key, None)`, `("append", key, value)` or `("w", key, value)`. A client
+    reports an abort as the outcome `fail`.
+    """
+
+    ops: tuple[tuple[str, Any, Any], ...]
+
+
 class Spec(Protocol):
     """The interface of a sequential specification."""
 

@@ -11,6 +11,7 @@ from clusterlab.core.lazy import lazy_exports
 if TYPE_CHECKING:
     from clusterlab.histories.convergence import check_final_reads
     from clusterlab.histories.durability import lost_writes
+    from clusterlab.histories.isolation.checker import IsolationVerdict, check_isolation
     from clusterlab.histories.judging import judge_file
     from clusterlab.histories.linearizability import check_linearizability
     from clusterlab.histories.sequential import check_sequential
@@ -29,14 +30,17 @@ else:
         "staleness",
         "tallies",
         "convergence",
+        "isolation.checker",
         "judging",
     )
 
 __all__ = [
+    "IsolationVerdict",
     "Verdict",
     "check_counter",
     "check_final_reads",
     "check_ids",
+    "check_isolation",
     "check_linearizability",
     "check_sequential",
     "check_sessions",

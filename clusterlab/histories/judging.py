@@ -10,7 +10,11 @@ from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.names import check_name
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
+from clusterlab.core.trace import Trace
 from clusterlab.histories.convergence import check_final_reads
+from clusterlab.histories.isolation.checker import LISTS, REGISTERS, check_entries
+from clusterlab.histories.isolation.levels import ALIASES, LEVELS
+from clusterlab.histories.isolation.transactions import entries_of_history
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.models import (
     GetVersion,
@@ -29,9 +33,10 @@ from clusterlab.histories.recorded.initial import (
     was_there,
     with_the_past,
 )
-from clusterlab.histories.recorded.jepsen import MODELS, model_of, read_history
+from clusterlab.histories.recorded.jepsen import MODELS, is_trace, model_of, read_history
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.timed import NOBODY
+from clusterlab.histories.recorded.transactional import load_text, located_entries
 from clusterlab.histories.recorded.words import NS_PER_MS
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
@@ -61,6 +66,9 @@ class Check(NamedTuple):
 
 _OBJECTS = tuple(name for name, model in MODELS.items() if model.spec is not None)
 _REGISTERS = ("register", "cas-register", "kv")
+
+_WORKLOADS = {prefix + name: name for name in (LISTS, REGISTERS) for prefix in ("", "txn-")}
+"""The names that Elle and Maelstrom give to transactional workloads."""
 
 CHECKS: dict[str, Check] = {
     "linearizable": Check("does it behave like a single copy?", None, _OBJECTS),
@@ -102,7 +110,7 @@ def judge_file(
         path: The file, which can be EDN, JSON, JSON Lines, CSV, a Jepsen log, a distributed trace
             or a clusterlab trace.
         model: One of MODELS. Optional if the check supports only one model.
-        check: One of CHECKS.
+        check: One of CHECKS, or an isolation level (see `check_isolation`).
         nil_is_unknown: Skip reads of nil, as Knossos does. By default, a read of nil means that the
             key had no value.
         initial: The value before recording began, written as EDN. For a store, give the value of
@@ -116,7 +124,16 @@ def judge_file(
     Raises ScenarioError for an unknown or incompatible model and check, and TraceError if the file
     can't be read or is ambiguous.
     """
-    check_name(check, CHECKS, "check")
+    if check in LEVELS or check in ALIASES:
+        if nil_is_unknown or (states_max, stale_ms, stale_versions) != (None, None, None):
+            raise ScenarioError(
+                f"--check {check} doesn't use --nil-unknown, --states, --ms or --versions: "
+                "remove the option."
+            )
+        return _check_transactions(path, model, check, initial, ignored)
+    if model in _WORKLOADS:
+        raise ScenarioError(f"{model} needs an isolation level, as in --check serializable.")
+    check_name(check, [*CHECKS, *LEVELS], "check")
     name = _model_for(check, CHECKS[check].models, model)
     if (stale_ms, stale_versions) != (None, None) and check != "staleness":
         raise ScenarioError("--ms and --versions need --check staleness: add it.")
@@ -142,6 +159,24 @@ def judge_file(
     return replace(verdict, notes=tuple(report.lines(operations)))
 
 
+def _check_transactions(
+    path: str | Path, model: str | None, level: str, initial: str | None, ignored: Iterable[str]
+) -> Verdict:
+    """Check a file against an isolation level."""
+    if model is not None and model not in _WORKLOADS:
+        raise ScenarioError(f"--check {level} detects the data type itself: remove --model.")
+    if initial == UNKNOWN:
+        raise ScenarioError(f"--check {level} needs the initial value, such as --initial 0.")
+    value = None if initial is None else next(read_edn(initial, "--initial"), None)
+    text = load_text(path)
+    entries = (
+        entries_of_history(History.of(Trace.parse(text.split("\n"), name=str(path))))
+        if is_trace(text)
+        else located_entries(text, str(path), ignored)
+    )
+    return check_entries(entries, level, initial=value, model=_WORKLOADS.get(model or ""))
+
+
 def _model_for(check: str, models: Sequence[str], model: str | None) -> str:
     """Return the model to use.
 
@@ -149,7 +184,10 @@ def _model_for(check: str, models: Sequence[str], model: str | None) -> str:
     support the model.
     """
     if model is None and len(models) > 1:
-        raise ScenarioError(f"--check {check} needs --model, one of {', '.join(models)}.")
+        raise ScenarioError(
+            f"--check {check} needs --model, one of {', '.join(models)}. For transactions, name "
+            "an isolation level instead, as in --check serializable."
+        )
     name = models[0] if model is None else model
     model_of(name)  # raises if there is no such model
     if name not in models:

@@ -16,9 +16,11 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
+from clusterlab.histories.isolation.checker import IsolationVerdict
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.arrangements import LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter, Script, find_chapters
+from clusterlab.views.cycle_chart import CycleChart
 from clusterlab.views.finding import Finding, Found
 
 if TYPE_CHECKING:
@@ -67,7 +69,7 @@ def watch(
 
 
 @overload
-def show(what: Verdict) -> IntervalChart: ...
+def show(what: Verdict) -> IntervalChart | CycleChart: ...
 @overload
 def show(
     what: Trace | Found,
@@ -84,7 +86,7 @@ def show(
     unfold: Sequence[Part] = (),
     *,
     chapters: Script | None = None,
-) -> ClusterView | IntervalChart:
+) -> ClusterView | IntervalChart | CycleChart:
     """Replay a recorded run or a counterexample, or draw a history checker's verdict.
 
     A replay has chapters, and each click on Next advances to the next one. A counterexample opens
@@ -114,6 +116,8 @@ def show(
     Raises:
         TraceError: The report has no violation to show, or no event matches a chapter.
     """
+    if isinstance(what, IsolationVerdict):
+        return CycleChart(what)
     if isinstance(what, Verdict):
         from clusterlab.views.interval_chart import IntervalChart  # noqa: PLC0415 - loads widgets
 
@@ -180,7 +184,9 @@ def explorable(function: Callable[..., Plot], /, **sliders: Iterable[Any]) -> Ex
 
 def svg_of(what: object) -> str | None:
     """Return an SVG drawing of a value, or None if it can't be drawn."""
-    if isinstance(what, Verdict) and what.history is not None:
+    if isinstance(what, IsolationVerdict) or (
+        isinstance(what, Verdict) and what.history is not None
+    ):
         return show(what).svg()
     return None
 

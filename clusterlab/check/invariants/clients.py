@@ -19,6 +19,8 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import freeze
+from clusterlab.histories.isolation.checker import check_isolation
+from clusterlab.histories.isolation.levels import level_name
 from clusterlab.histories.linearizability import check_linearizability
 
 LINEARIZABLE = "linearizable"
@@ -52,6 +54,20 @@ def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
         return verdict.valid is True or verdict.sentence
 
     return always(name, is_linearizable, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
+
+
+def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
+    """Return an invariant that the clients' `Txn` operations satisfy an isolation level.
+
+    The invariant is named after the level. See `check_isolation` for the arguments.
+    """
+    name = level_name(level)
+
+    def is_isolated(world: World) -> Answer:
+        verdict = check_isolation(history(world.ghost), name, initial=initial)
+        return verdict.valid is not False or verdict.explain()
+
+    return always(name, is_isolated, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
 
 
 ALL_ANSWERED = sometimes(

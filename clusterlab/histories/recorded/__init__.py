@@ -8,5 +8,6 @@
 | Interpret fields, statuses and values | `told`, `statuses`, `spellings` |
 | Convert entries to the operations of a model | `words`, `conversion`, `plausibility` |
 | Record each assumption for the user | `report` |
+| Read the entries of a transactional history | `transactional` |
 | Find the initial value | `initial` |
 """

@@ -135,7 +135,7 @@ class Words:
             )
             advice = "choose another model with --model"
             if one.f == "txn":
-                advice = "check transactions with Elle (github.com/ligurio/elle-cli)"
+                advice = "check transactions against an isolation level, as in --check serializable"
             raise ScenarioError(str(one.asked.entry.wrong(problem, advice)))
         if f != given and given not in ("get", "put"):
             one.asked.entry.report.meanings[f"operation {one.f!r} = {f}"] = None

@@ -81,7 +81,7 @@ def read_history(
         text = _load(path, model, ignored)
     except OSError as error:
         raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
-    if _is_trace(text):
+    if is_trace(text):
         history = History.of(Trace.parse(text.split("\n"), name=str(path)))
     else:
         operations = parse_history(
@@ -102,14 +102,15 @@ def _load(path: str | Path, model: str, ignored: Iterable[str]) -> str:
             raise TraceError(f"{path} is a zip file or a workbook: unpack it, or save it as CSV.")
         if len(head) < LARGE_CHARS:
             return head
-        if not _is_trace(head):
+        if not is_trace(head):
             file.seek(0)
             _check_sample(sample_of(file, SAMPLE_CHARS), model, str(path), ignored)
         file.seek(0)
         return file.read()
 
 
-def _is_trace(text: str) -> bool:
+def is_trace(text: str) -> bool:
+    """Whether the text is a clusterlab trace."""
     return bool(re.match(r'\s*\{\s*"clusterlab_trace"', text))
 
 

@@ -1,0 +1,283 @@
+"""Check a transactional history against an isolation level, and explain the verdict."""
+
+import gc
+import os
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any
+
+from clusterlab.core.errors import ScenarioError, TraceError
+from clusterlab.core.history import History
+from clusterlab.histories.isolation.anomalies import Anomaly, Dependency
+from clusterlab.histories.isolation.cycles import CycleSearch
+from clusterlab.histories.isolation.graph import PROCESS, REALTIME
+from clusterlab.histories.isolation.inference import Inference
+from clusterlab.histories.isolation.levels import LEVELS, Level, Order, Strength, level_name
+from clusterlab.histories.isolation.lists import infer_from_lists
+from clusterlab.histories.isolation.registers import infer_from_registers
+from clusterlab.histories.isolation.transactions import (
+    Located,
+    Transaction,
+    Transactions,
+    entries_of_history,
+    key_text,
+    pair_entries,
+    value_text,
+)
+from clusterlab.histories.isolation.write_orders import WriteOrderSearch
+from clusterlab.histories.recorded.report import Report
+from clusterlab.histories.verdict import Verdict, count_of
+
+LISTS, REGISTERS = "list-append", "rw-register"
+MAX_LISTED = 12
+"""The maximum number of edges, transactions or operations that an explanation lists."""
+
+
+@dataclass(frozen=True, repr=False)
+class IsolationVerdict(Verdict):
+    """The result of `check_isolation`. In a notebook, it draws the dependency cycle."""
+
+    level: str = ""
+    anomalies: tuple[Anomaly, ...] = ()
+    """One example of each kind of anomaly found, including the kinds that `level` allows."""
+    violation: Anomaly | None = None
+    """The anomaly that the verdict explains: the shortest forbidden cycle, if there is one."""
+    complete: bool = True
+    """False if no violation was found, but the search for one was not exhaustive."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names of all anomalies that were found."""
+        return tuple(dict.fromkeys(anomaly.name for anomaly in self.anomalies))
+
+    @property
+    def ruled_out(self) -> tuple[str, ...]:
+        """The isolation levels that the anomalies rule out."""
+        found = {name for anomaly in self.anomalies for name in anomaly.rules_out}
+        return tuple(name for name in LEVELS if name in found)
+
+    @property
+    def cycle(self) -> tuple[Dependency, ...]:
+        """The dependency cycle that violates the level, or () if there is none."""
+        return self.violation.cycle if self.violation else ()
+
+    def explain(self) -> str:
+        """Return the verdict, the evidence for it, and the levels that the history rules out."""
+        lines = [self.sentence]
+        if self.violation:
+            lines += ["", *_evidence(self.violation), ""]
+        if self.anomalies:
+            lines.append(f"Anomalies found: {', '.join(self.names)}.")
+            lines.append(f"Levels ruled out: {', '.join(self.ruled_out)}.")
+        return "\n".join(lines)
+
+    def __str__(self) -> str:
+        return self.explain()
+
+    __repr__ = __str__
+
+
+def check_isolation(
+    history: History | Iterable[Mapping[str, Any]],
+    level: str = "serializable",
+    *,
+    initial: Any = None,
+) -> IsolationVerdict:
+    """Check whether a history of transactions satisfies an isolation level.
+
+    A transaction is a list of operations on lists, `("append", key, value)`, or on registers,
+    `("w", key, value)`, along with reads, `("r", key, result)`. Each write to a key must have a
+    different value. To check a file, use `judge_file(path, check=level)`.
+
+    Args:
+        history: A `History` of `Txn` operations, or dicts in Jepsen's format in chronological
+            order. A dict has a `type` (invoke, ok, fail or info), a `process`, a `value` with the
+            operations, and optionally a `name`. Only real-time levels need the invocations.
+        level: `read-uncommitted`, `read-committed`, `snapshot-isolation`, `repeatable-read`,
+            `serializable`, `strong-session-snapshot-isolation`, `strong-session-serializable`,
+            `strong-snapshot-isolation` or `strict-serializable`.
+        initial: The value of every register before the first write.
+
+    Returns:
+        The verdict. Its `valid` is None if no committed transaction reads or none writes.
+
+    Raises:
+        TraceError: The history is malformed, or doesn't record the order that the level needs.
+
+    Example:
+        >>> verdict = check_isolation(
+        ...     [
+        ...         {"type": "ok", "value": [("r", "x", []), ("append", "y", 1)]},
+        ...         {"type": "ok", "value": [("r", "y", []), ("append", "x", 1)]},
+        ...     ]
+        ... )
+        >>> verdict.valid, verdict.names, verdict.ruled_out[:2]
+        (False, ('G2-item',), ('repeatable-read', 'serializable'))
+    """
+    if isinstance(history, (str, os.PathLike)):
+        raise ScenarioError("To check a file, call judge_file(path, check=level).")
+    entries = (
+        entries_of_history(history)
+        if isinstance(history, History)
+        else ((f"entry {number}", entry) for number, entry in enumerate(history, 1))
+    )
+    return check_entries(entries, level, initial=initial)
+
+
+@contextmanager
+def _paused_garbage_collection() -> Iterator[None]:
+    """Keep the collector from repeatedly scanning millions of objects that are all still in use."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+@_paused_garbage_collection()
+def check_entries(
+    entries: Iterable[Located], level: str, *, initial: Any = None, model: str | None = None
+) -> IsolationVerdict:
+    """Like `check_isolation`, for entries with locations. `model` is LISTS, REGISTERS or None."""
+    name, report = level_name(level), Report()
+    wanted = LEVELS[name]
+    history = pair_entries(entries, report)
+    missing = (None, history.no_process_order, history.no_realtime_order)[wanted.order]
+    if missing:
+        raise TraceError(f"{name} depends on the order of the transactions, but {missing}.")
+    model = _model_of(history.items, model)
+    known = _infer(history, model, initial)
+    search = CycleSearch(known.graph)
+    anomalies = [*search.run(), *known.anomalies.values()]
+    if not search.is_exhaustive:
+        report.remarks["The search was limited, so shorter or other kinds of cycles may exist"] = 1
+    complete = True
+    # For lists, any topological order is a serial order, so only snapshot isolation needs a search.
+    needs_search = wanted.strength == Strength.SNAPSHOT or (
+        wanted.strength == Strength.SERIAL and model == REGISTERS
+    )
+    if needs_search and known.unordered and not any(wanted.implies(a.level) for a in anomalies):
+        complete = _search_write_orders(known, wanted, anomalies)
+    if any(anomaly.name == "incompatible-order" for anomaly in anomalies):
+        complete = False  # such a key has no ww edges, so a G0 cycle may have been missed
+    anomalies.sort(key=lambda anomaly: (anomaly.level.order, anomaly.level.strength))
+    verdict = _decide(known, name, model, anomalies, complete=complete)
+    return replace(verdict, notes=_notes(history.items, model, report))
+
+
+def _model_of(transactions: Sequence[Transaction], model: str | None) -> str:
+    """Decide whether the keys are lists or registers, and refuse a mixture."""
+    for txn in transactions:
+        for f, key, value in txn.ops:
+            if f == "r" and (value is None or txn.outcome != "ok"):
+                continue
+            used = LISTS if f == "append" or type(value) is tuple else REGISTERS
+            if model is not None and used != model:
+                raise TraceError(
+                    f"{txn.where} uses {key_text(key)} as a "
+                    f"{'list' if used == LISTS else 'register'} ({f} {value_text(value)}) in a "
+                    f"{model} history: use either lists or registers for all keys."
+                )
+            model = used
+    return model or REGISTERS
+
+
+def _infer(history: Transactions, model: str, initial: Any) -> Inference:
+    known = Inference(history.items)
+    orders = 0 if history.no_process_order else PROCESS
+    orders |= 0 if history.no_realtime_order else REALTIME
+    if initial is not None and (model == LISTS or type(initial) not in (int, str)):
+        raise ScenarioError("The initial value must be an integer or a string. Lists start empty.")
+    if model == LISTS:
+        infer_from_lists(known)
+    else:
+        infer_from_registers(known, initial, orders)
+    committed = sorted(known.committed)
+    if orders & PROCESS:
+        by_process: dict[Any, list[int]] = {}
+        for node in committed:
+            by_process.setdefault(history.items[node].process, []).append(node)
+        for nodes in by_process.values():
+            known.graph.add_precedence(nodes, PROCESS)
+    if orders & REALTIME:
+        known.graph.add_precedence(committed, REALTIME)
+    return known
+
+
+def _search_write_orders(known: Inference, level: Level, anomalies: list[Anomaly]) -> bool:
+    """Add an anomaly if every order of the writes has a cycle. Return whether the search ended."""
+    outcome = WriteOrderSearch(known, level).run()
+    if outcome.exists is False:
+        keys = list(dict.fromkeys(key_text(writes.key) for writes, _, _ in outcome.tried))
+        writers = {node for _, *pair in outcome.tried for node in pair}
+        readers = {r for w, *pair in outcome.tried for node in pair for r in w.readers[node]}
+        involved = tuple(known.transactions[node] for node in sorted(writers | readers))
+        description = (
+            f"The reads don't reveal the order of the writes to {', '.join(keys[:MAX_LISTED])}, "
+            "but every possible order leads to a forbidden dependency cycle."
+        )
+        anomalies.append(Anomaly("no-write-order", description, involved, level))
+    return outcome.exists is not None
+
+
+def _decide(
+    known: Inference, name: str, model: str, anomalies: list[Anomaly], *, complete: bool
+) -> IsolationVerdict:
+    count = len(known.committed)
+    facts: dict[str, Any] = {"level": name, "anomalies": tuple(anomalies), "judged": count}
+    forbidden = [anomaly for anomaly in anomalies if LEVELS[name].implies(anomaly.level)]
+    if forbidden:
+        violation = min(forbidden, key=_simplicity)
+        sentence = f"{name} is violated ({violation.name}). {violation.description}"
+        return IsolationVerdict(False, sentence, violation=violation, **facts)
+    transactions = [known.transactions[node] for node in known.committed]
+    has_read = any(op[0] == "r" for txn in transactions if txn.outcome == "ok" for op in txn.ops)
+    if not has_read or not any(op[0] != "r" for txn in transactions for op in txn.ops):
+        missing = "writes" if has_read else "reads"
+        sentence = f"unknown: no committed transaction {missing}, so there is nothing to check."
+        return IsolationVerdict(None, sentence, **facts)
+    checked = count_of(count, "committed transaction")
+    sentence = f"{name} holds for {checked}."
+    if model == REGISTERS or not complete:
+        sentence = f"{name}: none found. No forbidden anomaly was found in {checked}."
+    if not complete:
+        sentence += " This is not a proof, because the order of some writes is unknown."
+    return IsolationVerdict(True, sentence, complete=complete, **facts)
+
+
+def _simplicity(anomaly: Anomaly) -> tuple[bool, bool, bool, int]:
+    """Prefer corrupt data to cycles, and cycles of data dependencies to other cycles."""
+    is_corrupt = not anomaly.cycle and anomaly.level.strength <= Strength.COMMITTED
+    return not is_corrupt, anomaly.level.order > Order.NONE, not anomaly.cycle, len(anomaly.cycle)
+
+
+def _evidence(anomaly: Anomaly) -> Iterator[str]:
+    for txn in anomaly.transactions[:MAX_LISTED]:
+        ops = txn.describe_ops()
+        more = f", and {len(ops) - MAX_LISTED} more" if len(ops) > MAX_LISTED else ""
+        location = " ".join(txn.where.split()[:2])
+        yield f"  {txn.name} ({location}): {', '.join(ops[:MAX_LISTED])}{more}"
+    if len(anomaly.transactions) > MAX_LISTED:
+        yield f"  ... and {len(anomaly.transactions) - MAX_LISTED:,} more"
+    if not anomaly.cycle:
+        return
+    yield ""
+    for edge in anomaly.cycle[:MAX_LISTED]:
+        yield f"  {edge.before.name} --{edge.kind}--> {edge.after.name}: {edge.reason}."
+    if len(anomaly.cycle) > MAX_LISTED:
+        yield f"  ... and {len(anomaly.cycle) - MAX_LISTED:,} more"
+    first = anomaly.cycle[0].before.name
+    yield f'  Each arrow means "must come before", so {first} would have to come before itself.'
+
+
+def _notes(transactions: Sequence[Transaction], model: str, report: Report) -> tuple[str, ...]:
+    outcomes = Counter(txn.outcome for txn in transactions)
+    summary = (
+        f"Read {count_of(len(transactions), f'{model} transaction')}: {outcomes['ok']} committed, "
+        f"{outcomes['fail']} aborted, {outcomes['info']} with an unknown outcome."
+    )
+    return (summary, *report.lines(())[1:])
