@@ -33,7 +33,7 @@ from clusterlab.core.aliases import NEW_CLASS_NAMES
 from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import equal
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 Answer: TypeAlias = "bool | str"
 """A predicate's result: True, False, or a string that explains the violation."""

@@ -25,7 +25,7 @@ from clusterlab.core.aliases import aliases_of
 from clusterlab.core.components import declaration_of
 from clusterlab.core.errors import NodeError, is_own, where_raised
 from clusterlab.core.node import Node, react
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 MEMORY_MIB = 1024
 CPU_S = 120

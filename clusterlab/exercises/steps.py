@@ -16,7 +16,7 @@ from clusterlab.exercises.exercise import Answer, Finding, Look, Say, Step
 from clusterlab.exercises.limits import kit_of
 from clusterlab.exercises.recording import does
 from clusterlab.exercises.wants import Like, Want, joined, shortened
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 REPETITIONS = 12
 """How many times a test redelivers its last message. The state must stop changing by then."""

@@ -8,7 +8,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.effects import CancelTimer, Effect, Send, SetTimer
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 Want: TypeAlias = Callable[[Node, Sequence[Effect]], str]
 """An assertion on a node and its effects after the last event.

@@ -2,7 +2,7 @@
 
 A `Trial` describes the servers, the clients, the allowed faults and the properties. `fuzz_trial`
 runs the trial with many seeds, and `shortest` shrinks a failing run. The result is a scenario, a
-short script that `play_scenario` replays.
+short script that `play_scenario` replays. `diagnose` also points to the suspect lines of code.
 """
 
 from typing import TYPE_CHECKING
@@ -10,21 +10,26 @@ from typing import TYPE_CHECKING
 from clusterlab.core.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
     from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial, run_seed
     from clusterlab.fuzz.minimize import Minimal, shortest
     from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.scenario import Scenario, play_scenario
     from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 else:
-    __getattr__ = lazy_exports(__name__, "trial", "report", "fuzzer", "scenario", "minimize")
+    __getattr__ = lazy_exports(
+        __name__, "trial", "report", "fuzzer", "scenario", "minimize", "diagnosis"
+    )
 
 __all__ = [
+    "Diagnosis",
     "FuzzReport",
     "Minimal",
     "Scenario",
     "SeedRun",
     "SeedVerdict",
     "Trial",
+    "diagnose",
     "fuzz",
     "fuzz_trial",
     "play_scenario",

@@ -3,13 +3,16 @@
 There are four stages, and each must preserve the violation:
 
 1. Shrink the fault schedule with delta debugging, rerunning the seed for each attempt.
-2. Split the run into events (`rerun.py`) and remove as many as possible: first early events, then
-   whole kinds of events, then single events by delta debugging, and finally pairs.
+2. Split the run into events (`rerun.py`) and remove as many as possible: first long stretches,
+   whole kinds of events and client operations, then single events, and finally pairs.
 3. Simplify the remaining events. Prefer crashes between steps, restarts that keep the disk, the
    first option of each choice, small values, and an order that groups each node's events.
 4. If few events remain, use `explore` to look for an even shorter counterexample, without
    increasing the number of timers, crashes or operations. If that search finishes and finds
    nothing, no such counterexample exists.
+
+Shrinking can be limited by CPU time, or by the number of simulated steps. A limit in steps gives
+the same result on every machine.
 
 An event is an input to a node: a message, a timer, a client operation, a crash or a restart. The
 initial starts don't count. `Minimal.events` counts a crash and its restart as one event, as
@@ -20,7 +23,6 @@ import builtins
 import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from math import inf
@@ -68,6 +70,8 @@ class Minimal:
     schedule: Schedule = field(default_factory=list, repr=False)
     clocks: tuple[int, ...] = field(default=(), repr=False)
     """The clock value at each event. Empty if no node read its clock."""
+    cut_short: bool = False
+    """Whether shrinking stopped because it reached its limit."""
 
     @builtins.property  # the `property` field shadows the built-in
     def events(self) -> int:
@@ -107,6 +111,8 @@ class FewestFaults:
     trace: Trace = field(repr=False)
     of: int
     """The number of faults in the original run."""
+    end_ms: float = 0.0
+    """The time at which the run ended."""
 
     def story(self) -> str:
         """Return the fault schedule and the explanation of the violation, as text."""
@@ -129,6 +135,8 @@ def _saved(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path
 
 SCHEDULE_TRIES_MAX = 50
 """The maximum number of attempts to shrink a schedule. Each attempt reruns the whole seed."""
+STEPS_MAX = 300_000
+"""The default limit for `shortest`, as the number of steps to simulate in all attempts."""
 SEARCH_S = 10.0
 SEARCH_MOVES_MAX = 16
 """The longest counterexample, in moves, for which an exhaustive search is attempted."""
@@ -142,6 +150,7 @@ def minimize(
     smaller: Nodes | None = None,
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
+    steps_max: float = inf,
     say: Say = lambda _: None,
 ) -> Minimal:
     """Shrink a failing fuzz run to a short counterexample for the same safety property.
@@ -156,6 +165,7 @@ def minimize(
         search_s: The time limit for the final exhaustive search, in seconds. 0 skips it.
         shrink_s: The CPU time limit for the earlier stages, in seconds. If the limit is reached,
             the counterexample may still be long.
+        steps_max: A limit for the same stages, as the number of steps to simulate in all attempts.
         say: A function that receives a progress message after each stage.
 
     Returns:
@@ -172,7 +182,7 @@ def minimize(
             "minimize_schedule(trial, run) to shrink the fault schedule instead."
         )
     begun = time.process_time()
-    again, how = _with_fewer_faults(trial, run, wanted, begun + shrink_s / 3)
+    again, how = _with_fewer_faults(trial, run, wanted, begun + shrink_s / 3, steps_max / 10)
     say(how)
     found = minimize_trace(
         min(run, again, key=lambda one: one.events).trace,
@@ -182,18 +192,31 @@ def minimize(
         smaller=smaller,
         search_s=search_s,
         until_s=begun + shrink_s,
+        steps_max=steps_max * 9 / 10,
         say=say,
     )
     return replace(found, seed=run.seed, schedule=again.schedule, how=(how, *found.how))
 
 
-def shortest(trial: Trial, run: SeedRun, say: Say = lambda _: None) -> Minimal | FewestFaults:
+def shortest(
+    trial: Trial,
+    run: SeedRun,
+    say: Say = lambda _: None,
+    *,
+    steps_max: float = STEPS_MAX,
+    shrink_s: float = inf,
+    search_s: float = SEARCH_S,
+) -> Minimal | FewestFaults:
     """Shrink a failing fuzz run, whichever kind of property it violated.
 
     Args:
         trial: The trial that was fuzzed.
         run: The failing run.
         say: A function that receives a progress message after each stage.
+        steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
+        shrink_s: An additional limit on shrinking, in seconds of CPU time.
+        search_s: The time limit for a final search with the model checker. With 0 and without
+            `shrink_s`, the result is the same on every machine.
 
     Returns:
         A short counterexample for a safety property, or a shrunk fault schedule for a liveness
@@ -201,13 +224,15 @@ def shortest(trial: Trial, run: SeedRun, say: Say = lambda _: None) -> Minimal |
     """
     wanted = _wanted(run, None)
     if not _is_liveness(trial, wanted):
-        return minimize(trial, run, say=say)
-    again, _ = _with_fewer_faults(trial, run, wanted)
+        return minimize(
+            trial, run, search_s=search_s, shrink_s=shrink_s, steps_max=steps_max, say=say
+        )
+    again, _ = _with_fewer_faults(trial, run, wanted, time.process_time() + shrink_s, steps_max)
     explanation = next(
         violation.explanation for violation in again.violations if violation.property == wanted
     )
     summary = f"{wanted}: {explanation}"
-    return FewestFaults(summary, again.schedule, again.trace, len(run.schedule))
+    return FewestFaults(summary, again.schedule, again.trace, len(run.schedule), again.duration_ms)
 
 
 def _is_liveness(trial: Trial, name: str) -> bool:
@@ -230,14 +255,18 @@ def _wanted(run: SeedRun, name: str | None) -> str:
 
 
 def _with_fewer_faults(
-    trial: Trial, run: SeedRun, wanted: str, until_s: float = inf
+    trial: Trial, run: SeedRun, wanted: str, until_s: float = inf, steps_max: float = inf
 ) -> tuple[SeedRun, str]:
     def fails(part: Schedule) -> bool:
         return any(
             violation.property == wanted for violation in trial.run(run.seed, part).violations
         )
 
-    small = shrink(run.schedule, fails, tries_max=SCHEDULE_TRIES_MAX, until_s=until_s)
+    steps = len(run.trace.of("deliver", "fire")) + 1
+    tries = int(min(SCHEDULE_TRIES_MAX, steps_max / steps))
+    if tries < 2 or time.process_time() >= until_s:
+        return run, f"Kept all {len(run.schedule)} faults."
+    small = shrink(run.schedule, fails, tries_max=tries, until_s=until_s)
     again = trial.run(run.seed, list(small))
     return again, f"Kept {len(small)} of {len(run.schedule)} faults."
 
@@ -251,6 +280,7 @@ def minimize_trace(
     smaller: Nodes | None = None,
     search_s: float = SEARCH_S,
     until_s: float = inf,
+    steps_max: float = inf,
     say: Say = lambda _: None,
 ) -> Minimal:
     """Shrink any recorded run to a short counterexample for the same property.
@@ -264,6 +294,7 @@ def minimize_trace(
         smaller: See `minimize`.
         search_s: See `minimize`.
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
+        steps_max: See `minimize`.
         say: See `minimize`.
 
     Returns:
@@ -273,14 +304,18 @@ def minimize_trace(
         ScenarioError: If replaying the run doesn't violate any property.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    work = Reduction(trace, nodes, properties, spec, say, until_s)
-    with suppress(TimeoutError):
-        work.tail()
-        work.kinds()
+    work = Reduction(trace, nodes, properties, spec, say, until_s, steps_max)
+    try:
+        work.bulk()
         work.bits()
         work.events()
         work.plain()
         work.in_order()
+    except TimeoutError:
+        work.tell(
+            f"Reached the limit on shrinking, with {len(work.best.steps)} of {work.of} events left."
+        )
+        return replace(_result(work, smaller, search_s), cut_short=True)
     return _result(work, smaller, search_s)
 
 

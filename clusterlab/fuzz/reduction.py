@@ -17,12 +17,15 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitored import Violation
+from clusterlab.fuzz.operations import Profile
 from clusterlab.fuzz.rerun import Rehearsal, Step, guarded, steps_of
 from clusterlab.fuzz.shrink import shrink
 from clusterlab.histories.linearizability import check_linearizability
 
 EVENT_TRIES_MAX = 20_000
 TAIL_MIN = 16
+ATTEMPT_COST = 10
+"""Setting up an attempt counts as this many steps toward the limit."""
 PAIRS_UP_TO = 60
 """Pairs of events are removed only if the run has at most this many events."""
 
@@ -49,9 +52,10 @@ class Reduction:
         spec: Spec | None,
         say: Say,
         until_s: float = inf,
+        steps_max: float = inf,
     ) -> None:
         nodes = list(nodes)
-        self.until_s = inf  # the first replay always runs
+        self.until_s = self.steps_left = inf  # the first replay always runs
         self.begin, steps = steps_of(trace, nodes)
         self.nodes = [node for node in nodes if node.id in self.begin.choices]
         self.properties = properties
@@ -70,15 +74,16 @@ class Reduction:
         self.name = first.violation.property
         self.fault = _fault(first.violation)
         self.best = first
-        self.until_s = until_s
+        self.until_s, self.steps_left = until_s, steps_max
 
     def _rehearse(self, steps: Iterable[Step], nodes: Sequence[Node] | None = None) -> Rehearsed:
         """Run the steps until a property is violated, skipping any step that isn't possible."""
-        if time.process_time() > self.until_s:
+        if self.steps_left <= 0 or time.process_time() > self.until_s:
             raise TimeoutError
         self.tries += 1
         sim = Rehearsal(nodes or self.nodes, self.begin)
         violation = guarded(sim, self.properties, lambda: deque(map(sim.do, steps), 0))
+        self.steps_left -= len(sim.done) + ATTEMPT_COST
         if violation is None and self.spec is not None:
             verdict = check_linearizability(sim.history, self.spec)
             if verdict.valid is False:
@@ -113,6 +118,66 @@ class Reduction:
         self.say(sentence)
 
     # --- the stages ---
+
+    def _profile(self) -> Profile:
+        return Profile(self.nodes, self.begin, self.best.steps)
+
+    def bulk(self) -> None:
+        """Shorten a long run with few attempts, by removing many related events at a time."""
+        if self.spec is not None:
+            self.head()
+        self.tail()
+        if len(self.best.steps) <= PAIRS_UP_TO:
+            self.kinds()
+            return
+        self._take(self._profile().without_idle_steps())
+        for queued in (True, False):
+            explicit = self._profile().with_explicit_operations(queued=queued)
+            if explicit == list(self.best.steps) or self._take(explicit, len(explicit)):
+                break
+        before = inf
+        while PAIRS_UP_TO < len(self.best.steps) < before:
+            before = len(self.best.steps)
+            self.gaps()
+            self.kinds()
+            self._sweep(self._profile().operations())
+            self._take(self._profile().without_idle_steps())
+            if len(self.best.steps) > 0.8 * before:
+                self._sweep([{step.number} for step in self.best.steps])
+
+    def head(self) -> None:
+        """Cut off the events after the violation. A history is checked only when its run ends."""
+        steps, passing = self.best.steps, 0
+        while passing + 1 < len(self.best.steps):
+            middle = (passing + len(self.best.steps)) // 2
+            if not self._take(steps[:middle]):
+                passing = middle
+
+    def gaps(self) -> None:
+        """Remove long stretches of the run, as one attempt each."""
+        size = len(self.best.steps) // 2
+        while size >= TAIL_MIN and size * TAIL_MIN >= len(self.best.steps):
+            at = 0
+            while at + size < len(self.best.steps):
+                steps = self.best.steps
+                if not self._take([*steps[:at], *steps[at + size :]], len(steps) - 1):
+                    at += size // 2
+            size //= 2
+
+    def _sweep(self, groups: Sequence[set[int]]) -> None:
+        """Remove groups of steps, first many groups at a time and finally one by one.
+
+        Unlike delta debugging, this doesn't start over after a success.
+        """
+        size = max(len(groups) // 4, 1)
+        while size:
+            for at in range(0, len(groups), size):
+                numbers = set[int]().union(*groups[at : at + size])
+                rest = [step for step in self.best.steps if step.number not in numbers]
+                if len(rest) < len(self.best.steps):
+                    self._take(rest)
+            present = {step.number for step in self.best.steps}
+            groups, size = [group for group in groups if group & present], size // 2
 
     def tail(self) -> None:
         """Try to keep only a short suffix of the run. Double the suffix until it fails too."""

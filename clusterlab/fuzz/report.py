@@ -15,10 +15,14 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.search.report import ProgressTeller
 from clusterlab.check.vacuity import refuse_inapplicable, unchecked
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
+from clusterlab.fuzz.diagnosis import debug_command, diagnose
+from clusterlab.fuzz.minimize import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 from clusterlab.fuzz.unrun import Line, told
 from clusterlab.histories.verdict import count_of
+from clusterlab.replay.diagnosis import Diagnosis
 
 SHOWN, LETTERS_MAX = 8, 300
 PAIRS_SHOWN = 5
@@ -102,6 +106,8 @@ class FuzzReport:
 
     They also make the check vacuous.
     """
+    trials: tuple[Trial, ...] = field(default=(), repr=False, compare=False)
+    """The trials that were fuzzed."""
 
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
@@ -133,6 +139,41 @@ class FuzzReport:
     def seeds_per_s(self) -> float:
         """The number of seeds per second, across all workers."""
         return self.seeds / self.seconds if self.seconds else 0.0
+
+    def diagnose(self, *, steps_max: float = STEPS_MAX) -> Diagnosis:
+        """Shrink the first failing seed, and explain which steps and lines are suspect.
+
+        Args:
+            steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
+
+        Raises:
+            ScenarioError: If no seed failed.
+        """
+        if self.run is None or not self.trials:
+            raise ScenarioError(
+                "This report has no failing run to diagnose. Print the report to see its result."
+            )
+        seed = self.run.seed
+        command = debug_command(self.trials, seed, steps_max)
+        trial = self.trials[seed % len(self.trials)]
+        return diagnose(trial, self.run, steps_max=steps_max, command=command)
+
+    def require(self, *, steps_max: float = STEPS_MAX) -> None:
+        """Raise AssertionError with the whole report unless the check passed. Use this in tests.
+
+        Args:
+            steps_max: See `diagnose`.
+        """
+        __tracebackhide__ = True  # pytest then points to the caller
+        if self.ok:
+            return
+        text = str(self)
+        if self.run is not None:
+            try:
+                text = f"{self.diagnose(steps_max=steps_max)}\n\n{text}"
+            except ScenarioError as error:
+                text += f"\nThe failure could not be shrunk. {error}"
+        raise AssertionError(text)
 
     def __bool__(self) -> bool:
         return self.ok
@@ -234,7 +275,7 @@ class FuzzReport:
 
     def as_json(self) -> dict[str, Any]:
         """The report without its trace, for `--json`."""
-        left_out = {"run", "broken", "met"}
+        left_out = {"run", "trials", "broken", "met"}
         facts = {name: getattr(self, name) for name in FuzzReport.__dataclass_fields__}
         return {
             "ok": self.ok,
@@ -322,6 +363,7 @@ class Gathering:
             work_s=sum(verdict.work_s for verdict in self._verdicts),
             places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),
             interrupted=self.interrupted,
+            trials=tuple(self._trials),
             unchecked=() if broken or self.interrupted else tuple(dict.fromkeys(self._unchecked())),
         )
 

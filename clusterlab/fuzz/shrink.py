@@ -102,7 +102,8 @@ class _Search(Generic[T]):
     def try_(self, kept: _Kept) -> bool:
         """Return whether these items fail, and update the best result if they do."""
         if kept not in self._known:
-            if len(self._known) >= self._tries_max or time.process_time() > self._until_s:
+            is_late = self._known and time.process_time() > self._until_s
+            if len(self._known) >= self._tries_max or is_late:
                 raise _EnoughError
             self._known[kept] = self.ask(kept)
         used = self._known[kept]

@@ -9,7 +9,7 @@ viewer at that point.
 Messages that were lost, or were blocked by a partition, aren't mentioned, because no node reacts to
 them.
 
-By default, a step is described by the old and new values of the fields that it changed. A protocol
+By default, a step is described by the changes that it made to the node's fields. A protocol
 can override `Node.in_words` to give a better description, such as "votes for n1 in term 2".
 
 >>> from clusterlab.core.node import Message, Node, durable
@@ -29,20 +29,16 @@ No steps were needed.
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.core.values import apply_change, equal, sort_key
+from clusterlab.core.values import apply_change, equal
 from clusterlab.replay.agreement import STEPS
+from clusterlab.replay.changes import WORDS_MAX, describe_change, in_short, with_and
 from clusterlab.replay.follow import lives_of
-
-WORDS_MAX = 100
-"""The maximum length of a value in a sentence, in characters."""
-LINES_MAX, BEGINNING = 24, 6
-"""The maximum number of lines, and the number of opening lines to keep when truncating."""
 
 
 class Sentence(NamedTuple):
@@ -65,12 +61,8 @@ class Story:
     end: str
 
     def lines(self) -> list[str]:
-        """Return the explanation as lines of text. A long explanation has its middle omitted."""
+        """Return the explanation as lines of text."""
         lines = [str(sentence) for sentence in self.sentences] or ["No steps were needed."]
-        if len(lines) > LINES_MAX:
-            left_out = len(lines) - LINES_MAX + 1
-            gap = f"... {left_out} steps omitted (see the trace) ..."
-            lines[BEGINNING : BEGINNING + left_out] = [gap]
         return [*lines, *([self.end] if self.end else [])]
 
     def __str__(self) -> str:
@@ -206,13 +198,13 @@ class _Explainer:
 
     def _sentence(self, moment: _Moment, restarted: _Moment | None) -> str:
         node = moment.begin.node or ""
-        text = _trigger(moment.begin)
+        text = trigger(moment.begin)
         if moment.begin.kind == "kill":
             self.state_at_crash[node] = moment.before
         elif any(item.kind == "kill" for item in moment.outputs):
             self.state_at_crash[node] = moment.after  # the step's changes may have reached the disk
         if restarted is not None:
-            text += f" and {_trigger(restarted.begin).removeprefix(node).strip()}"
+            text += f" and {trigger(restarted.begin).removeprefix(node).strip()}"
             moment = restarted
         if moment.begin.kind in ("kill", "corrupt_disk"):
             return f"{text}."
@@ -229,7 +221,7 @@ class _Explainer:
         if not clauses:
             return f"{text}."
         ends_with_node = moment.begin.kind == "fire" or moment.begin.data.get("src") == WORLD
-        return f"{text}{', which' if ends_with_node else '. It'} {_and(clauses)}."
+        return f"{text}{', which' if ends_with_node else '. It'} {with_and(clauses)}."
 
     def _changes(self, node: NodeId, moment: _Moment) -> list[str]:
         clauses = []
@@ -252,7 +244,7 @@ class _Explainer:
             if owner == node and not equal(moment.before.get(name), moment.after.get(name)):
                 self.forgotten[owner, name] = self.changes.pop((owner, name))
                 lost.append(f"step #{seq} (“{words}”)")
-        return [f"has forgotten {_and(lost)}"] if lost else []
+        return [f"has forgotten {with_and(lost)}"] if lost else []
 
     def _notes(self, moment: _Moment) -> list[str]:
         if moment.nodes is not None and type(moment.nodes[1]).in_words is not Node.in_words:
@@ -272,7 +264,7 @@ class _Explainer:
                 to[type(item.data["msg"]).__name__].append(item.data["dst"])
             elif item.kind == "return":
                 clauses.append(_result(item.data["outcome"], item.data["value"]))
-        return [*(f"sends {kind} to {_and(dsts)}" for kind, dsts in to.items()), *clauses]
+        return [*(f"sends {kind} to {with_and(dsts)}" for kind, dsts in to.items()), *clauses]
 
 
 def _result(outcome: str, value: Any) -> str:
@@ -294,7 +286,8 @@ def _is_input(event: TraceEvent) -> bool:
     return event.kind == "restart" or (event.kind in STEPS and not is_restart)
 
 
-def _trigger(event: TraceEvent) -> str:
+def trigger(event: TraceEvent, most: int = WORDS_MAX) -> str:
+    """Describe the input of a step, using at most `most` characters for a message."""
     node, data = event.node, event.data
     match event.kind:
         case "kill":
@@ -310,7 +303,7 @@ def _trigger(event: TraceEvent) -> str:
     if data["src"] == WORLD:
         operation = msg.operation if isinstance(msg, Invoke) else msg
         return f"A user submits {in_short(operation)} to {node}"
-    return f"{node} receives {in_short(msg)} from {data['src']}"
+    return f"{node} receives {in_short(msg, most=most)} from {data['src']}"
 
 
 def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
@@ -322,56 +315,7 @@ def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
             return words
         if name not in after._durable and isinstance(new, (dict, list, set, tuple)):
             return ""  # skip volatile collections, whose effects show up in later steps
-    if equal(new, old):
-        return ""
-    return f"changes {name} from {in_short(old)} to {in_short(new)}"
-
-
-def in_short(value: Any, *, exact: bool = False, most: int = WORDS_MAX) -> str:
-    """Format a value compactly, using its class's `__str__` if it defines one.
-
-    Message fields that have their default value are omitted.
-
-    Args:
-        value: The value to format.
-        exact: Distinguish tuples and sets from lists. By default they all use square brackets.
-        most: The maximum length in characters. Longer results are truncated.
-    """
-    text = _format(value, exact)
-    return text if len(text) <= most else text[: most - 1] + "…"
-
-
-def _format(value: Any, exact: bool) -> str:
-    kind: Any = type(value)
-    if (is_dataclass(value) or hasattr(value, "_fields")) and "__str__" in vars(kind):
-        return str(value)
-    if is_dataclass(value):
-        named = ((f.name, getattr(value, f.name), f.default) for f in fields(value))
-        shown = [(name, item) for name, item, default in named if item != default]
-        return f"{kind.__name__}({_named(shown, exact)})"
-    if hasattr(value, "_fields"):
-        # Omit default values, so that more of a log fits on a line. Omit None too, because a value
-        # loaded from a file may have a placeholder class that doesn't know its defaults.
-        defaults = value._field_defaults.items()
-        given = value._asdict().items()
-        shown = [pair for pair in given if pair not in defaults and pair[1] is not None]
-        return f"{kind.__name__}({_named(shown, exact)})"
-    if kind in (tuple, list, set, frozenset):
-        if kind in (set, frozenset):
-            value = sorted(value, key=sort_key)
-        inner = ", ".join(_format(item, exact) for item in value)
-        if exact and kind in (set, frozenset):
-            return f"{{{inner}}}" if inner else "set()"
-        return f"({inner}{',' * (len(value) == 1)})" if exact and kind is tuple else f"[{inner}]"
-    return repr(value)
-
-
-def _named(items: Iterable[tuple[str, Any]], exact: bool) -> str:
-    return ", ".join(f"{name}={_format(value, exact)}" for name, value in items)
-
-
-def _and(words: Sequence[str]) -> str:
-    return " and ".join([", ".join(words[:-1]), words[-1]] if len(words) > 1 else words)
+    return with_and(describe_change(name, old, new))
 
 
 def _write(fields: dict[str, Any], outputs: Iterable[TraceEvent]) -> None:

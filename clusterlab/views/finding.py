@@ -13,8 +13,9 @@ from clusterlab.core.errors import UnknownName
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
+from clusterlab.replay.changes import in_short
 from clusterlab.replay.follow import Walk
-from clusterlab.replay.story import Story, in_short, tell
+from clusterlab.replay.story import Story, tell
 
 FIELDS_MAX = 4
 """The maximum number of fields that are shown with a violation."""

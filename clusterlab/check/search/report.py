@@ -9,9 +9,11 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.state_graph import StateGraph
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import count_of
+from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
 from clusterlab.replay.story import Story, tell
 
 PROGRESS_S = 1.0
@@ -144,6 +146,28 @@ class Report:
         """Return a step-by-step explanation of the path."""
         name = self.property if self.verdict == "violated" else None
         return tell(self.trace or Trace(), self.nodes, property=name, explanation=self.explanation)
+
+    def diagnose(self) -> Diagnosis:
+        """Explain the counterexample, and which steps and lines are suspect.
+
+        Raises:
+            ScenarioError: If no property was violated.
+        """
+        if self.verdict != "violated" or self.trace is None:
+            raise ScenarioError(
+                "This report has no counterexample to diagnose. Print the report to see its result."
+            )
+        summary = summary_of(self.property or "", self.explanation)
+        return diagnose_trace(self.trace, self.nodes, summary, title="Shortest counterexample")
+
+    def require(self) -> None:
+        """Raise AssertionError with the whole report unless the check passed. Use this in tests."""
+        __tracebackhide__ = True  # pytest then points to the caller
+        if self.verdict == "violated" and self.trace is not None:
+            problems = (f"Hygiene problem: {sentence}" for sentence in self.hygiene)
+            raise AssertionError("\n".join([str(self.diagnose()), *problems]))
+        if not self.ok:
+            raise AssertionError(str(self))
 
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:

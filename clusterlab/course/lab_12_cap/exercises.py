@@ -20,7 +20,7 @@ from clusterlab.protocols.client import Client
 from clusterlab.protocols.convergent import ConvergentStore, Registers
 from clusterlab.protocols.dynamo import Version
 from clusterlab.protocols.dynamo.versions import descends, merged
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 
 def _version(value: str, client: NodeId, *vector: tuple[NodeId, int]) -> Version:

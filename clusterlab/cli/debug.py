@@ -1,0 +1,72 @@
+"""The `clusterlab debug` command."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+
+from clusterlab.cli.exit_codes import FAILED
+from clusterlab.cli.validation import require_positive
+
+SUMMARY = "explain a failing seed, or replay one of its steps in the debugger"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the command's arguments."""
+    parser.epilog = "The exit code is 1 if the seed violates a property, and 0 otherwise."
+    parser.add_argument("what", help="the protocol, class or Trial that you passed to `check`")
+    parser.add_argument("--seed", type=int, required=True, metavar="K", help="the failing seed")
+    parser.add_argument(
+        "--step",
+        type=int,
+        metavar="N",
+        help="replay step N of the report in pdb, instead of printing the report",
+    )
+    parser.add_argument(
+        "--shrink-steps",
+        type=int,
+        metavar="N",
+        help="the number of steps to simulate while shrinking; more can give a shorter report",
+    )
+    parser.add_argument("--like", metavar="NAME", help="the same as for `check`")
+    parser.add_argument("--nodes", type=int, metavar="N", help="the same as for `check`")
+
+
+def target_arguments(options: argparse.Namespace) -> list[str]:
+    """Return the command-line arguments that select the trials."""
+    like = [] if options.like is None else ["--like", options.like]
+    nodes = [] if options.nodes is None else ["--nodes", str(options.nodes)]
+    return [options.what, *like, *nodes]
+
+
+def run(options: argparse.Namespace) -> int:
+    """Rerun and shrink the seed, and then print the report or start the debugger."""
+    from clusterlab.fuzz import spread, targets
+    from clusterlab.fuzz.diagnosis import command_for, diagnose
+    from clusterlab.fuzz.minimize import STEPS_MAX
+    from clusterlab.replay.story import trigger
+
+    require_positive("--step", options.step)
+    require_positive("--shrink-steps", options.shrink_steps)
+    trial = spread.trial_of(targets.find(options.what, options.like, options.nodes), options.seed)
+    failure = trial.run(options.seed)
+    if failure.ok:
+        sys.stdout.write(
+            f"Seed {options.seed} violates no property, so there is nothing to debug.\n"
+        )
+        return 0
+    sys.stderr.write(f"Shrinking seed {options.seed}...\n")
+    steps_max = options.shrink_steps or STEPS_MAX
+    command = command_for(target_arguments(options), options.seed, steps_max)
+    diagnosis = diagnose(trial, failure, steps_max=steps_max, command=command)
+    if options.step is None:
+        sys.stdout.write(f"{diagnosis}\n")
+        return FAILED
+    step = diagnosis.step(options.step)
+    sys.stdout.write(f"Step {step.number}: {trigger(step.event)}.\n")
+    if step.input is not None:
+        sys.stdout.write(
+            "Type n for the next line, s to step in, p EXPRESSION to print, q to quit.\n"
+        )
+    step.debug()
+    return FAILED

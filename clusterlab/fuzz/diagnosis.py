@@ -1,0 +1,100 @@
+"""Shrinks a failing fuzz run and explains it. `replay/diagnosis.py` writes the report."""
+
+import shlex
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import chain
+from math import inf
+
+from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.core.errors import is_own
+from clusterlab.core.history import History
+from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, shortest
+from clusterlab.fuzz.reduction import Say
+from clusterlab.fuzz.trial import SeedRun, Trial
+from clusterlab.histories.linearizability import check_linearizability
+from clusterlab.histories.verdict import count_of
+from clusterlab.replay.changes import in_short
+from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
+
+__all__ = ["Diagnosis", "command_for", "debug_command", "diagnose"]
+
+
+def diagnose(
+    trial: Trial,
+    run: SeedRun,
+    *,
+    steps_max: float = STEPS_MAX,
+    shrink_s: float = inf,
+    command: str = "",
+    say: Say = lambda _: None,
+) -> Diagnosis:
+    """Shrink a failing run, and explain where it went wrong.
+
+    Unless you set `shrink_s`, the result is the same on every machine.
+
+    Args:
+        trial: The trial that was fuzzed.
+        run: The failing run, such as `report.run` or `trial.run(seed)`.
+        steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
+        shrink_s: An additional limit on shrinking, in seconds of CPU time.
+        command: The shell command that prints this diagnosis again. The report shows it, followed
+            by `--step N`.
+        say: A function that receives a progress message after each stage.
+
+    Returns:
+        A `Diagnosis`. Print it for the whole report.
+
+    Raises:
+        ScenarioError: If the run didn't fail.
+    """
+    small = shortest(trial, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
+    nodes = list(chain(*trial.cluster(run.seed)))
+    if isinstance(small, FewestFaults):
+        name, _, explanation = small.explanation.partition(": ")
+        faults = [
+            f"Faults in seed {run.seed} (shrunk from {small.of} to {len(small.schedule)}):",
+            *(f"{at_ms:>8.0f} ms  {in_short(fault)}" for at_ms, fault in small.schedule),
+            f"Then the network heals, and all but at most {trial.spare} servers are up (`spare`).",
+        ]
+        found = diagnose_stall(
+            small.trace, nodes, summary_of(name, explanation), small.end_ms, faults
+        )
+        return replace(found, command=command)
+    explanation, wrong_return = small.explanation, None
+    if small.property == LINEARIZABLE and trial.spec is not None:
+        verdict = check_linearizability(History.of(small.trace), trial.spec)
+        if (misfit := verdict.misfit) is not None:
+            wrong_return = misfit.return_seq
+            explanation = (
+                f"{misfit.client} received {misfit.value!r} for {misfit.call!r}, but after the "
+                f"other operations, the result should be {verdict.instead!r}"
+            )
+    limit = ", until the limit was reached" if small.cut_short else ""
+    title = (
+        f"Counterexample ({count_of(len(small.path), 'step')}, shrunk from {small.of:,} in seed "
+        f"{run.seed}{limit}; messages that never arrive are not shown)"
+    )
+    summary = summary_of(small.property, explanation)
+    found = diagnose_trace(small.trace, nodes, summary, title=title, wrong_return=wrong_return)
+    return replace(found, command=command)
+
+
+def debug_command(trials: Sequence[Trial], seed: int, steps_max: float = STEPS_MAX) -> str:
+    """Return the `clusterlab debug` command for a seed, or "" if no module names these trials."""
+    for name, module in sorted(sys.modules.copy().items()):
+        file = getattr(module, "__dict__", {}).get("__file__")
+        if name == "__main__" or not isinstance(file, str) or not is_own(file):
+            continue
+        for variable, value in vars(module).items():
+            found = value if type(value) is tuple else (value,)
+            if list(map(id, found)) == list(map(id, trials)):
+                return command_for([f"{name}:{variable}"], seed, steps_max)
+    return ""
+
+
+def command_for(target: Sequence[str], seed: int, steps_max: float = STEPS_MAX) -> str:
+    """Return the `clusterlab debug` command for a target's arguments and a seed."""
+    limit = [] if steps_max == STEPS_MAX else ["--shrink-steps", str(int(min(steps_max, 1e15)))]
+    return shlex.join(["clusterlab", "debug", *target, "--seed", str(seed), *limit])

@@ -1,0 +1,161 @@
+"""Describe values, and the changes between two values, in few words."""
+
+from collections import deque
+from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import fields, is_dataclass
+from typing import Any
+
+from clusterlab.core.node import Node
+from clusterlab.core.values import equal, sort_key
+
+WORDS_MAX = 100
+"""The maximum length of a value in a sentence, in characters."""
+ITEMS_MAX = 3
+"""The maximum number of items to list. Any others are only counted."""
+SMALL = 30
+"""A record that fits into this many characters is shown whole, rather than field by field."""
+
+
+def describe_change(name: str, old: Any, new: Any) -> list[str]:
+    """Describe how the value of a field changed, as a list of verb phrases.
+
+    >>> describe_change("log", ["a", "b", "c"], ["a", "x"])
+    ["truncates 2 entries from log ('b' and 'c')", "appends 'x' to log"]
+    >>> describe_change("kv", {"x": 1}, {"x": 1, "y": 2})
+    ["sets kv['y'] to 2"]
+    """
+    if equal(old, new):
+        return []
+    found: list[str] = []
+    if isinstance(old, Mapping) and isinstance(new, Mapping):
+        found = _mapping_change(name, old, new)
+    elif isinstance(old, AbstractSet) and isinstance(new, AbstractSet):
+        removed, added = sorted(old - new, key=sort_key), sorted(new - old, key=sort_key)
+        found = [f"removes {_items(removed)} from {name}"] if removed else []
+        found += [f"adds {_items(added)} to {name}"] if added else []
+    elif type(old) is type(new) and _is_collection(old, new):
+        found = _sequence_change(name, list(old), list(new))
+    elif type(old) is type(new) and max(len(in_short(old)), len(in_short(new))) > SMALL:
+        before, after = parts_of(old), parts_of(new)
+        for part, value in after.items():
+            found += describe_change(f"{name}.{part}", before[part], value)
+    return found or [f"changes {name} from {in_short(old)} to {in_short(new)}"]
+
+
+def parts_of(record: Any) -> dict[str, Any]:
+    """Return the fields of a node, a dataclass or a NamedTuple. Other values have none."""
+    if isinstance(record, Node):
+        return record.state()
+    if is_dataclass(record):
+        return {field.name: getattr(record, field.name) for field in fields(record)}
+    return dict(record._asdict()) if hasattr(record, "_asdict") else {}
+
+
+def _is_collection(old: Any, new: Any) -> bool:
+    """Whether two values are lists of items, as opposed to short tuples such as ballots."""
+    if type(old) is tuple:
+        return len(old) != len(new) or len(in_short(new)) > SMALL
+    return type(old) in (list, deque)
+
+
+def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -> list[str]:
+    removed = [key for key in old if key not in new]
+    found = [f"removes {_items(removed)} from {name}"] if removed else []
+    for key, value in new.items():
+        item = f"{name}[{in_short(key, exact=True)}]"
+        if key in old:
+            found += describe_change(item, old[key], value)
+        else:
+            found.append(f"sets {item} to {in_short(value)}")
+    return _at_most(found, name)
+
+
+def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
+    kept = common_prefix(old, new)
+    if kept < min(len(old), len(new)):
+        dropped = next((n for n in range(1, len(old)) if _begins_with(new, old, n)), 0)
+        if dropped and not kept:
+            rest = new[len(old) - dropped :]
+            front = f"removes the first {_entries(dropped)} from {name}"
+            return [front, *([f"appends {_items(rest)} to {name}"] if rest else [])]
+        if len(old) == len(new) and (equal(old[-1], new[-1]) or kept == len(old) - 1):
+            pairs = enumerate(zip(old, new, strict=True))
+            found = [text for at, pair in pairs for text in describe_change(f"{name}[{at}]", *pair)]
+            return _at_most(found, name)
+    removed, added = old[kept:], new[kept:]
+    found = [f"truncates {_entries(len(removed))} from {name} ({_items(removed)})"] * bool(removed)
+    return found + [f"appends {_items(added)} to {name}"] * bool(added)
+
+
+def common_prefix(one: Sequence[Any], other: Sequence[Any]) -> int:
+    """Return the number of items at the front of two sequences that are equal."""
+    pairs = enumerate(zip(one, other, strict=False))
+    return next((at for at, pair in pairs if not equal(*pair)), min(len(one), len(other)))
+
+
+def _begins_with(new: list[Any], old: list[Any], dropped: int) -> bool:
+    return equal(new[0], old[dropped]) and equal(new[: len(old) - dropped], old[dropped:])
+
+
+def _entries(count: int) -> str:
+    return "1 entry" if count == 1 else f"{count} entries"
+
+
+def _items(items: Sequence[Any]) -> str:
+    more = [f"{len(items) - ITEMS_MAX} more"] if len(items) > ITEMS_MAX else []
+    return with_and([*map(in_short, items[:ITEMS_MAX]), *more])
+
+
+def _at_most(phrases: list[str], name: str) -> list[str]:
+    if len(phrases) <= 2 * ITEMS_MAX:
+        return phrases
+    return [*phrases[:ITEMS_MAX], f"makes {len(phrases) - ITEMS_MAX} more changes to {name}"]
+
+
+def in_short(value: Any, *, exact: bool = False, most: int = WORDS_MAX) -> str:
+    """Format a value compactly, using its class's `__str__` if it defines one.
+
+    Message fields that have their default value are omitted.
+
+    Args:
+        value: The value to format.
+        exact: Distinguish tuples and sets from lists. By default they all use square brackets.
+        most: The maximum length in characters. Longer results are truncated.
+    """
+    text = _format(value, exact)
+    return text if len(text) <= most else text[: most - 1] + "…"
+
+
+def _format(value: Any, exact: bool) -> str:
+    kind: Any = type(value)
+    if (is_dataclass(value) or hasattr(value, "_fields")) and "__str__" in vars(kind):
+        return str(value)
+    if is_dataclass(value):
+        named = ((f.name, getattr(value, f.name), f.default) for f in fields(value))
+        shown = [(name, item) for name, item, default in named if item != default]
+        return f"{kind.__name__}({_named(shown, exact)})"
+    if hasattr(value, "_fields"):
+        # Omit default values, so that more of a log fits on a line. Omit None too, because a value
+        # loaded from a file may have a placeholder class that doesn't know its defaults.
+        defaults = value._field_defaults.items()
+        given = value._asdict().items()
+        shown = [pair for pair in given if pair not in defaults and pair[1] is not None]
+        return f"{kind.__name__}({_named(shown, exact)})"
+    if kind in (tuple, list, set, frozenset):
+        if kind in (set, frozenset):
+            value = sorted(value, key=sort_key)
+        inner = ", ".join(_format(item, exact) for item in value)
+        if exact and kind in (set, frozenset):
+            return f"{{{inner}}}" if inner else "set()"
+        return f"({inner}{',' * (len(value) == 1)})" if exact and kind is tuple else f"[{inner}]"
+    return repr(value)
+
+
+def _named(items: Iterable[tuple[str, Any]], exact: bool) -> str:
+    return ", ".join(f"{name}={_format(value, exact)}" for name, value in items)
+
+
+def with_and(words: Sequence[str]) -> str:
+    """Join words as in "a, b and c"."""
+    return " and ".join([", ".join(words[:-1]), words[-1]] if len(words) > 1 else words)

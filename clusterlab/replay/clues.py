@@ -1,0 +1,204 @@
+"""Look for the steps of a failing run that are most likely to contain the bug.
+
+A violation often shows up long after the mistake that caused it. The rules here recognize common
+mistakes in any protocol: acting on a stale or duplicate message, forgetting state in a crash, and
+raising an exception. `log_clues.py` adds rules for replicated logs. The rules are heuristics. They
+decide only where a report points, and never whether a run fails.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from enum import IntEnum
+from typing import Any, NamedTuple
+
+from clusterlab.core.errors import NodeError
+from clusterlab.core.node import WORLD, Effect, Node, NodeId, Send
+from clusterlab.core.replica import EPOCH_WORDS
+from clusterlab.core.values import equal
+from clusterlab.replay.changes import in_short, parts_of, with_and
+from clusterlab.replay.replicas import fields_behind, replica_of
+from clusterlab.replay.steps import RecordedStep
+
+LOOKAHEAD = 40
+"""The number of a node's steps after a restart in which to look for the effect of a lost field."""
+
+
+class Weight(IntEnum):
+    """How strongly a clue points to the bug. Lower values are reported first."""
+
+    WRONG = 0
+    """Correct protocols almost never do this."""
+    SUSPICIOUS = 1
+    RELATED = 2
+    """The step led to the violation, or to another clue."""
+    UNUSUAL = 3
+    """Correct protocols do this too, but it is easy to get wrong."""
+
+
+class Clue(NamedTuple):
+    """A reason to suspect a step."""
+
+    weight: Weight
+    step: RecordedStep
+    reason: str
+    fields: frozenset[str] | None = None
+    """The fields whose changes are suspect. With None, all changes and messages are suspect."""
+    declared: str | None = None
+    """A field whose declaration is suspect."""
+
+
+def changed_fields(old: Node, new: Node) -> list[str]:
+    """Return the names of the fields that differ between two states of a node."""
+    names = old._durable + old._volatile
+    return [name for name in names if not equal(getattr(old, name), getattr(new, name))]
+
+
+def is_less(one: Any, other: Any) -> bool:
+    """Whether two values can be compared, and the first is less than the second."""
+    try:
+        return bool(one < other)
+    except TypeError:
+        return False
+
+
+def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
+    """Yield the clues that apply to any protocol."""
+    clients = {step.node for step in steps if step.outputs_of("invoke")}
+    received: dict[tuple[Any, ...], RecordedStep] = {}
+    newest: dict[tuple[Any, ...], RecordedStep] = {}
+    for at, step in enumerate(steps):
+        for error in step.outputs_of("error"):
+            reason = (
+                error["error"].split(" while ")[0].removeprefix(f"{type(step.before).__name__} ")
+            )
+            yield Clue(Weight.WRONG, step, reason.rstrip("."), frozenset())
+        if step.event.kind == "restart" and step.event.data["disk"] == "keep":
+            later = [other for other in steps[at + 1 :] if other.node == step.node]
+            yield from _lost_fields(step, later[:LOOKAHEAD], clients)
+        if step.origin is None or step.message is None:
+            continue
+        link = step.src, step.node, type(step.message)
+        first = received.setdefault((*link, step.message), step)
+        previous = newest.setdefault(link, step)
+        changed = changed_fields(step.before, step.after)
+        if changed:
+            yield from _stale_message(step, changed)
+        what = f"{step.node} changes {with_and(changed)} because of a {type(step.message).__name__}"
+        if changed and first is not step:
+            reason = f"{what} that it already received in step {first.number}"
+            is_duplicate = first.origin is step.origin
+            yield Clue(Weight.RELATED if is_duplicate else Weight.UNUSUAL, step, reason)
+        elif previous.origin is None or previous.origin.number <= step.origin.number:
+            newest[link] = step
+        elif changed:
+            reason = f"{what} that is older than the one it received in step {previous.number}"
+            yield Clue(Weight.RELATED, step, reason)
+
+
+def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
+    """Report a node that acts on a message from an earlier epoch, or on an outdated reply."""
+    replica, kind = replica_of(step.before), type(step.message).__name__
+    effect = f"changes {with_and(changed)}"
+    for name, value in parts_of(step.message).items():
+        if name in EPOCH_WORDS:
+            own = replica.epoch if replica is not None else getattr(step.before, name, None)
+            if is_less(value, own):
+                reason = (
+                    f"{step.node} is already in {name} {in_short(own)}, but it acts on a {kind} "
+                    f"from {name} {in_short(value)} and {effect}"
+                )
+                yield Clue(Weight.WRONG, step, reason, frozenset(changed))
+                return
+    answer = step.origin
+    if answer is None or answer.message is None or replica_of(answer.before) is None:
+        return
+    request, now = answer.origin, replica_of(step.after)
+    if replica is None or now is None or request is None or request.node != step.node:
+        return
+    then = replica_of(request.after)
+    if then is not None and is_less(then.epoch, replica.epoch) and now.epoch == replica.epoch:
+        reason = (
+            f"{step.node} is in epoch {in_short(replica.epoch)} and {effect}, but this {kind} "
+            f"answers a message that it sent in epoch {in_short(then.epoch)} (step "
+            f"{request.number})"
+        )
+        yield Clue(Weight.RELATED, step, reason, frozenset(changed))
+
+
+def _lost_fields(
+    step: RecordedStep, later: list[RecordedStep], clients: set[NodeId]
+) -> Iterator[Clue]:
+    """Report each field that a restart lost, if the old value would have changed a decision."""
+    if step.origin is None:
+        return
+    old = step.origin.after
+    expected = fields_behind(old, step.after, lambda r: (r.role, r.commit_index))
+    for name in changed_fields(old, step.after):
+        value = getattr(old, name)
+        for other in later if name not in expected else ():
+            if other.input is None:
+                break
+            if difference := _decides_differently(other, name, value, clients):
+                reason = (
+                    f"{step.node} restarts and loses {name} = {in_short(value)}. With that value, "
+                    f"it would have {difference} in step {other.number}"
+                )
+                weight = (
+                    Weight.RELATED if isinstance(value, list | dict | set) else Weight.SUSPICIOUS
+                )
+                yield Clue(weight, step, reason, frozenset([name]), name)
+                break
+            if name in changed_fields(other.before, other.after):
+                break
+
+
+def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set[NodeId]) -> str:
+    """Rerun a step with another value in one field, and describe a different decision, if any."""
+    node = step.before.copy()
+    setattr(node, name, value)
+    with suppress(NodeError):
+        actual, imagined = (
+            _sends(step.run().effects, clients),
+            _sends(step.run(node).effects, clients),
+        )
+        if list(map(_decision, actual)) != list(map(_decision, imagined)):
+            extra = [send for send in imagined if send not in actual]
+            send = (
+                extra[0]
+                if extra
+                else next(s for s in actual if s not in imagined[: len(actual) - 1])
+            )
+            return f"{'sent' if extra else 'not sent'} {in_short(send.msg)} to {send.dst}"
+    return ""
+
+
+def _sends(effects: Sequence[Effect], clients: set[NodeId]) -> list[Send]:
+    return [e for e in effects if isinstance(e, Send) and e.dst not in {WORLD, *clients}]
+
+
+def _decision(send: Send) -> tuple[Any, ...]:
+    """The parts of a message that express a decision: its class, its flags and its gaps."""
+    values = parts_of(send.msg).values()
+    return send.dst, type(send.msg), [v if isinstance(v, bool) else v in (None, ()) for v in values]
+
+
+def wrong_result_clues(steps: Sequence[RecordedStep], return_seq: int) -> Iterator[Clue]:
+    """Yield the steps behind an operation's wrong result, given the seq of its `return` event."""
+    last = next(s for s in steps if any(event.seq == return_seq for event in s.outputs))
+    value = in_short(last.outputs_of("return")[0]["value"])
+    source = last.origin if last.message is not None else None
+    if source is None:
+        yield Clue(Weight.SUSPICIOUS, last, f"{last.node} returns the wrong result, {value}")
+        return
+    own = [s for s in steps[: steps.index(last)] if s.node == last.node and s.outputs_of("invoke")]
+    if own and source.number < own[-1].number:
+        reason = (
+            f"{last.node} accepts a reply that was sent in step {source.number}, before the "
+            f"operation began in step {own[-1].number}"
+        )
+        yield Clue(Weight.WRONG, last, reason)
+    reason = (
+        f"{source.node} sends the reply that makes {last.node} return the wrong result, {value}"
+    )
+    yield Clue(Weight.SUSPICIOUS, source, reason)
+    yield Clue(Weight.UNUSUAL, last, f"{last.node} returns the wrong result, {value}")

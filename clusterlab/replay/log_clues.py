@@ -1,0 +1,253 @@
+"""Clues for protocols that elect a leader or replicate a log. See `clues.py`."""
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from typing import Any
+
+from clusterlab.core.node import Node, NodeId
+from clusterlab.core.quorum import majority
+from clusterlab.core.values import equal
+from clusterlab.replay.changes import describe_change, in_short, parts_of, with_and
+from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
+from clusterlab.replay.replicas import Replica, fields_behind, replica_of
+from clusterlab.replay.steps import RecordedStep
+
+
+def log_clues(steps: Sequence[RecordedStep], nodes: Sequence[Node]) -> Iterator[Clue]:
+    """Yield the clues for each replication group. `nodes` must include the idle servers."""
+    replicas = filter(None, map(replica_of, nodes))
+    for group, size in Counter(replica.group for replica in replicas).items():
+        detective = _Group(size)
+        for step in steps:
+            restarts = step.event.kind == "restart" and step.origin is not None
+            previous = step.origin.after if restarts and step.origin else step.before
+            old, new = replica_of(previous), replica_of(step.after)
+            if old is not None and new is not None and new.group == group:
+                yield from detective.examine(step, old, new)
+        yield from detective.divergence()
+
+
+class _Group:
+    """Follows the replicas of one group through a run."""
+
+    def __init__(self, size: int) -> None:
+        self.size = size
+        self.now: dict[NodeId, Replica] = {}
+        self.holders: dict[tuple[int, Hashable], set[NodeId]] = defaultdict(set)
+        """For each index and command, the nodes that have ever stored it."""
+        self.committed: dict[int, tuple[Hashable, RecordedStep]] = {}
+        self.elections: dict[str, tuple[NodeId, list[RecordedStep]]] = {}
+        """For each epoch, its first leader and the steps that sent the votes for that leader."""
+        self.heard: dict[NodeId, list[RecordedStep]] = defaultdict(list)
+        """The messages that each node has received from other replicas in its current epoch."""
+        self.progress: list[tuple[RecordedStep, int]] = []
+        """The steps after which a node had a new commit index, with that index."""
+        self.unrelated: set[str] = set()
+        """The fields that have changed without the commit index."""
+
+    def examine(self, step: RecordedStep, old: Replica, new: Replica) -> Iterator[Clue]:
+        """Yield the clues for the next step, in which the node went from `old` to `new`."""
+        self.step, self.old, self.new = step, old, new
+        self.now[step.node] = new
+        for index in new.log or ():
+            self.holders[index, new.command(index)].add(step.node)
+        if old.epoch != new.epoch or step.event.kind == "restart":
+            self.heard[step.node] = []
+        if step.src in self.now:
+            self.heard[step.node].append(step)
+        if old.commit_index != new.commit_index:
+            self.progress.append((step, new.commit_index))
+        elif step.event.kind != "restart":
+            self.unrelated.update(changed_fields(step.before, step.after))
+        if step.event.kind == "restart":
+            yield from self._restart()
+        elif step.number:
+            yield from self._epoch()
+            if new.leads and not old.leads:
+                yield from self._election()
+            if old.log is not None and new.log is not None:
+                yield from self._removed()
+                yield from self._stored()
+                yield from self._commit()
+
+    def _clue(self, weight: Weight, reason: str, aspect: Callable[[Replica], Any]) -> Clue:
+        step = self.step
+        fields = fields_behind(step.before, step.after, aspect)
+        return Clue(weight, step, f"{step.node} {reason}", fields or None)
+
+    def _restart(self) -> Iterator[Clue]:
+        step, old, new = self.step, self.old, self.new
+        if new.role == "recovering" or step.event.data["disk"] != "keep" or step.origin is None:
+            return
+        lost = [i for i in old.log or () if i > new.snapshot_index and new.command(i) is None]
+        losses: list[tuple[bool, str, Callable[[Replica], Any]]] = [
+            (is_less(new.epoch, old.epoch), f"its epoch, {in_short(old.epoch)}", lambda r: r.epoch),
+            (bool(lost), f"log entry {min(lost, default=0)}", lambda r: r.log),
+        ]
+        for is_lost, what, aspect in losses:
+            names = fields_behind(step.origin.after, step.after, aspect) if is_lost else ()
+            for name in sorted(names):
+                reason = f"{step.node} restarts and loses {what}"
+                yield Clue(Weight.SUSPICIOUS, step, reason, frozenset([name]), name)
+
+    def _epoch(self) -> Iterator[Clue]:
+        old, new = self.old, self.new
+        change = f"from epoch {in_short(old.epoch)} to epoch {in_short(new.epoch)}"
+        if is_less(new.epoch, old.epoch):
+            yield self._clue(Weight.WRONG, f"goes back {change}", lambda r: r.epoch)
+        elif old.leads and new.leads and old.epoch != new.epoch:
+            reason = f"moves {change}, and remains the leader without an election"
+            yield self._clue(Weight.WRONG, reason, lambda r: r.epoch)
+
+    def _election(self) -> Iterator[Clue]:
+        step, new = self.step, self.new
+        epoch, kind = in_short(new.epoch), type(step.message)
+        counted = {s.src: s for s in self.heard[step.node] if type(s.message) is kind}
+        votes = [s.origin for s in counted.values() if s.origin and s.origin.node != step.node]
+        leads = f"becomes the leader of epoch {epoch}"
+        if (step.src is None or step.src in self.now) and len(votes) + 1 < majority(self.size):
+            others = with_and([vote.node for vote in votes]) or "no other server"
+            reason = f"{leads} after hearing from {others}, which is no majority of {self.size}"
+            yield self._clue(Weight.WRONG, reason, lambda r: r.role)
+        rival, earlier = self.elections.setdefault(epoch, (step.node, votes))
+        if rival != step.node:
+            supporters = {rival: "itself", **{vote.node: rival for vote in earlier}}
+            for vote in (vote for vote in votes if vote.node in supporters):
+                reason = f"{vote.node} answers {step.node} after supporting {supporters[vote.node]}"
+                yield Clue(
+                    Weight.SUSPICIOUS, vote, f"{reason}, and both become leader in epoch {epoch}"
+                )
+            yield self._clue(
+                Weight.SUSPICIOUS, f"{leads}, which {rival} already led", lambda r: r.role
+            )
+        yield from self._incomplete_leader(votes)
+
+    def _incomplete_leader(self, votes: list[RecordedStep]) -> Iterator[Clue]:
+        step, new = self.step, self.new
+        for index, (command, source) in self.committed.items():
+            then = replica_of(source.after)
+            if index <= new.snapshot_index or new.command(index) == command:
+                continue
+            if then is not None and is_less(new.epoch, then.epoch):
+                continue
+            entry = f"entry {index}, which {source.node} committed in step {source.number}"
+            # If votes carry logs, as in Paxos, the new leader merges them. In Raft, voters refuse.
+            merges = any(
+                isinstance(v, tuple | list | dict) for v in parts_of(step.message).values()
+            )
+            for vote in votes:
+                voter = replica_of(vote.before)
+                if voter and (voter.command(index) == command or index <= voter.snapshot_index):
+                    reason = f"{vote.node} supports {step.node}, although {step.node} lacks {entry}"
+                    yield Clue(Weight.RELATED if merges else Weight.SUSPICIOUS, vote, reason)
+            reason = f"becomes the leader without {entry}"
+            yield self._clue(Weight.SUSPICIOUS, reason, lambda r: (r.role, r.log))
+            return
+
+    def _removed(self) -> Iterator[Clue]:
+        old, new = self.old, self.new
+        kept = range(new.snapshot_index + 1, max(old.log or [0]) + 1)
+        gone = [i for i in kept if old.command(i) not in (None, new.command(i))]
+        leader = self._sender()
+        for index in gone:
+            command, source = self.committed.get(index, (None, self.step))
+            if leader is not None and self._leader_has(index, old):
+                reason = f"removes entry {index}, although it matches the log of its leader"
+                yield self._clue(Weight.WRONG, reason, lambda r: r.log)
+                return
+            if command == old.command(index):
+                reason = (
+                    f"removes entry {index}, which {source.node} committed in step {source.number}"
+                )
+                yield self._clue(Weight.SUSPICIOUS, reason, lambda r: r.log)
+                return
+
+    def _sender(self) -> Replica | None:
+        """The state of the message's sender when it sent the message, if it was a leader."""
+        origin = self.step.origin if self.step.message is not None else None
+        sender = replica_of(origin.after) if origin is not None else None
+        return sender if sender is not None and sender.leads and sender.log is not None else None
+
+    def _leader_has(self, index: int, replica: Replica) -> bool:
+        leader = self.now.get(self.step.src or "")
+        if leader is None or leader.epoch != replica.epoch:
+            return False
+        return equal((leader.log or {}).get(index), (replica.log or {})[index])
+
+    def _stored(self) -> Iterator[Clue]:
+        old, new, leader = self.old, self.new, self._sender()
+        stored = [i for i in new.log or () if new.command(i) != old.command(i)]
+        if leader is None or not stored:
+            return
+        for index in range(new.snapshot_index + 1, max(stored) + 1):
+            if None in (new.command(index), leader.command(index)):
+                continue
+            if new.command(index) != leader.command(index):
+                weight = Weight.WRONG if index in stored else Weight.SUSPICIOUS
+                reason = (
+                    f"stores entry {max(stored)} from {self.step.src}, but afterwards their logs "
+                    f"differ at index {index}"
+                )
+                yield self._clue(weight, reason, lambda r: r.log)
+                return
+
+    def _commit(self) -> Iterator[Clue]:
+        step, old, new = self.step, self.old, self.new
+        if new.commit_index < old.commit_index:
+            reason = f"lowers its commit index from {old.commit_index} to {new.commit_index}"
+            yield self._clue(Weight.SUSPICIOUS, reason, lambda r: r.commit_index)
+        problems = []
+        for index in range(old.commit_index + 1, new.commit_index + 1):
+            command = new.command(index) or (old.command(index) if new.leads else None)
+            if command is not None:
+                problems.append(self._commit_problem(index, command))
+            elif index > new.snapshot_index:
+                problems.append(
+                    (Weight.SUSPICIOUS, f"commits entry {index}, which it doesn't have")
+                )
+        found = min(filter(None, problems), key=lambda problem: problem[0], default=None)
+        if found is not None:
+            yield self._clue(*found, lambda r: r.commit_index)
+            if found[0] is Weight.WRONG and step.origin is not None:
+                reason = (
+                    f"{step.origin.node} sends the message behind the commit in step {step.number}"
+                )
+                yield Clue(Weight.RELATED, step.origin, reason)
+
+    def _commit_problem(self, index: int, command: Hashable) -> tuple[Weight, str] | None:
+        new, holders = self.new, sorted(self.holders[index, command] | {self.step.node})
+        first, source = self.committed.setdefault(index, (command, self.step))
+        if len(holders) < majority(self.size):
+            who = f"{with_and(holders)} of the {self.size} servers"
+            return Weight.WRONG, f"commits entry {index}, which only {who} ever stored"
+        if first != command:
+            other = f"{source.node} committed another entry there in step {source.number}"
+            return Weight.SUSPICIOUS, f"commits entry {index}, but {other}"
+        decides = source is self.step and index == new.commit_index and new.leads
+        if decides and is_less(new.epoch_at(index), new.epoch):
+            return Weight.SUSPICIOUS, (
+                f"is the leader of epoch {in_short(new.epoch)}, and commits entry {index} from "
+                f"epoch {in_short(new.epoch_at(index))} without an entry of its own epoch"
+            )
+        twins = [i for i, (other, _) in self.committed.items() if other == command and i < index]
+        if twins and command != (None,):
+            return Weight.RELATED, f"commits entry {index}, whose command is also entry {twins[0]}"
+        return None
+
+    def divergence(self) -> Iterator[Clue]:
+        """Report a replica whose data differs from another's at the same commit index."""
+        first: dict[int, RecordedStep] = {}
+        for step, index in self.progress:
+            other = first.setdefault(index, step)
+            for name, value in step.after.state().items():
+                if name in self.unrelated or not isinstance(value, dict) or not index:
+                    continue
+                theirs = getattr(other.after, name, value)
+                if not equal(value, theirs):
+                    reason = (
+                        f"{step.node} reaches commit index {index}, but its {name} differs from "
+                        f"what {other.node} had at that index in step {other.number}. In "
+                        f"comparison, it {with_and(describe_change(name, theirs, value))}"
+                    )
+                    yield Clue(Weight.SUSPICIOUS, step, reason, frozenset([name]))
+                    return

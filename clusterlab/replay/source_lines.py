@@ -1,0 +1,225 @@
+"""Find out which lines of a protocol ran in a step, and what each of those lines did.
+
+The step is rerun with a trace function (`sys.settrace`) that compares the node's fields and its
+outbox before and after every line.
+"""
+
+import ast
+import inspect
+import linecache
+import re
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from types import FrameType
+from typing import Any, NamedTuple
+
+from clusterlab.core.errors import PACKAGE, NodeError, is_own
+from clusterlab.core.node import Node, Send
+from clusterlab.core.values import copy_value, equal
+from clusterlab.replay.changes import in_short
+from clusterlab.replay.steps import RecordedStep
+
+EXECUTIONS_MAX = 2_000
+"""The maximum number of line executions to record for one step."""
+VALUE_MAX, VALUES_MAX = 32, 6
+"""The maximum length of a value that is shown beside a line, and the maximum number of values."""
+
+_CORE = str(Path(PACKAGE, "core"))
+_NAME = re.compile(r"""(?<![\w.'"])(len\()?([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(?![\w.(=]|\s=\s)""")
+
+
+class SourceLine(NamedTuple):
+    """A line of source code."""
+
+    file: str
+    number: int
+    function: str = ""
+
+    @property
+    def text(self) -> str:
+        """The code on the line, with its indentation."""
+        return linecache.getline(self.file, self.number).rstrip()
+
+    def __str__(self) -> str:
+        return f"{Path(self.file).name}:{self.number}"
+
+
+@dataclass
+class ExecutedLine:
+    """A statement that ran during a step. A statement in a loop is listed only once."""
+
+    line: SourceLine
+    last: int
+    """The number of the statement's last line."""
+    call: SourceLine
+    """The `def` line of the function that contains the statement."""
+    values: str = ""
+    """The values of the variables in the statement, just before it ran."""
+    changed: set[str] = field(default_factory=set)
+    """The node's fields that the statement changed."""
+    sent: set[str] = field(default_factory=set)
+    """The names of the message classes that the statement sent."""
+    raised: bool = False
+
+
+def executed_lines(recorded: RecordedStep) -> list[ExecutedLine]:
+    """Rerun a step, and return the protocol's statements in the order in which they first ran."""
+    if recorded.input is None:
+        return []
+    tracer, previous = _Tracer(_files_of(type(recorded.before))), sys.gettrace()
+    sys.settrace(tracer.on_call)
+    try:
+        recorded.run()
+    except NodeError:
+        if tracer.failing is not None:
+            tracer.failing.raised = True
+    finally:
+        sys.settrace(previous)
+    return list(tracer.lines.values())
+
+
+class _Tracer:
+    """Attributes each change and each message to the statement that was running."""
+
+    def __init__(self, files: frozenset[str]) -> None:
+        self.files = files
+        self.lines: dict[SourceLine, ExecutedLine] = {}
+        self.running: list[ExecutedLine | None] = []  # one item for each traced frame
+        self.failing: ExecutedLine | None = None
+        self.node: Node | None = None
+        self.fields: dict[str, Any] = {}
+        self.effects_seen = self.executions = 0
+
+    def on_call(self, frame: FrameType, _: str, __: Any) -> Any:
+        """Decide whether to trace a function."""
+        code = frame.f_code
+        if self.node is None and code.co_name == "react" and code.co_filename.startswith(_CORE):
+            self.node = node = frame.f_locals["node"]
+            self.fields = node.state()
+        is_protocol = code.co_filename in self.files or is_own(code.co_filename)
+        if self.node is None or not is_protocol or code.co_name.startswith(("<", "__")):
+            return None
+        self._attribute()
+        self.running.append(None)
+        return self.on_event
+
+    def on_event(self, frame: FrameType, event: str, _: Any) -> Any:
+        """Record a line, an exception or a return."""
+        self.executions += 1
+        if self.executions < EXECUTIONS_MAX or event == "return":
+            self._attribute()
+        if event == "return":
+            self.running.pop()
+        elif event == "exception":
+            self.failing = self.failing or self.running[-1]
+        elif event == "line":
+            self.failing = None
+            self.running[-1] = self._statement(frame)
+        return self.on_event
+
+    def _statement(self, frame: FrameType) -> ExecutedLine:
+        code = frame.f_code
+        first, last = _statements(code.co_filename).get(frame.f_lineno, (frame.f_lineno,) * 2)
+        line = SourceLine(code.co_filename, first, code.co_name)
+        if line not in self.lines:
+            self.lines[line] = ExecutedLine(line, last, line._replace(number=code.co_firstlineno))
+        executed = self.lines[line]
+        if executed is not self.running[-1] and self.executions < EXECUTIONS_MAX:
+            executed.values = _values(_source(executed), frame)
+        return executed
+
+    def _attribute(self) -> None:
+        executed = next((line for line in reversed(self.running) if line is not None), None)
+        assert self.node is not None
+        for name, old in self.fields.items():
+            if not equal(old, self.node.__dict__[name]):
+                self.fields[name] = copy_value(self.node.__dict__[name])
+                if executed is not None:
+                    executed.changed.add(name)
+        effects = (self.node._outbox or [])[self.effects_seen :]
+        self.effects_seen += len(effects)
+        if executed is not None:
+            executed.sent.update(
+                type(effect[-1]).__name__ for effect in effects if effect[0] is Send
+            )
+
+
+def _files_of(kind: type) -> frozenset[str]:
+    """The files that define a node class's methods, except for the framework's files."""
+    functions = (value for cls in kind.__mro__ for value in vars(cls).values())
+    files = {value.__code__.co_filename for value in functions if inspect.isfunction(value)}
+    return frozenset(file for file in files if not file.startswith((_CORE, "<string>")))
+
+
+def _statements(file: str) -> dict[int, tuple[int, int]]:
+    """Map each line to the first and last line of its statement, or of its block's header."""
+    return _statements_in("".join(linecache.getlines(file)))
+
+
+@cache
+def _statements_in(source: str) -> dict[int, tuple[int, int]]:
+    spans = {}
+    with suppress(SyntaxError):
+        for node in ast.walk(ast.parse(source)):
+            if isinstance(node, ast.stmt):
+                header = getattr(node, "test", None) or getattr(node, "iter", None)
+                is_block = hasattr(node, "body") or hasattr(node, "cases")
+                last = (
+                    (header.end_lineno if header else node.lineno) if is_block else node.end_lineno
+                )
+                span = (node.lineno, last or node.lineno)
+                spans.update(dict.fromkeys(range(span[0], span[1] + 1), span))
+    return spans
+
+
+def _source(executed: ExecutedLine) -> str:
+    numbers = range(executed.line.number, executed.last + 1)
+    return " ".join(executed.line._replace(number=n).text.partition("  #")[0] for n in numbers)
+
+
+def _values(source: str, frame: FrameType) -> str:
+    """Show the short values that a statement reads, as in "m.term=1, self.term=2"."""
+    found: dict[str, str] = {}
+    source = re.sub(r"^\s*for .*? in ", "", source)
+    for length, name in _NAME.findall(source):
+        first, *attributes = name.split(".")
+        with suppress(Exception):  # the statement may never evaluate this name
+            value = frame.f_locals[first]
+            for attribute in attributes:
+                value = getattr(value, attribute)
+            text = str(len(value)) if length else in_short(value, exact=True)
+            if len(text) <= VALUE_MAX and not callable(value) and not isinstance(value, Node):
+                found[f"len({name})" if length else name] = text
+    return ", ".join(f"{name}={text}" for name, text in list(found.items())[:VALUES_MAX])
+
+
+def declaration_of(node: Node, name: str) -> SourceLine | None:
+    """Return the line that declares a field, if its source is available."""
+    for cls in type(node).__mro__:
+        with suppress(OSError, TypeError):
+            lines, first = inspect.getsourcelines(cls)
+            for number, text in enumerate(lines, first):
+                if re.match(rf"\s+{re.escape(name)}\s*:.*= *(durable|volatile)\(", text):
+                    return SourceLine(inspect.getsourcefile(cls) or "", number, cls.__name__)
+    return None
+
+
+def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) -> Iterator[str]:
+    """Format the code that a step ran, function by function, with ">" before the marked lines."""
+    marked = set(marked)
+    for call in dict.fromkeys(executed.call for executed in lines):
+        inside = sorted((e for e in lines if e.call == call), key=lambda e: e.line.number)
+        indent = len(call.text) - len(call.text.lstrip())
+        yield f"  {call}, in {call.function}:"
+        for executed in inside:
+            mark = ">" if executed.line in marked else " "
+            for number in range(executed.line.number, executed.last + 1):
+                text = executed.line._replace(number=number).text[indent + 2 :]
+                values = f"  # {executed.values}" * bool(
+                    executed.values and number == executed.last
+                )
+                yield f"  {mark} {number:>4}{text}{values}"

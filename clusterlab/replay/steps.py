@@ -1,0 +1,166 @@
+"""Split a trace into numbered steps that can be inspected, rerun and debugged one at a time.
+
+A step is a pure function of a node and an input, so rerunning one step doesn't require rerunning
+the steps before it.
+"""
+
+import bdb
+import pdb  # noqa: T100 - starting the debugger is this module's job
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, Start, Step, restart, step
+from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.replay.choices import ScriptEnv, clock_at
+from clusterlab.replay.follow import Walk
+from clusterlab.replay.replay import replay
+
+FRAMEWORK_MODULES = ("clusterlab.core.*", "clusterlab.replay.*", "contextlib", "copy", "enum")
+"""The modules that the debugger steps over."""
+
+
+@dataclass(eq=False)
+class RecordedStep:
+    """One input to a node (a message, a timer, a crash or a restart), and its consequences."""
+
+    number: int
+    """The position in the run, counting from 1. The nodes' initial starts have the number 0."""
+    event: TraceEvent
+    before: Node = field(repr=False)
+    """The node as the handler found it. After a restart, this is the state loaded from disk."""
+    after: Node = field(repr=False)
+    outputs: list[TraceEvent] = field(default_factory=list, repr=False)
+    origin: "RecordedStep | None" = field(default=None, repr=False)
+    """For a message, the step that sent it. For a restart, the node's previous step."""
+    now_ms: int = field(default=0, repr=False)
+    choices: tuple[int, ...] = field(default=(), repr=False)
+
+    @property
+    def node(self) -> NodeId:
+        """The ID of the node that takes the step."""
+        return self.before.id
+
+    @property
+    def message(self) -> Any:
+        """The message that arrives in this step, or None."""
+        return self.event.data["msg"] if self.event.kind == "deliver" else None
+
+    @property
+    def src(self) -> NodeId | None:
+        """The sender of the message that arrives in this step, or None."""
+        return self.event.data["src"] if self.event.kind == "deliver" else None
+
+    @property
+    def input(self) -> Event | None:
+        """The event that the handler receives, or None if no handler runs, as in a crash."""
+        match self.event.kind:
+            case "deliver":
+                return Deliver(self.event.data["src"], self.message)
+            case "fire":
+                return Fire(self.event.data["timer"])
+            case "start" | "restart":
+                return Start()
+        return None
+
+    @property
+    def crashes(self) -> bool:
+        """Whether the node is down after this step."""
+        return any(event.kind in ("kill", "error") for event in (self.event, *self.outputs))
+
+    def outputs_of(self, kind: str) -> list[Mapping[str, Any]]:
+        """The data of each output of one kind, such as "send"."""
+        return [event.data for event in self.outputs if event.kind == kind]
+
+    def run(self, node: Node | None = None) -> Step:
+        """Run the handler again, on a copy of `before` or of another version of the node.
+
+        Breakpoints in the handler are hit for this step only.
+        """
+        event = self.input
+        if event is None:
+            raise ScenarioError(
+                f"No handler runs in step {self.number}, because that step is a fault at "
+                f"{self.node}. Choose a step with a message, a timer or a restart."
+            )
+        return step(node or self.before, event, _ForgivingEnv(self.now_ms, self.choices))
+
+    def debug(self, debugger: bdb.Bdb | None = None) -> None:
+        """Rerun the step under pdb (or another `debugger`), stopping as its handler is called."""
+        if self.input is None:
+            self.run()  # raises an error that explains why there is nothing to debug
+        try:
+            (debugger or pdb.Pdb(skip=FRAMEWORK_MODULES)).runcall(self.run)
+        except NodeError as error:
+            if not isinstance(error.__cause__, bdb.BdbQuit):
+                raise
+
+
+class _ForgivingEnv(ScriptEnv):
+    """Scripted choices that also work if the node has fewer options than in the recorded step."""
+
+    __slots__ = ()
+
+    def choose(self, options: Sequence[Any]) -> Any:
+        index = len(self.options)
+        self.options.append(len(options))
+        return options[self.script[index] % len(options) if index < len(self.script) else 0]
+
+
+def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
+    """Return the steps of a run in order, including the nodes' initial starts.
+
+    Args:
+        trace: A trace that these nodes produced.
+        nodes: The servers and clients in their initial state.
+    """
+    began = {event.node for event in trace.of("start")}
+    latest = {node.id: node for node in nodes if node.id in began}
+    if not latest:
+        return []
+    choices = replay(trace, latest.values()).choices
+    outputs: dict[int | None, list[TraceEvent]] = defaultdict(list)
+    for event in trace:
+        if event.kind not in ("deliver", "drop", "fire", "start"):
+            outputs[event.cause].append(event)
+    by_seq: dict[int, RecordedStep] = {}
+    previous: dict[NodeId, RecordedStep] = {}
+    steps: list[RecordedStep] = []
+    count = 0
+    for event, life in Walk(trace, list(latest.values()), choices).lives(len(trace)):
+        if life.node is None or event.kind in ("save", "error"):
+            continue
+        name = life.node.id
+        if event.kind == "kill" and event.cause in by_seq:
+            continue  # the node crashed during a step, which lists the crash as an output
+        if event.kind == "start" and event.cause in by_seq:
+            current = by_seq[event.cause]  # the handler that a restart runs
+        else:
+            count += event.kind != "start"
+            before = life.node if event.kind == "restart" else latest[name]
+            current = RecordedStep(0 if event.kind == "start" else count, event, before, before)
+            current.origin = (
+                previous.get(name) if event.kind == "restart" else _sender(trace, event, by_seq)
+            )
+            steps.append(current)
+        current.outputs = outputs[event.seq]
+        current.now_ms, current.choices = clock_at(event, life.clock), choices.get(event.seq, ())
+        latest[name] = current.after = life.node
+        by_seq[event.seq] = previous[name] = current
+    return steps
+
+
+def _sender(
+    trace: Trace, event: TraceEvent, by_seq: Mapping[int, RecordedStep]
+) -> RecordedStep | None:
+    cause = event.cause if event.kind == "deliver" else None
+    while cause is not None and cause not in by_seq:
+        cause = trace[cause].cause
+    return None if cause is None else by_seq[cause]
+
+
+def surviving_state(recorded: RecordedStep) -> Node:
+    """Return the node after a step. If the node has crashed, only its durable fields are kept."""
+    return restart(recorded.after) if recorded.crashes else recorded.after
