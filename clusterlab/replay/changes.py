@@ -67,7 +67,7 @@ def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -
         if key in old:
             found += describe_change(item, old[key], value)
         else:
-            found.append(f"sets {item} to {in_short(value)}")
+            found.append(f"sets {item} to {in_short(value, exact=True)}")
     return _at_most(found, name)
 
 
@@ -104,7 +104,7 @@ def _entries(count: int) -> str:
 
 def _items(items: Sequence[Any]) -> str:
     more = [f"{len(items) - ITEMS_MAX} more"] if len(items) > ITEMS_MAX else []
-    return with_and([*map(in_short, items[:ITEMS_MAX]), *more])
+    return with_and([*(in_short(item, exact=True) for item in items[:ITEMS_MAX]), *more])
 
 
 def _at_most(phrases: list[str], name: str) -> list[str]:

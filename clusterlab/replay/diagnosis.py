@@ -98,7 +98,7 @@ class Diagnosis:
                 "that made the change."
             )
         for suspect in self.suspects:
-            where = ", ".join(map(str, suspect.lines[:3]))
+            where = _names(suspect.lines)
             title = f"Step {suspect.step}" if suspect.step else "At startup"
             title += f" ({where})" if where else ""
             parts.append("\n".join([f"{title}: {suspect.reason}.", *suspect.code]))
@@ -194,27 +194,40 @@ def _violation_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
 def _suspects(clues: Iterable[Clue]) -> tuple[Suspect, ...]:
     """Turn the first clues into suspects, skipping any that would show the same code again."""
     suspects: list[Suspect] = []
-    by_step: dict[RecordedStep, list[Clue]] = defaultdict(list)
     for clue in clues:
-        by_step[clue.step].append(clue)
-    for step, about in by_step.items():
-        found = [clue for clue in about if clue.weight == about[0].weight][:2]
-        executed = executed_lines(step)
-        marked = [e.line for e in executed if any(_is_behind(e, clue) for clue in found)]
-        names = dict.fromkeys(clue.declared for clue in found if clue.declared)
-        declared = list(filter(None, (declaration_of(step.after, name) for name in names)))
-        code = [f"  {trigger(step.event, MESSAGE_MAX)}."] if step.number else []
-        for line in declared:
-            code += [f"  {line}, in {line.function}:", f"  > {line.number:>4}  {line.text.strip()}"]
-        reason = ". ".join(dict.fromkeys(clue.reason for clue in found))
-        ran = tuple(e.line for e in executed)
-        lines = (*declared, *marked)
-        if not any((lines, ran) == (other.lines, other.executed) for other in suspects):
-            code += listing(executed, marked)
-            suspects.append(Suspect(step.number, step.node, reason, lines, ran, tuple(code)))
         if len(suspects) == SUSPECTS_MAX:
             break
+        if any(other.step == clue.step.number and clue.declared is None for other in suspects):
+            continue
+        suspect = _suspect(clue)
+        if not any(_repeats(suspect, other) for other in suspects):
+            suspects.append(suspect)
     return tuple(suspects)
+
+
+def _repeats(suspect: Suspect, other: Suspect) -> bool:
+    return suspect.lines == other.lines and set(suspect.executed) <= set(other.executed)
+
+
+def _suspect(clue: Clue) -> Suspect:
+    step = clue.step
+    executed = executed_lines(step, clue.fields)
+    marked = [e for e in executed if _is_behind(e, clue)]
+    declared = declaration_of(step.after, clue.declared) if clue.declared else None
+    code = [f"  {trigger(step.event, MESSAGE_MAX)}."] if step.number else []
+    lines = [e.line for e in marked]
+    if declared is not None:
+        code += [f"  {declared}, in {declared.function}:"]
+        code += [f"  > {declared.number:>4}  {declared.text.strip()}"]
+        lines.insert(0, declared)
+    if marked and clue.fields is not None:
+        # A function that was first called after the last marked statement can't have caused it.
+        end = max(e.calls_seen for e in marked)
+        calls = list(dict.fromkeys(e.call for e in executed))[:end]
+        executed = [e for e in executed if e.call in calls]
+    code += listing(executed, lines)
+    ran = tuple(e.line for e in executed)
+    return Suspect(step.number, step.node, clue.reason, tuple(lines), ran, tuple(code))
 
 
 def _is_behind(executed: ExecutedLine, clue: Clue) -> bool:
@@ -266,7 +279,8 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
         yield from [f"loses {with_and(values)}"] if lost else []
     else:
         by_place: dict[str, list[str]] = defaultdict(list)
-        for name in changed_fields(old, step.after):
+        order = {name: at for at, e in enumerate(executed) for name in e.changed}
+        for name in sorted(changed_fields(old, step.after), key=lambda name: order.get(name, 0)):
             words = describe_change(name, getattr(old, name), getattr(step.after, name))
             by_place[_place(e for e in executed if name in e.changed)] += words
         yield from (f"{with_and(words)}{place}" for place, words in by_place.items())
@@ -289,9 +303,13 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
 
 
 def _place(executed: Iterable[ExecutedLine]) -> str:
-    lines = [e.line for e in executed]
-    names = [
+    names = _names([e.line for e in executed])
+    return f"  [{names}]" if names else ""
+
+
+def _names(lines: Sequence[SourceLine]) -> str:
+    """List lines as in "raft.py:12, 15"."""
+    return ", ".join(
         str(line.number if at and line.file == lines[at - 1].file else line)
         for at, line in enumerate(lines)
-    ]
-    return f"  [{', '.join(names)}]" if names else ""
+    )

@@ -198,7 +198,7 @@ class _Group:
             yield self._clue(Weight.SUSPICIOUS, reason, lambda r: r.commit_index)
         problems = []
         for index in range(old.commit_index + 1, new.commit_index + 1):
-            command = new.command(index) or (old.command(index) if new.leads else None)
+            command = (old if index <= new.snapshot_index and new.leads else new).command(index)
             if command is not None:
                 problems.append(self._commit_problem(index, command))
             elif index > new.snapshot_index:

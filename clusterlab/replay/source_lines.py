@@ -64,13 +64,23 @@ class ExecutedLine:
     sent: set[str] = field(default_factory=set)
     """The names of the message classes that the statement sent."""
     raised: bool = False
+    calls_seen: int = 0
+    """The number of different functions that had been called when the statement last finished."""
+    result: str = ""
+    """The outcome of an `if` statement, or the value that a `return` statement returned."""
 
 
-def executed_lines(recorded: RecordedStep) -> list[ExecutedLine]:
-    """Rerun a step, and return the protocol's statements in the order in which they first ran."""
+def executed_lines(
+    recorded: RecordedStep, focus: frozenset[str] | None = None
+) -> list[ExecutedLine]:
+    """Rerun a step, and return the protocol's statements in the order in which they first ran.
+
+    A statement that ran several times shows its values from just before the step first changed one
+    of the fields in `focus`, which defaults to all fields.
+    """
     if recorded.input is None:
         return []
-    tracer, previous = _Tracer(_files_of(type(recorded.before))), sys.gettrace()
+    tracer, previous = _Tracer(_files_of(recorded.before), focus), sys.gettrace()
     sys.settrace(tracer.on_call)
     try:
         recorded.run()
@@ -85,10 +95,12 @@ def executed_lines(recorded: RecordedStep) -> list[ExecutedLine]:
 class _Tracer:
     """Attributes each change and each message to the statement that was running."""
 
-    def __init__(self, files: frozenset[str]) -> None:
-        self.files = files
+    def __init__(self, files: frozenset[str], focus: frozenset[str] | None) -> None:
+        self.files, self.focus = files, focus
+        self.frozen: set[SourceLine] | None = None  # the statements whose values are final
         self.lines: dict[SourceLine, ExecutedLine] = {}
         self.running: list[ExecutedLine | None] = []  # one item for each traced frame
+        self.calls: set[tuple[str, int]] = set()
         self.failing: ExecutedLine | None = None
         self.node: Node | None = None
         self.fields: dict[str, Any] = {}
@@ -104,22 +116,42 @@ class _Tracer:
         if self.node is None or not is_protocol or code.co_name.startswith(("<", "__")):
             return None
         self._attribute()
+        self.calls.add((code.co_filename, code.co_firstlineno))
         self.running.append(None)
         return self.on_event
 
-    def on_event(self, frame: FrameType, event: str, _: Any) -> Any:
+    def on_event(self, frame: FrameType, event: str, value: Any) -> Any:
         """Record a line, an exception or a return."""
         self.executions += 1
         if self.executions < EXECUTIONS_MAX or event == "return":
             self._attribute()
         if event == "return":
-            self.running.pop()
+            self._conclude(self.running.pop(), None, value)
         elif event == "exception":
             self.failing = self.failing or self.running[-1]
         elif event == "line":
             self.failing = None
-            self.running[-1] = self._statement(frame)
+            previous, self.running[-1] = self.running[-1], self._statement(frame)
+            if previous is not self.running[-1]:
+                self._conclude(previous, self.running[-1], None)
         return self.on_event
+
+    def _conclude(
+        self, done: ExecutedLine | None, following: ExecutedLine | None, value: Any
+    ) -> None:
+        """Record the result of a statement that has finished."""
+        if done is None:
+            return
+        done.calls_seen = len(self.calls)
+        if self.failing or done.line in (self.frozen or ()):
+            return
+        code = done.line.text
+        if code.lstrip().startswith(("if ", "elif ")) and _source(done).endswith(":"):
+            done.result = "true" if following and _is_in_body(done, following.line) else "false"
+        elif value is not None and len(in_short(value, exact=True)) <= VALUE_MAX:
+            done.result = f"returns {in_short(value, exact=True)}"
+        if self.frozen is not None:
+            self.frozen.add(done.line)
 
     def _statement(self, frame: FrameType) -> ExecutedLine:
         code = frame.f_code
@@ -128,7 +160,8 @@ class _Tracer:
         if line not in self.lines:
             self.lines[line] = ExecutedLine(line, last, line._replace(number=code.co_firstlineno))
         executed = self.lines[line]
-        if executed is not self.running[-1] and self.executions < EXECUTIONS_MAX:
+        is_final = line in (self.frozen or ()) or self.executions >= EXECUTIONS_MAX
+        if executed is not self.running[-1] and not is_final:
             executed.values = _values(_source(executed), frame)
         return executed
 
@@ -140,6 +173,9 @@ class _Tracer:
                 self.fields[name] = copy_value(self.node.__dict__[name])
                 if executed is not None:
                     executed.changed.add(name)
+                if self.frozen is None and (self.focus is None or name in self.focus):
+                    running = {line.line for line in self.running if line is not None}
+                    self.frozen = set(self.lines) - running
         effects = (self.node._outbox or [])[self.effects_seen :]
         self.effects_seen += len(effects)
         if executed is not None:
@@ -148,10 +184,22 @@ class _Tracer:
             )
 
 
-def _files_of(kind: type) -> frozenset[str]:
-    """The files that define a node class's methods, except for the framework's files."""
-    functions = (value for cls in kind.__mro__ for value in vars(cls).values())
+def _is_in_body(condition: ExecutedLine, line: SourceLine) -> bool:
+    """Whether a line is in the block that follows a condition, rather than in its `else`."""
+    numbers = range(condition.last + 1, line.number + 1)
+    texts = filter(str.strip, (line._replace(number=number).text for number in numbers))
+    return bool(numbers) and all(_indent(text) > _indent(condition.line.text) for text in texts)
+
+
+def _indent(text: str) -> int:
+    return len(text) - len(text.lstrip())
+
+
+def _files_of(node: Node) -> frozenset[str]:
+    """The files that define the methods of a node and of the nodes that it contains."""
+    functions = (value for cls in type(node).__mro__ for value in vars(cls).values())
     files = {value.__code__.co_filename for value in functions if inspect.isfunction(value)}
+    files.update(*(_files_of(part) for part in vars(node).values() if isinstance(part, Node)))
     return frozenset(file for file in files if not file.startswith((_CORE, "<string>")))
 
 
@@ -178,7 +226,9 @@ def _statements_in(source: str) -> dict[int, tuple[int, int]]:
 
 def _source(executed: ExecutedLine) -> str:
     numbers = range(executed.line.number, executed.last + 1)
-    return " ".join(executed.line._replace(number=n).text.partition("  #")[0] for n in numbers)
+    return " ".join(
+        executed.line._replace(number=n).text.partition("  #")[0].rstrip() for n in numbers
+    )
 
 
 def _values(source: str, frame: FrameType) -> str:
@@ -213,13 +263,12 @@ def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) ->
     marked = set(marked)
     for call in dict.fromkeys(executed.call for executed in lines):
         inside = sorted((e for e in lines if e.call == call), key=lambda e: e.line.number)
-        indent = len(call.text) - len(call.text.lstrip())
+        indent = _indent(call.text)
         yield f"  {call}, in {call.function}:"
         for executed in inside:
+            remark = "; ".join(filter(None, (executed.result, executed.values)))
             mark = ">" if executed.line in marked else " "
             for number in range(executed.line.number, executed.last + 1):
                 text = executed.line._replace(number=number).text[indent + 2 :]
-                values = f"  # {executed.values}" * bool(
-                    executed.values and number == executed.last
-                )
-                yield f"  {mark} {number:>4}{text}{values}"
+                comment = f"  # {remark}" if remark and number == executed.last else ""
+                yield f"  {mark} {number:>4}{text}{comment}"

@@ -14,7 +14,7 @@ from clusterlab.check.replica_notes import COMMITS, LEADS, LOSES, STORES, has_re
 from clusterlab.check.world import World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import freeze
-from clusterlab.replay.story import in_short
+from clusterlab.replay.changes import in_short
 
 A_REPLICA = NeedsNode("a node with a `replica_state` method", has_replica_state)
 
