@@ -30,7 +30,7 @@ _SOLUTION = re.compile(
     re.DOTALL | re.MULTILINE,
 )
 KERNEL = {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"}
-MAP_CELL = {
+MAP_CELL: dict[str, Any] = {
     "cell_type": "code",
     "id": "course-map",
     "metadata": {"slideshow": {"slide_type": "skip"}},

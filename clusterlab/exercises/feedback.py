@@ -37,8 +37,7 @@ class Help(NamedTuple):
                 f"more {attempts} with different code.</i></div>"
             )
         for number, hint in reversed([*enumerate(self.hints, 1)]):
-            text = re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(hint))
-            body = f"<div style='margin:2px 0 4px 1.1em'>{text}</div>{html}"
+            body = f"<div style='margin:2px 0 4px 1.1em'>{_prose(hint)}</div>{html}"
             html = f"<details>{_summary(f'Hint {number} of {len(self.hints)}')}{body}</details>"
         if self.solution:
             html += _folded("Show the worked solution", self.solution.splitlines())
@@ -117,7 +116,7 @@ class Feedback:
         if self.sentence:
             parts.append(f"<div>{escape(self.sentence)}</div>")
         if self.mistake:
-            parts.append(f"<div>{escape(self.mistake)}</div>")
+            parts.append(f"<div>{_prose(self.mistake)}</div>")
         if self.warning:
             parts.append(f"<div><b>Warning.</b> {escape(self.warning)}</div>")
         parts.append(self.help.html())
@@ -144,6 +143,11 @@ class Feedback:
 def ended(text: str) -> str:
     """Add a period to the text, unless it is empty or already ends a sentence."""
     return text if not text or text.rstrip("”\"')`")[-1:] in (*".?!…",) else f"{text}."
+
+
+def _prose(text: str) -> str:
+    """Convert an author's text to HTML. Text in backticks is shown as code."""
+    return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
 
 
 def _summary(title: str) -> str:

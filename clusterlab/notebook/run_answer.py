@@ -18,7 +18,7 @@ from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
 
-CLIENT_PAUSE_MS = 300
+CLIENT_PAUSE_MS = 600
 """The pause between a client's operations. A fuzzer's clients are too fast to watch."""
 _started: list[BaseCluster] = []
 """The cluster that the latest call started, if any."""
