@@ -47,6 +47,17 @@ check_exercise("14/acceptor", MyAcceptor)
 """
 WRONG, RIGHT = "True", "m.ballot >= self.promised"
 ENDLESS = "all(True for _ in iter(int, 1))"
+STEP_DOWN = """from clusterlab import Raft, check_exercise, progress, run_answer
+
+class Mine(Raft):
+    def see_higher_term(self, term):
+        {body}
+
+check_exercise("15/step-down", Mine)
+"""
+STEPS_DOWN = (
+    "self.current_term, self.voted_for, self.leader_id = term, None, None; self.become_follower()"
+)
 WAITING = """import random, time
 from clusterlab import Cluster, Raft
 
@@ -205,6 +216,35 @@ def work(page: Page, address: str) -> None:
     # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     tell("it is saved", begun)
+
+
+def get_help(page: Page, address: str) -> None:
+    """Open a hint and the worked solution, run the answer, and see the pass on both course maps."""
+    page.goto(f"{address}/15_raft_election.html")
+    page.get_by_role("link", name="Run this lab").click()
+    open_lab(page, "15_raft_election")
+    begun = time.monotonic()
+    for number in range(3):
+        cell = run(page, STEP_DOWN.format(body=f"self.current_term = {number}"))
+        expect(cell.get_by_text("not passed yet")).to_be_visible(timeout=LIMIT_MS)
+    cell.get_by_text("Hint 1 of").press("Enter")
+    expect(cell.get_by_text("Hint 2 of")).to_be_visible()
+    cell.get_by_text("Show the worked solution").press("Enter")
+    expect(cell.get_by_text("self.become_follower()").last).to_be_visible()
+    begun = tell("three failed attempts get hints and the worked solution", begun)
+    code = STEP_DOWN.format(body=STEPS_DOWN) + 'run_answer("15/step-down", Mine)'
+    expect(run(page, code).get_by_text("Mine is running on")).to_be_visible(timeout=LIMIT_MS)
+    page.locator('[data-node][data-role="leader"]').first.wait_for(timeout=LIMIT_MS)
+    begun = tell("a correct answer runs in a cluster", begun)
+    cell = run(page, "progress()")
+    expect(cell.get_by_role("row", name="15 Raft")).to_contain_text("started", timeout=LIMIT_MS)
+    expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
+    cell.get_by_role("link", name="09 Split brain").click()
+    open_lab(page, "09_split_brain")
+    page.goto(address)
+    row = page.get_by_role("row").filter(has_text="15 Raft")
+    expect(row.locator(".lab-progress")).to_have_text(re.compile(r"1 of \d+"))
+    tell("both course maps show the progress", begun)
 
 
 def run_whole(page: Page, address: str, lab: str) -> None:
@@ -398,7 +438,7 @@ def visit(site: Path, labs: Sequence[str]) -> None:
     again = partial(see_a_leader, which="second")
     parts: list[Callable[[Page, str], None]]
     parts = [see_a_leader, again, read, search, work, come_back, write_in_two_tabs, be_asked]
-    parts += [fill_the_disk, lack_a_service_worker, be_blocked]
+    parts += [get_help, fill_the_disk, lack_a_service_worker, be_blocked]
     if labs:
         parts = [partial(run_whole, lab=lab) for lab in labs]
     with served(site) as address, visitor(address) as context:
