@@ -11,8 +11,7 @@ from pathlib import Path
 from string import Template
 
 from clusterlab.exercises.catalog import asked_in, exercises
-from clusterlab.workspace.lab_list import PROJECT
-from clusterlab.workspace.my_labs import FIGURES
+from clusterlab.workspace.my_labs import FIGURES, PROJECT
 from website import lab_pages, reference
 from website.links import relink
 from website.paths import HERE, ROOT

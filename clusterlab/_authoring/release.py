@@ -22,7 +22,7 @@ from typing import Any
 from clusterlab._authoring import glossary
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import WAYS, next_lab
-from clusterlab.workspace.my_labs import FIGURES, GLOSSARY
+from clusterlab.workspace.my_labs import FIGURES, GLOSSARY, PROJECT
 
 STUB = "# YOUR CODE HERE"
 _SOLUTION = re.compile(
@@ -161,6 +161,8 @@ def labs_from(solutions: Path) -> dict[Path, str]:
     if (page := solutions.with_name("docs") / GLOSSARY).exists():
         texts[Path(GLOSSARY)] = glossary.for_labs(page.read_text(encoding="utf-8"))
         terms = glossary.headings(texts[Path(GLOSSARY)])
+    if (page := solutions.with_name("docs") / PROJECT).exists():
+        texts[Path(PROJECT)] = glossary.for_labs(page.read_text(encoding="utf-8"))
     for path in found:
         lab = release(json.loads(path.read_text(encoding="utf-8")))
         for cell in lab["cells"]:

@@ -1,7 +1,6 @@
 """The course map: every lab's title and prerequisites, and the learner's progress through it."""
 
 import os
-import shutil
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -13,8 +12,8 @@ from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.tables import Figure, Table
 from clusterlab.exercises.catalog import WAYS, asked_in, exercises
-from clusterlab.workspace.lab_list import PROJECT, ListedLab, listed_labs
-from clusterlab.workspace.my_labs import desk_around, labs_folder, lay_out
+from clusterlab.workspace.lab_list import ListedLab, listed_labs
+from clusterlab.workspace.my_labs import PROJECT, desk_around, labs_folder, lay_out
 from clusterlab.workspace.progress import chosen_options, newest, save_pending
 
 _CELL = "padding:2px 8px;text-align:left;vertical-align:top"
@@ -138,9 +137,7 @@ def _url_of(path: Path) -> str:
         desk = desk_around(Path.cwd())
         target = (desk or Path.cwd().parent) / path
         if desk is not None and path.suffix == ".ipynb":
-            lay_out(path.stem, to=desk)
-        elif desk is not None and not target.exists():
-            shutil.copyfile(labs_folder() / path, target)
+            lay_out(path.stem, to=desk)  # this also copies the pages that labs link to
         if target.exists():
             return Path(os.path.relpath(target)).as_posix()
     return ""

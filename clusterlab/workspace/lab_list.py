@@ -6,8 +6,6 @@ from typing import NamedTuple
 
 from clusterlab.workspace.my_labs import labs_folder
 
-PROJECT = "project.md"
-"""The description of the term project. The course map links to it if it is in `labs/`."""
 _ROW = re.compile(r"^\| *\[(\d\d) ([^]]+)\]\(([^)]+)\) *\|(.*)\|(.*)\|(.*)\| *$", re.MULTILINE)
 
 

@@ -28,6 +28,8 @@ RELEASED = ".released"
 FIGURES = "figures/*.svg"
 """The figures that a lab shows, relative to the lab's folder."""
 GLOSSARY = "glossary.md"
+PROJECT = "project.md"
+"""The description of the term project. The course map links to it if it is in `labs/`."""
 
 MANAGERS = [f"{kind}FileManager" for kind in ("Large", "AsyncLarge")]
 MANAGERS += [f"{kind}ContentsManager" for kind in ("File", "AsyncFile")]
@@ -145,8 +147,9 @@ def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
 
 
 def linked_files(lab: Path) -> list[Path]:
-    """Return the files in `labs/` that a lab refers to: its figures and the glossary."""
-    return [*sorted(lab.parent.glob(FIGURES)), *lab.parents[1].glob(GLOSSARY)]
+    """Return the files in `labs/` that a lab refers to: its figures and the shared pages."""
+    pages = (page for name in (GLOSSARY, PROJECT) for page in lab.parents[1].glob(name))
+    return [*sorted(lab.parent.glob(FIGURES)), *pages]
 
 
 def _copy_linked_files(lab: Path, desk: Path, *, update: bool) -> None:
