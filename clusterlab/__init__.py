@@ -80,7 +80,8 @@ if TYPE_CHECKING:
     from clusterlab.notebook.questions import observe, predict
     from clusterlab.notebook.run_answer import run_answer
     from clusterlab.protocols import load
-    from clusterlab.protocols.client import Client, counting_writes, mixed_workload
+    from clusterlab.protocols.calls import Caller, CallReply, procedure
+    from clusterlab.protocols.client import BaseClient, Client, counting_writes, mixed_workload
     from clusterlab.protocols.paxos import Acceptor, Learner, Proposer
     from clusterlab.protocols.raft import Raft
     from clusterlab.real import RealCluster
@@ -121,7 +122,8 @@ _HOMES = {
     "notebook.questions": "observe predict",
     "notebook.run_answer": "run_answer",
     "protocols": "load",
-    "protocols.client": "Client counting_writes mixed_workload",
+    "protocols.calls": "CallReply Caller procedure",
+    "protocols.client": "BaseClient Client counting_writes mixed_workload",
     "protocols.paxos": "Acceptor Learner Proposer",
     "protocols.raft": "Raft",
     "real": "RealCluster",
@@ -138,6 +140,9 @@ __all__ = [
     "Acceptor",
     "BadFault",
     "BadValue",
+    "BaseClient",
+    "CallReply",
+    "Caller",
     "Client",
     "Cluster",
     "ClusterStopped",
@@ -212,6 +217,7 @@ __all__ = [
     "mixed_workload",
     "observe",
     "predict",
+    "procedure",
     "progress",
     "run_answer",
     "run_experiment",

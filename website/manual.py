@@ -22,6 +22,7 @@ SECTIONS = {
     "Get started": ("install", "tutorial"),
     "Guides": (
         "protocol",
+        "own-store",
         "faults",
         "checking",
         "engines",

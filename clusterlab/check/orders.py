@@ -13,6 +13,7 @@ from dataclasses import fields, is_dataclass
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.errors import NodeError
+from clusterlab.core.frozen import THAWED
 from clusterlab.core.node import (
     Deliver,
     Effect,
@@ -225,7 +226,7 @@ def _made_in(order: Order, kinds: tuple[type, ...]) -> Make:
 
 def rebuilt(value: Any, make: Make) -> Any:
     """Return a deep copy of a value, using `make` to build its sets and dicts."""
-    if type(value) in _SCALARS:
+    if type(value) in _SCALARS or type(value) in THAWED:
         return value
     if isinstance(value, dict):
         items = {rebuilt(k, make): rebuilt(v, make) for k, v in value.items()}

@@ -197,6 +197,10 @@ def sometimes(
     return Property(name, "sometimes", predicate, None, ghost, read, classes)
 
 
+FAULTS_STOPPED = "faults stopped"
+"""The note that the ghost variable of a liveness property receives when the faults stop."""
+
+
 def eventually(
     name: str,
     predicate: Callable[[World], Answer] = _nothing_yet,

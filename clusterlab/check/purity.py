@@ -5,6 +5,7 @@ current thread and patches nothing, so other threads are unaffected.
 """
 
 import datetime as dt
+import inspect
 import random
 import sys
 from collections.abc import Callable, Iterator
@@ -75,6 +76,8 @@ def functions(kind: type[Node]) -> list[FunctionType]:
             continue
         for value in vars(cls).values():
             inner = getattr(value, "__func__", getattr(value, "fget", value))
+            if inspect.isgeneratorfunction(body := getattr(inner, "__wrapped__", None)):
+                inner = body  # a procedure
             # Python 3.14 compiles a class's annotations to a function, which no handler runs.
             if isinstance(inner, FunctionType) and inner.__name__ != "__annotate__":
                 found.append(inner)

@@ -19,6 +19,7 @@ from typing import Any, Literal, TypeVar, cast
 from clusterlab.core.aliases import aliases_of, class_names
 from clusterlab.core.effects import Asked, CancelTimer, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
+from clusterlab.core.frozen import thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
 
 N = TypeVar("N")
@@ -177,7 +178,7 @@ class Proxy:
         if name not in self._node_class._assignable:
             setattr(self._detached(), name, value)  # raises an error, unless the name is an alias
             name = aliases_of(self._node_class)[name]
-        self._fields[self._prefix + name] = value
+        self._fields[self._prefix + name] = thawed(value)
 
     def _out(self, effect: Asked) -> None:
         kind, container, name = effect[0], self._container, self._name
@@ -252,13 +253,13 @@ def has_handler(node_class: Any, message_class: type) -> bool:
     return any(hasattr(node_class, f"on_{snake_case(n)}") for n in class_names(message_class))
 
 
-def _handlers_in(node_class: Any, message_class: type) -> list[str]:
+def handlers_in(node_class: Any, message_class: type) -> list[str]:
     """Return the names of the components that have a handler for a class, at any depth."""
     return [
         name
         for name, part in node_class._components.items()
         if has_handler(part.node_class, message_class)
-        or _handlers_in(part.node_class, message_class)
+        or handlers_in(part.node_class, message_class)
     ]
 
 
@@ -275,7 +276,7 @@ def listeners_in(node_class: Any, message_class: type) -> list[str]:
 @lru_cache(maxsize=4096)
 def _is_ambiguous(node_class: Any, name: str, message_class: type) -> bool:
     """Whether a message that the component handles could also be meant for another handler."""
-    names = _handlers_in(node_class, message_class)
+    names = handlers_in(node_class, message_class)
     return name in names and (len(names) > 1 or has_handler(node_class, message_class))
 
 
@@ -285,7 +286,7 @@ def route(node: Any, m: Message) -> Callable[..., None] | None:
         return _unwrap_message
     if isinstance(m, ComponentTimer):
         return _unwrap_timer
-    names = _handlers_in(type(node), type(m))
+    names = handlers_in(type(node), type(m))
     if len(names) > 1:
         handler = f"on_{snake_case(type(m).__name__)}"
         raise UnhandledMessage(

@@ -15,6 +15,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.core.errors import DeclarationError
+from clusterlab.core.frozen import THAWED
 from clusterlab.core.values import MUTABLE, copy_value, is_record
 
 _ATOMS = (int, float, str, bytes, type(None), Enum, type, partial)
@@ -124,6 +125,6 @@ def _is_mutable(value: Any) -> bool:
 
 def _is_opaque(value: Any) -> bool:
     """Whether a value is an object that `copy_value` can't look inside."""
-    if type(value) is object or isinstance(value, _ATOMS) or inspect.isroutine(value):
+    if type(value) in (object, *THAWED) or isinstance(value, _ATOMS) or inspect.isroutine(value):
         return False
     return not (_is_mutable(value) or _is_dataclass(value) or isinstance(value, tuple | frozenset))

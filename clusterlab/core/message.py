@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import dataclasses
+import inspect
 import re
+import sys
 from collections.abc import Sequence
 from typing import Any, NamedTuple, TypeAlias, dataclass_transform
 from zlib import crc32
 
 from clusterlab.core.autoreload import support_autoreload
 from clusterlab.core.errors import DeclarationError
+from clusterlab.core.frozen import freeze_fields
 from clusterlab.core.values import equal_fields, show, sort_key
 
 NodeId: TypeAlias = str
@@ -38,9 +41,10 @@ def snake_case(name: str) -> str:
 class Message:
     """The base class for messages. Subclass it and annotate the fields.
 
-    Each subclass is a frozen dataclass. Its fields must be hashable, so that the sender can't
-    modify a message that is already in flight. Two messages are equal if they have the same class
-    and their fields match in both value and type (see `values.equal`).
+    Each subclass is a frozen dataclass. A message keeps read-only copies of the lists, dicts and
+    sets that you put into it, so the sender can't modify a message that is already in flight. Two
+    messages are equal if they have the same class and their fields match in both value and type
+    (see `values.equal`).
 
     >>> class Ping(Message):
     ...     number: int
@@ -51,6 +55,7 @@ class Message:
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         support_autoreload(Message)
+        _freeze_containers(cls)
         try:
             dataclasses.dataclass(frozen=True, repr=False)(cls)
         except (TypeError, ValueError) as error:
@@ -69,6 +74,30 @@ class Message:
         _message_classes.append(cls)
 
     __repr__ = show
+
+
+# Python 3.14 evaluates annotations on demand. Format 3 (FORWARDREF) tolerates undefined names.
+_AS_WRITTEN: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}
+_MAY_BE_CONTAINER = re.compile(
+    r"\b(list|dict|set|any|object|sequence|mapping|iterable|collection)\b", re.IGNORECASE
+)
+
+
+def _freeze_containers(cls: Any) -> None:
+    """Make a message class copy the fields that may hold a list, dict or set.
+
+    Checking only these fields keeps most constructors fast. `Node.send` copies any other container.
+    """
+    annotations = inspect.get_annotations(cls, **_AS_WRITTEN)
+    own = (
+        name
+        for name, annotation in annotations.items()
+        if _MAY_BE_CONTAINER.search(text := str(annotation)) and "ClassVar" not in text
+    )
+    inherited = (name for base in cls.__mro__[1:] for name in vars(base).get("_containers", ()))
+    cls._containers = tuple(dict.fromkeys((*inherited, *own)))
+    if cls._containers and not hasattr(cls, "__post_init__"):
+        cls.__post_init__ = freeze_fields
 
 
 def _same_class(self: object, other: object) -> Any:
@@ -90,8 +119,8 @@ def message_classes() -> Sequence[type[Message]]:
 class Packed(NamedTuple):
     """An immutable form of a dict, list or set. A dict is stored as its key-value pairs.
 
-    Messages must be hashable (rule 2 in `node.py`), but application state usually isn't. For
-    example, a snapshot has to be packed before it is sent to a replica.
+    Unlike the read-only copies in `frozen.py`, it lists equal values in the same order, so it can
+    be split into pieces. For example, a snapshot is packed before it is sent to a replica.
     """
 
     kind: str

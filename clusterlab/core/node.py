@@ -11,8 +11,8 @@ Rules
    return a reply, and it can't be an `async def` or a generator. Assigning an undeclared field
    raises an error that shows the declaration to add.
 2. State consists of ints, strings, bytes, enums, tuples, NamedTuples, Messages and dataclasses,
-   and of dicts, lists, deques and sets of these. The contents of a tuple, NamedTuple or Message
-   must be hashable.
+   and of dicts, lists, deques and sets of these. The contents of a tuple or NamedTuple must be
+   hashable. A Message keeps read-only copies of the lists, dicts and sets that you put into it.
 3. Handlers are deterministic. They don't depend on global variables or on the iteration order of
    a set. They get the time only from `now_ms`, and randomness only from `choose`.
 4. The effects of a step are performed in order, starting with `Save`. If the node crashes during
@@ -68,6 +68,7 @@ from clusterlab.core.errors import (
     is_own,
 )
 from clusterlab.core.fields import durable, volatile
+from clusterlab.core.frozen import THAWED, thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
 from clusterlab.core.outputs import Outputs
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
@@ -239,7 +240,7 @@ class Node(Outputs):
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name in self._assignable:
-            self.__dict__[name] = value
+            self.__dict__[name] = thawed(value) if type(value) in THAWED else value
         elif name in self._config:
             if name in self.__dict__:
                 raise UndeclaredField(

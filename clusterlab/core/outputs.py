@@ -7,6 +7,7 @@ from clusterlab.core.delays import Delay, can_take
 from clusterlab.core.effects import Asked, CancelTimer, Env, Note, Send, SetTimer
 from clusterlab.core.errors import BadValue
 from clusterlab.core.fields import Declared, instead
+from clusterlab.core.frozen import immutable
 from clusterlab.core.message import Message, NodeId, Timer
 
 T = TypeVar("T")
@@ -28,7 +29,7 @@ class Outputs(Declared):
             m: The message.
 
         Raises:
-            BadValue: `m` is not a Message, or one of its fields is not hashable.
+            BadValue: `m` is not a Message, or contains an object that could change later.
         """
         if not isinstance(m, Message):
             if isinstance(dst, Message):
@@ -39,12 +40,8 @@ class Outputs(Declared):
             raise BadValue(f"{self} sends {m!r} to {dst}, {instead(m, Message)}")
         try:
             hash(m)
-        except TypeError as error:
-            raise BadValue(
-                f"{self} sends {m!r} to {dst}, but a message's fields must be hashable ({error}). "
-                "Use a tuple instead of a list, and tuple(sorted(...)) for a set or a dict's "
-                "items."
-            ) from None
+        except TypeError:
+            m = immutable(m, f"{self} sends {m!r} to {dst}")
         outbox = self._outbox
         if outbox is None:
             self._out((Send, dst, m))

@@ -19,6 +19,7 @@ from operator import is_, or_
 from typing import Any, NamedTuple, TypeAlias, cast
 
 from clusterlab.core.errors import BadValue, TraceError
+from clusterlab.core.frozen import THAWED, FrozenDict, frozen
 
 JSON: TypeAlias = bool | int | float | str | list["JSON"] | dict[str, "JSON"] | None
 
@@ -29,6 +30,8 @@ _SCALARS = (int, str, float, bool, type(None))
 MUTABLE = (dict, list, set, Counter, defaultdict, deque)
 FIXED: set[type] = {*_SCALARS, tuple, frozenset}
 """Immutable types that don't need copying. `copy_value` adds others as it finds them."""
+PLAIN: dict[type, type] = dict(THAWED)
+"""For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
 LOG_ITEMS = 64
 """Tuples longer than this are assumed to be logs, which change only at the end."""
 
@@ -95,6 +98,7 @@ def freeze(value: Any) -> Hashable:
         return _True if value else _False
     if kind is float:
         return (float, value)
+    kind = PLAIN.get(kind, kind)
     if kind is dict:
         return (dict, frozenset((freeze(k), freeze(v)) for k, v in value.items()))
     if kind is list:
@@ -152,7 +156,7 @@ def equal(one: Any, other: Any) -> bool:
     if one is other:
         return True
     kind = type(one)
-    if kind is not type(other):
+    if kind is not type(other) and PLAIN.get(kind, kind) is not PLAIN.get(type(other), type(other)):
         sets = isinstance(one, AbstractSet) and isinstance(other, AbstractSet)
         return sets and freeze(one) == freeze(other)
     if kind is Counter or kind is deque:  # `==` ignores zero counts, and a deque's maxlen
@@ -184,6 +188,8 @@ def like(value: dict[Any, Any], items: dict[Any, Any]) -> dict[Any, Any]:
     """Return a dict that contains `items` and has the same type as `value`, such as Counter."""
     if type(value) is defaultdict:
         return defaultdict(value.default_factory, items)
+    if type(value) is FrozenDict:
+        return FrozenDict(items)
     return Counter(items) if type(value) is Counter else items
 
 
@@ -287,6 +293,9 @@ def encode(value: Any) -> JSON:
         return cast(JSON, value)
     if kind is tuple:
         return [encode(v) for v in value]
+    if kind in PLAIN:
+        plain = cast("dict[str, JSON]", encode(PLAIN[kind](value)))
+        return plain | {"frozen": True} if kind in THAWED else plain
     if kind is dict:
         return {"$": "dict", "items": [[encode(k), encode(v)] for k, v in value.items()]}
     if kind is Counter:
@@ -334,9 +343,8 @@ def decode(data: JSON, vocabulary: Vocabulary) -> Any:
         name = cast(str, data["$"])
         if name in ("dict", "list", "set"):
             items = [decode(v, vocabulary) for v in cast(list[JSON], data["items"])]
-            if name == "dict":
-                return dict(items)
-            return items if name == "list" else set(items)
+            value = dict(items) if name == "dict" else items if name == "list" else set(items)
+            return frozen(value) if data.get("frozen") else value
         named = {k: decode(v, vocabulary) for k, v in data.items() if k != "$"}
         if name == "bytes" and named.keys() == {"hex"}:
             return bytes.fromhex(named["hex"])

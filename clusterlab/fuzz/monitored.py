@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.check.properties import Property, call, changed, said, why
+from clusterlab.check.properties import FAULTS_STOPPED, Property, call, changed, said, why
 from clusterlab.check.replica_notes import Replica, has_replica_state, notes_between, replica_of
 from clusterlab.check.vacuity import needs_of
 from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.faults import Fault, Kill
-from clusterlab.core.node import Message, Node, NodeId, restart
+from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import FIXED, copy_value, equal
 from clusterlab.sim import Simulation
@@ -255,6 +255,9 @@ class Watch:
         for monitor in self._monitors:
             if monitor.about.kind == "eventually":
                 monitor.waits = monitor.due = True
+                if (ghost := monitor.about.ghost) is not None:
+                    note = (monitor.world.ghost, WORLD, FAULTS_STOPPED, None)
+                    monitor.world.ghost = call(monitor.about.name, ghost.fold, *note)
         self._raise(self._check_state())
 
     def hopes(self) -> list[Property]:

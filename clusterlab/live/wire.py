@@ -44,8 +44,8 @@ def vocabulary(nodes: Iterable[Node]) -> list[type]:
     for node in nodes:
         for cls in classes_in(type(node)):
             for function in vars(cls).values():
-                if isinstance(function, FunctionType):
-                    found.update(_seen_by(function))
+                if isinstance(getattr(function, "__wrapped__", function), FunctionType):
+                    found.update(_seen_by(getattr(function, "__wrapped__", function)))
         found.update((cls, None) for cls in _within(node.__dict__))
     return list(found)
 

@@ -24,9 +24,11 @@ from clusterlab.core.aliases import aliases
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import CompareAndSet, Get, Put
+from clusterlab.protocols.calls import CallReply
 
 __all__ = [
     "AnswerOverdue",
+    "BaseClient",
     "Client",
     "GiveUp",
     "NextOperation",
@@ -52,14 +54,14 @@ class Request(Message):
     operation: Message
 
 
-class Reply(Message):
+class Reply(CallReply):
     """Leader to client: the result of the operation with this serial number."""
 
     serial: int
     result: Any
 
 
-class NotLeader(Message):
+class NotLeader(CallReply):
     """Server to client: redirects the client to the last known leader.
 
     `leader` is None if the server doesn't know of a leader.
@@ -69,7 +71,7 @@ class NotLeader(Message):
     leader: NodeId | None
 
 
-class Refused(Message):
+class Refused(CallReply):
     """Leader to client: rejects the operation and gives the reason. Retrying won't help."""
 
     serial: int
@@ -97,11 +99,15 @@ Workload: TypeAlias = Callable[[int], Message] | tuple[Message, ...]
 
 
 @aliases(back_off_ms="backoff_ms", wish="request_payload")
-class Client(Node):
-    """A client that runs one operation at a time.
+class BaseClient(Node):
+    """The base class for clients of a protocol that has its own messages.
 
-    Operations come from the client's own workload, or from outside the cluster (`WORLD`) as
-    `Invoke` messages.
+    It runs one operation at a time, retries on the next server after a timeout, and records the
+    history. Operations come from the client's own workload, or from outside the cluster (`WORLD`)
+    as `Invoke` messages.
+
+    Override `make_request`, and call `complete`, `reject` or `redirect` from the handlers for your
+    protocol's replies.
 
     Args:
         servers: The IDs of the servers to send requests to.
@@ -211,8 +217,17 @@ class Client(Node):
     def ask(self) -> None:
         """Send the current request to the presumed leader, and start the retry timer."""
         assert self.server is not None
-        self.send(self.server, Request(self.serial, self.request_payload()))
+        self.send(self.server, self.make_request(self.serial, self.request_payload()))
         self.set_timer(AnswerOverdue(), self.retry_ms)
+
+    def make_request(self, serial: int, operation: Message) -> Message:
+        """Return the message that asks a server to execute an operation.
+
+        Args:
+            serial: The operation's serial number, which a retry reuses. The reply must include it.
+            operation: The operation, such as `Put("x", 1)`.
+        """
+        return Request(serial, operation)
 
     def request_payload(self) -> Message:
         """Return the operation to put in the request. Subclasses can wrap the operation here."""
@@ -221,26 +236,33 @@ class Client(Node):
 
     # --- Replies and timeouts ---
 
-    def on_reply(self, src: NodeId, m: Reply) -> None:
-        """Complete the operation, and send the next request to the server that replied."""
-        if self.operation is None or m.serial != self.serial:
-            return  # a late or duplicate reply to an earlier operation
-        self.server, self.silent = src, None
-        self.end("ok", m.result)
+    def complete(self, src: NodeId, serial: int, result: Any) -> None:
+        """Report an operation's result, and send the next request to the server that replied.
 
-    def on_refused(self, src: NodeId, m: Refused) -> None:
-        """Report the operation as failed. The server rejected it, so it had no effect."""
-        if self.operation is not None and m.serial == self.serial:
-            self.end("fail", m.reason)
+        A late or duplicate reply is ignored, here and in `reject` and `redirect`.
 
-    def on_not_leader(self, src: NodeId, m: NotLeader) -> None:
-        """Retry at the leader that the redirect names, or try the next server after a backoff."""
-        if self.operation is None or m.serial != self.serial or src != self.server:
+        Args:
+            src: The server that replied.
+            serial: The serial number in the reply.
+            result: The result of the operation.
+        """
+        if self.operation is not None and serial == self.serial:
+            self.server, self.silent = src, None
+            self.end("ok", result)
+
+    def reject(self, serial: int, reason: str) -> None:
+        """Report an operation as failed. Call this only if it definitely had no effect."""
+        if self.operation is not None and serial == self.serial:
+            self.end("fail", reason)
+
+    def redirect(self, src: NodeId, serial: int, leader: NodeId | None = None) -> None:
+        """Retry at `leader`, or at the next server after a backoff if `src` named no leader."""
+        if self.operation is None or serial != self.serial or src != self.server:
             return
         # Raft §8: "that server will reject the client's request and supply information about the
         # most recent leader it has heard from". Ignore a hint that points to the sender, or to a
         # server that has just timed out.
-        hint = m.leader if m.leader not in (src, self.silent) else None
+        hint = leader if leader not in (src, self.silent) else None
         self.server = hint if hint is not None else self.after(src)
         if hint is not None and not self.redirected:
             self.redirected = True
@@ -295,6 +317,25 @@ class Client(Node):
         if name == "server" and before.server not in (None, self.server):
             return f"switches to {self.server}"
         return ""
+
+
+class Client(BaseClient):
+    """A client for servers that answer a `Request` with `Reply`, `NotLeader` or `Refused`.
+
+    `BaseClient` describes its arguments.
+    """
+
+    def on_reply(self, src: NodeId, m: Reply) -> None:
+        """Complete the operation."""
+        self.complete(src, m.serial, m.result)
+
+    def on_refused(self, src: NodeId, m: Refused) -> None:
+        """Report the operation as failed. The server rejected it, so it had no effect."""
+        self.reject(m.serial, m.reason)
+
+    def on_not_leader(self, src: NodeId, m: NotLeader) -> None:
+        """Retry at another server."""
+        self.redirect(src, m.serial, m.leader)
 
 
 class RoundRobinClient(Client):

@@ -92,6 +92,8 @@ def _plain(data: Any) -> Any:
         return [_plain(item) for item in data]
     if isinstance(data, dict):
         plain = {key: _plain(value) for key, value in data.items()}
+        if plain.get("$") in ("dict", "list", "set"):
+            plain.pop("frozen", None)
         if plain.get("$") in NEW_CLASS_NAMES:  # the trace may be older than a rename
             plain["$"] = NEW_CLASS_NAMES[plain["$"]]
         if plain.get("$") == "dict":

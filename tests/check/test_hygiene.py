@@ -269,7 +269,7 @@ WRONG: list[tuple[type[Node], str, str]] = [
      "sharing", "notes 'log' with a list that it could modify later"),
     (Keeper, "sharing", "puts a mutable list into a tuple or message in self.log"),
     (Twin, "sharing", "stores the same list in both self.a and self.b"),
-    (pokes(lambda self, src, m: self.send(src, Carry([1]))), "state", "hashable"),
+    (pokes(lambda self, src, m: self.send(src, Carry(bytearray()))), "state", "could change"),
     (Unkeepable, "state", "can't be hashed"),
 ]  # fmt: skip
 

@@ -12,7 +12,15 @@ from functools import partial
 from typing import Any
 
 from clusterlab.check.needs import AN_OPERATION
-from clusterlab.check.properties import Answer, Ghost, Property, always, eventually, sometimes
+from clusterlab.check.properties import (
+    FAULTS_STOPPED,
+    Answer,
+    Ghost,
+    Property,
+    always,
+    eventually,
+    sometimes,
+)
 from clusterlab.check.world import World
 from clusterlab.core.history import History, Operation
 from clusterlab.core.node import NodeId
@@ -76,6 +84,42 @@ ALL_ANSWERED = sometimes(
     ghost=HISTORY,
     reads=(),
 )
+
+
+# --- progress ------------------------------------------------------------------------------------
+
+
+def _track_waiting(ghost: Any, node: NodeId, name: str, data: Any) -> Any:
+    """Update the clients with an open operation, and those that still need an answer."""
+    busy, unanswered = ghost
+    if name == "invoke":
+        return (*busy, node), unanswered
+    if name == "return" and node in busy:
+        at = busy.index(node)
+        return busy[:at] + busy[at + 1 :], unanswered if data[0] == "info" else unanswered - {node}
+    return (busy, frozenset(busy)) if name == FAULTS_STOPPED else ghost
+
+
+def _is_everyone_answered(world: World) -> Answer:
+    waiting = ", ".join(sorted(world.ghost[1]))
+    return f"these clients are still waiting for a reply: {waiting}" if waiting else True
+
+
+def answered(within_ms: float = 5_000) -> Property:
+    """Return a property that each client that is waiting when the faults stop gets an answer.
+
+    It reads only the history, so it works with any client class. An operation that ends as `info`
+    doesn't count as answered, so clients should retry for longer than the whole run.
+
+    Args:
+        within_ms: The deadline, in milliseconds after the faults stop.
+    """
+    ghost = Ghost(((), frozenset[NodeId]()), _track_waiting)
+    name = "EveryClientIsAnswered"
+    return eventually(name, _is_everyone_answered, within_ms, ghost, needs=(AN_OPERATION,))
+
+
+EVERY_CLIENT_IS_ANSWERED = answered()
 
 
 # --- acknowledged writes are durable -------------------------------------------------------------

@@ -58,7 +58,7 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
         return names.get(value, value)
     if isinstance(value, dict):
         return like(value, {renamed(k, names): renamed(v, names) for k, v in value.items()})
-    if kind is tuple or kind is list or isinstance(value, AbstractSet):
+    if kind is tuple or isinstance(value, list | AbstractSet):
         return kind(renamed(item, names) for item in value)
     if isinstance(value, tuple):
         return tuple.__new__(kind, (renamed(item, names) for item in value))

@@ -1,0 +1,108 @@
+"""A message keeps read-only copies of the lists, dicts and sets in its fields."""
+
+import pickle
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import pytest
+
+from clusterlab import (
+    BadValue,
+    Cluster,
+    Deliver,
+    HandlerRaised,
+    KeyValue,
+    Message,
+    Node,
+    Raft,
+    Trace,
+    always,
+    check_linearizability,
+    durable,
+    explore,
+    step,
+)
+from clusterlab.check import check_hygiene
+from clusterlab.core.node import Start
+from clusterlab.replay.replay import replay
+
+
+class Contents(Message):
+    data: dict[str, list[int]]
+
+
+class Batch(NamedTuple):
+    numbers: list
+
+
+class Batches(Message):
+    batches: tuple
+
+
+class Holder(Node):
+    data: dict = durable({"x": [1]})
+
+    def on_start(self):
+        if self.id == "a":
+            self.send("b", Contents(self.data))
+            self.send("b", Batches((Batch(self.data["x"]), {1, 2})))
+            self.data["x"].append(2)
+
+    def on_contents(self, src, m):
+        self.data = m.data
+        self.data["x"].append(3)
+
+    def on_batches(self, src, m):
+        self.note("got", m.batches[0].numbers)
+
+
+NODES = [Holder("a"), Holder("b")]
+
+
+def test_neither_the_sender_nor_the_receiver_changes_a_message(tmp_path):
+    cluster = Cluster(NODES, engine="sim")
+    cluster.run(100)
+    assert [cluster.state(name)["data"] for name in "ab"] == [{"x": [1, 2]}, {"x": [1, 3]}]
+    trace = Trace.load(cluster.trace.save(tmp_path / "run.jsonl"))
+    sent = [event.data["msg"] for event in trace.of("send")]
+    assert set(sent) == {
+        Contents({"x": [1]}),
+        Batches((Batch(sent[0].data["x"]), frozenset({1, 2}))),
+    }
+    assert pickle.loads(pickle.dumps(sent)) == sent  # noqa: S301
+    assert not replay(trace, NODES).disagreements
+
+
+def test_the_checkers_accept_containers_in_messages():
+    assert check_hygiene(NODES, ignore=["restart"]) == []
+    report = explore(NODES, properties=[always("own", lambda w: 2 not in w["b"].data["x"])])
+    assert report.ok, report
+
+
+def test_changing_a_received_container_says_how_to_copy_it():
+    class Careless(Node):
+        def on_contents(self, src, m):
+            m.data["x"].sort()
+
+    with pytest.raises(HandlerRaised, match=r"list is read-only.*\.copy\(\).*sort"):
+        step(Careless("a"), Deliver("b", Contents({"x": []})))
+
+
+def test_a_mutable_dataclass_in_a_message_is_refused_with_the_fix():
+    @dataclass
+    class Row:
+        number: int
+
+    class Sender(Node):
+        def on_start(self):
+            self.send("b", Contents({"x": [Row(1)]}))
+
+    with pytest.raises(BadValue, match=r"Declare Row with `@dataclass\(frozen=True\)`"):
+        step(Sender("a"), Start())
+
+
+def test_a_store_accepts_lists_and_dicts_as_values():
+    cluster = Cluster(Raft.group(3), engine="sim")
+    cluster.put("x", {"items": [1, 2]})
+    assert cluster.get("x") == {"items": [1, 2]}
+    assert check_linearizability(cluster.history, KeyValue()).valid
