@@ -70,6 +70,7 @@ if TYPE_CHECKING:
     from clusterlab.core.trace import Trace
     from clusterlab.exercises import check_exercise
     from clusterlab.experiments import compare, run_experiment
+    from clusterlab.fuzz.combined import check_trial
     from clusterlab.fuzz.fuzzer import fuzz_trial
     from clusterlab.fuzz.trial import Trial
     from clusterlab.histories.durability import lost_writes
@@ -112,6 +113,7 @@ _HOMES = {
     "core.trace": "Trace",
     "exercises": "check_exercise",
     "experiments": "compare run_experiment",
+    "fuzz.combined": "check_trial",
     "fuzz.fuzzer": "fuzz_trial",
     "fuzz.trial": "Trial",
     "histories.durability": "lost_writes",
@@ -200,6 +202,7 @@ __all__ = [
     "charts",
     "check_exercise",
     "check_linearizability",
+    "check_trial",
     "compare",
     "component",
     "counting_writes",

@@ -18,10 +18,11 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.texts import file_name, writing
 
 if TYPE_CHECKING:
+    from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.trial import SeedRun, Trial
 
 
-SUMMARY = "fuzz a protocol with random faults"
+SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
 
 USUAL_S, USUAL_SEEDS = 60.0, 200
 """The default duration and number of seeds.
@@ -32,7 +33,10 @@ If neither --seconds nor --seeds is given, fuzzing continues until it has reache
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
-    parser.epilog = "The exit code is 0 if no property was violated, and 1 otherwise."
+    parser.epilog = (
+        "A Trial of your own gets the deep search unless you pass --seeds or --address. The exit "
+        "code is 0 if no property was violated, and 1 otherwise."
+    )
     parser.add_argument(
         "what",
         help="a built-in protocol, your own class (my_module:MyRaft), or a Trial (my_module:TRIAL)",
@@ -47,13 +51,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=float,
         default=USUAL_S,
         metavar="S",
-        help="how long to run (default: 60 s and at least 200 seeds)",
+        help="how long to run (default: 60 s, and at least 200 seeds without the deep search)",
     )
     parser.add_argument(
         "--seeds",
         type=int,
         metavar="N",
         help="run exactly N consecutive seeds instead of running for a fixed time",
+    )
+    parser.add_argument(
+        "--deep",
+        action="store_true",
+        help="add event-triggered faults and bounded model checking, and stop at the first failure",
+    )
+    parser.add_argument(
+        "--runs",
+        type=int,
+        metavar="N",
+        help="limit the deep search to N fuzz runs, which gives the same result on every machine",
     )
     parser.add_argument(
         "--first-seed", type=int, default=0, metavar="K", help="the seed to start from (default: 0)"
@@ -100,28 +115,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Fuzz the protocol and print the report."""
-    from clusterlab.fuzz import fuzzer, spread, targets
+    from clusterlab.fuzz import spread, targets
 
     require_positive("--seeds", options.seeds)
+    require_positive("--runs", options.runs)
     require_positive("--seconds", options.seconds)
     if options.save is not None:
         with writing("traces", options.save, better="a folder"):
             options.save.mkdir(parents=True, exist_ok=True)
     trials = targets.find(options.what, options.like, options.nodes)
     console = Console(quiet=options.json, highlight=False)
-    first, count = options.first_seed, options.seeds
-    report = fuzzer.fuzz_trial(
-        trials,
-        None if count is None else range(first, first + count),
-        seconds=options.seconds,
-        least=USUAL_SEEDS if options.seconds is USUAL_S else 0,
-        first_seed=first,
-        workers=options.workers,
-        address=options.address,
-        progress=True,
-        say=Console(stderr=True, highlight=False).print,
-    )
-    color = "green" if report.ok else "yellow" if not report.broken else "bold red"
+    report = _search(options, trials)
+    color = "green" if report.ok else "yellow" if report.property is None else "bold red"
     text = f"{report}\n{report.table()}" if options.pairs else str(report)
     headline, _, rest = text.partition("\n")
     # Let the terminal wrap long lines, so that commands in the report can still be copied.
@@ -135,12 +140,51 @@ def run(options: argparse.Namespace) -> int:
             _shrink(options, spread.trial_of(trials, report.run.seed), report.run, console)
         command = _rerun_command(options, report.run.seed)
         console.print(f"To rerun only this seed: {command}", soft_wrap=True, markup=False)
+    elif report.trace is not None and options.save is not None:
+        saved = report.trace.save(options.save / f"{file_name(options.what)}-model.jsonl")
+        console.print(f"The trace of the counterexample is in {saved}", markup=False)
     if options.json:
         result = {**report.as_json(), "trace": None if saved is None else str(saved)}
         sys.stdout.write(json.dumps(result, indent=2) + "\n")
     if report.interrupted:
         return INTERRUPTED
     return 0 if report.ok else FAILED
+
+
+def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzReport:
+    """Run the deep search or plain fuzzing, depending on the options."""
+    from clusterlab.fuzz import combined, fuzzer, targets
+
+    is_plain = options.seeds is not None or options.address is not None
+    wants_deep = options.deep or options.runs is not None
+    if wants_deep and is_plain:
+        raise ScenarioError(
+            "The deep search chooses its own seeds and runs on one machine. Remove --seeds and "
+            "--address, or remove --deep and --runs."
+        )
+    if options.runs is not None and options.seconds is not USUAL_S:
+        raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
+    if wants_deep or (not is_plain and targets.is_trial(options.what)):
+        return combined.check_trial(
+            trials,
+            options.runs,
+            seconds=options.seconds if options.runs is None else None,
+            first_seed=options.first_seed,
+            workers=options.workers,
+            progress=True,
+        )
+    first, count = options.first_seed, options.seeds
+    return fuzzer.fuzz_trial(
+        trials,
+        None if count is None else range(first, first + count),
+        seconds=options.seconds,
+        least=USUAL_SEEDS if options.seconds is USUAL_S else 0,
+        first_seed=first,
+        workers=options.workers,
+        address=options.address,
+        progress=True,
+        say=Console(stderr=True, highlight=False).print,
+    )
 
 
 def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:

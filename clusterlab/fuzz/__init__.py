@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from clusterlab.core.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from clusterlab.fuzz.combined import check_trial
     from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
     from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial, run_seed
     from clusterlab.fuzz.minimize import Minimal, shortest
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 else:
     __getattr__ = lazy_exports(
-        __name__, "trial", "report", "fuzzer", "scenario", "minimize", "diagnosis"
+        __name__, "trial", "report", "fuzzer", "scenario", "minimize", "diagnosis", "combined"
     )
 
 __all__ = [
@@ -29,6 +30,7 @@ __all__ = [
     "SeedRun",
     "SeedVerdict",
     "Trial",
+    "check_trial",
     "diagnose",
     "fuzz",
     "fuzz_trial",

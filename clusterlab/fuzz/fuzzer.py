@@ -170,14 +170,40 @@ def fuzz_trial(
     assert wanted is not None
     if not wanted:
         raise ScenarioError("There are no seeds to run. Pass some, such as range(100).")
+    gathering = Gathering(
+        len(wanted) if isinstance(wanted, list) else None, seconds, trials, progress
+    )
+    return run_seeds(
+        trials,
+        wanted,
+        gathering,
+        learn=steered.learn if steered is not None else lambda _: None,
+        until_violation=until_violation,
+        workers=workers,
+        address=address,
+        say=say,
+        hygiene=hygiene,
+    )
+
+
+def run_seeds(
+    trials: Sequence[Trial],
+    wanted: Iterable[int],
+    gathering: Gathering,
+    *,
+    learn: Callable[[SeedVerdict], None],
+    until_violation: bool,
+    workers: int,
+    address: str | None = None,
+    say: Callable[[str], None] = lambda _: None,
+    hygiene: bool = True,
+) -> FuzzReport:
+    """Run the seeds, pass each result to `learn`, and build the report. See `fuzz_trial`."""
     if workers < 1:
         raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
     for trial in trials:
         if trial.spec is None:
-            refuse_if_none_applies(trial.properties, list(chain(*trial.cluster(first_seed))))
-    gathering = Gathering(
-        len(wanted) if isinstance(wanted, list) else None, seconds, trials, progress
-    )
+            refuse_if_none_applies(trial.properties, list(chain(*trial.cluster(0))))
     begun = time.perf_counter()
     if address is not None:
         verdicts = by_ray(trials, wanted, address, say)
@@ -189,8 +215,7 @@ def fuzz_trial(
         with closing(verdicts):
             for verdict in verdicts:
                 gathering.add(verdict)
-                if steered is not None:
-                    steered.learn(verdict)
+                learn(verdict)
                 if until_violation and verdict.violations:
                     break
     except KeyboardInterrupt:

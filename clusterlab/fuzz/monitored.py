@@ -386,6 +386,15 @@ class MonitoredSimulation(Simulation):
 
     watch: Watch | None = None
 
+    def node(self, name: NodeId) -> Node:
+        """Return a node itself, not a copy. A crashed node is as it was just before the crash."""
+        return self._hosts[name].node
+
+    def is_down(self, name: NodeId) -> bool:
+        """Whether a node has crashed, or will crash during its next step."""
+        host = self._hosts[name]
+        return not host.alive or host.crash_after is not None
+
     def advance_until(self, condition: Callable[[], bool], end_ms: float) -> None:
         """Advance to `end_ms`, or stop earlier as soon as `condition()` is true."""
         while self._heap and self._heap[0][0] <= end_ms:

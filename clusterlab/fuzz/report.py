@@ -13,11 +13,12 @@ from dataclasses import dataclass, field
 from itertools import chain, combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
-from clusterlab.check.search.report import ProgressTeller
+from clusterlab.check.search.report import ProgressTeller, Report
 from clusterlab.check.vacuity import refuse_inapplicable, unchecked
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
+from clusterlab.fuzz.effort import Effort
 from clusterlab.fuzz.minimize import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 from clusterlab.fuzz.unrun import Line, told
@@ -109,11 +110,18 @@ class FuzzReport:
     trials: tuple[Trial, ...] = field(default=(), repr=False, compare=False)
     """The trials that were fuzzed."""
 
+    effort: Effort = field(default_factory=Effort, kw_only=True)
+    """How many elections, restarts and guided runs there were."""
+    models: tuple[str, ...] = field(default=(), kw_only=True)
+    """A summary of each bounded model that `check_trial` explored."""
+    counterexample: Report | None = field(default=None, repr=False, kw_only=True)
+    """The model checker's report, if it found a violation that the fuzzer missed."""
+
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
         """Whether every seed ran and passed, and the check was not vacuous."""
         wrong = self.broken or self.never or self.unchecked or self.undecided or self.hygiene
-        return not (wrong or self.interrupted)
+        return not (wrong or self.interrupted) and self.counterexample is None
 
     @builtins.property
     def seed(self) -> int | None:
@@ -123,16 +131,22 @@ class FuzzReport:
     @builtins.property
     def property(self) -> str | None:
         """The name of the first violated property."""
+        if self.counterexample is not None:
+            return self.counterexample.property
         return self.broken[0].property if self.broken else None
 
     @builtins.property
     def explanation(self) -> str:
         """The explanation of the first violation."""
+        if self.counterexample is not None:
+            return self.counterexample.explanation
         return self.broken[0].explanation if self.broken else ""
 
     @builtins.property
     def trace(self) -> Trace | None:
         """The trace of the first failing seed, up to the violation."""
+        if self.counterexample is not None:
+            return self.counterexample.trace
         return self.run.trace if self.run is not None else None
 
     @builtins.property
@@ -190,6 +204,7 @@ class FuzzReport:
             )
         lines.append(f"Faults injected: {_counts(self.fired) or 'none'}.")
         lines.append(f"Operations: {_counts(self.operations) or 'none'}.")
+        lines += self.effort.lines()
         if self.reached:
             lines.append(f"Conditions reached (number of seeds): {_counts(self.reached)}.")
         if self.met:
@@ -204,6 +219,10 @@ class FuzzReport:
         )
         if self.places:
             lines.append(self._speedup_line())
+        if self.models:
+            lines += ["Model checking:", *(f"  {model}" for model in self.models)]
+        if self.counterexample is not None:
+            lines.append(str(self.counterexample.story()))
         return "\n".join(lines)
 
     def _speedup_line(self) -> str:
@@ -249,6 +268,8 @@ class FuzzReport:
             suffix += " seeds." if self.of is None else f" of {self.of:,}."
         if self.broken:
             return f"VIOLATED by {len(self.failed):,} of {self.seeds:,} seeds.{suffix}"
+        if self.counterexample is not None:
+            return f"VIOLATED in a bounded model: {self.property}: {_short(self.explanation)}"
         if not self.seeds:
             return f"NO RESULT: no seed finished.{suffix}"
         if self.unchecked:
@@ -275,12 +296,14 @@ class FuzzReport:
 
     def as_json(self) -> dict[str, Any]:
         """The report without its trace, for `--json`."""
-        left_out = {"run", "trials", "broken", "met"}
+        left_out = {"counterexample", "run", "trials", "broken", "met"}
         facts = {name: getattr(self, name) for name in FuzzReport.__dataclass_fields__}
         return {
             "ok": self.ok,
             "broken": [violation._asdict() for violation in self.broken],
             **{name: value for name, value in facts.items() if name not in left_out},
+            "effort": self.effort._asdict(),
+            "counterexample": None if self.counterexample is None else str(self.counterexample),
             "met": [[*pair, seeds] for pair, seeds in self.met.items()],
             "seconds": round(self.seconds, 3),
         }
@@ -362,6 +385,7 @@ class Gathering:
             hygiene=tuple(hygiene),
             work_s=sum(verdict.work_s for verdict in self._verdicts),
             places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),
+            effort=Effort.of(self._verdicts),
             interrupted=self.interrupted,
             trials=tuple(self._trials),
             unchecked=() if broken or self.interrupted else tuple(dict.fromkeys(self._unchecked())),

@@ -46,7 +46,7 @@ def verdict_of(trials: Sequence[Trial], seed: int, place: str = "") -> SeedVerdi
     Line coverage is measured for every tenth seed, unless a debugger is already tracing.
     """
     trial, begun_s = trial_of(trials, seed), time.process_time()
-    if (seed // len(trials) + 1) % EVERY or sys.gettrace() is not None:
+    if (abs(seed) // len(trials) + 1) % EVERY or sys.gettrace() is not None:
         verdict = trial.run(seed).verdict()
     else:
         with WatchedLines(trial.nodes()) as lines:

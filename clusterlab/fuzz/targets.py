@@ -69,6 +69,11 @@ def find(what: str, like: str | None = None, size: int | None = None) -> tuple[T
     )
 
 
+def is_trial(what: str) -> bool:
+    """Whether a target names the user's own trials, rather than a class or a built-in protocol."""
+    return ":" in what and isinstance(_load(what), tuple)
+
+
 def _load(name: str) -> type[Node] | tuple[Trial, ...]:
     """Import a node class or trials from `module:NAME`, searching the working directory too."""
     module_name, _, class_name = name.partition(":")

@@ -1,15 +1,16 @@
 """Defines and executes a single fuzz run: a fault phase, followed by a recovery phase."""
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any, TypeAlias
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
-from clusterlab.check.properties import Property, check_properties
+from clusterlab.check.properties import Property, call, check_properties
 from clusterlab.check.search.node_steps import HANDLERS
 from clusterlab.core.aliases import aliases
+from clusterlab.core.cluster import LEADING
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import (
     DuplicateMessage,
@@ -31,6 +32,9 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.fuzz.aimed_faults import LOOK_MS, DelayedMessages, LeaderIsolation
+from clusterlab.fuzz.guided.adversary import Adversary, Limits
+from clusterlab.fuzz.guided.run import GuidedRun
+from clusterlab.fuzz.guided.seeds import root_of
 from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Violation, Watch
 from clusterlab.fuzz.nemesis import (
     Swarm,
@@ -49,6 +53,9 @@ FAULT_PHASE_MS = 3_000.0
 RECOVERY_PHASE_MS = 500.0
 """The minimum length of the recovery phase."""
 SLICE_MS = 20.0
+RECOVERING = "recovering"
+LIVENESS_SHARE = 0.25
+"""The share of guided runs that wait for the liveness properties, which doubles their cost."""
 
 Nodes: TypeAlias = Callable[[], Sequence[Node]]
 Clients: TypeAlias = Callable[[tuple[NodeId, ...], int], Sequence[Node]] | Sequence[Node]
@@ -83,6 +90,10 @@ class SeedVerdict:
     """The worker or machine that ran the seed, such as "machine 3fa1". Empty for this process."""
     unmet_needs: frozenset[str] = field(default=frozenset(), kw_only=True)
     """Descriptions of the properties' needs that this run didn't meet."""
+    elections: int = field(default=0, kw_only=True)
+    """How many times a server became the leader, according to the roles that the servers report."""
+    states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
+    """The abstract states that a guided run reached, with their positions in the fault phase."""
 
     @property
     def ok(self) -> bool:
@@ -151,6 +162,11 @@ class Trial:
             current leader instead of the listed node.
         hygiene_ignore: Hygiene problems that are intentional, such as "restart" for a node that
             counts its restarts. See `check_hygiene`.
+        down_max: The maximum number of servers that are down or still recovering at the same time,
+            or None for no limit. Use it for protocols that keep their state in memory. A crash that
+            would exceed the limit is skipped.
+        recovering: A function that takes a running server and returns whether it is still
+            recovering. By default, a server is recovering while its role is "recovering".
 
     Raises:
         ScenarioError: If a property is invalid, a count or duration is negative, or `clock_ratio`
@@ -182,6 +198,8 @@ class Trial:
     features: tuple[tuple[str, str], ...] = ()
     for_leaders: bool = False
     hygiene_ignore: tuple[str, ...] = ()
+    down_max: int | None = None
+    recovering: Callable[[Any], bool] | None = None
 
     def __post_init__(self) -> None:
         check_properties(self.properties)
@@ -194,9 +212,20 @@ class Trial:
             )
         if self.spare < 0:
             raise ScenarioError(f"spare={self.spare} is negative. Use 0 or more servers.")
-        for name in ("crashable", "damaged", "lost"):
+        for name in ("crashable", "damaged", "lost", "down_max"):
             if (count := getattr(self, name) or 0) < 0:
                 raise ScenarioError(f"{name}={count} is negative. Use 0 or more servers.")
+        if self.recovering is not None and self.down_max is None:
+            raise ScenarioError(
+                "`recovering` has no effect without a limit. Add down_max=1, or the number of "
+                "servers that may be down or recovering at once."
+            )
+
+    def is_recovering(self, node: Node) -> bool:
+        """Whether a running server counts against `down_max`."""
+        if self.recovering is not None:
+            return bool(call("`recovering`", self.recovering, node))
+        return RECOVERING in (Node.status(node).get("role"), node.status().get("role"))
 
     @property
     def feature_names(self) -> tuple[str, ...]:
@@ -208,7 +237,7 @@ class Trial:
         """Create the servers and the clients for a seed."""
         servers, clients = self.nodes(), self.clients or ()
         if callable(clients):
-            clients = clients(tuple(node.id for node in servers), seed)
+            clients = clients(tuple(node.id for node in servers), root_of(seed))
         return servers, clients
 
     def mortals(self, seed: int, servers: Sequence[NodeId]) -> Sequence[NodeId]:
@@ -222,7 +251,7 @@ class Trial:
             return ()
         if self.crashable is None:
             return servers
-        return Random(f"mortal {seed}").sample(servers, self.crashable)
+        return Random(f"mortal {root_of(seed)}").sample(servers, self.crashable)
 
     def allows(self, *kinds: type[Fault]) -> bool:
         """Whether faults of all these kinds may be injected."""
@@ -288,7 +317,10 @@ class Trial:
         return len(servers) > 2 and self.allows(*MUTINOUS) and not self.lost
 
     def run(self, seed: int, schedule: Schedule | None = None) -> SeedRun:
-        """Run one seed. If you pass a `schedule`, it replaces the seed's random faults."""
+        """Run one seed. If you pass a `schedule`, it replaces the seed's random faults.
+
+        A negative seed gives a guided run, whose faults are triggered by protocol events.
+        """
         with no_garbage_collection():
             return _Run(self, seed, schedule).run()
 
@@ -305,10 +337,17 @@ def _without_duplicates(fault: Fault, **more: Any) -> Fault:
     return replace(fault, duplicate=0.0, **more) if isinstance(fault, Link) else fault
 
 
+def _elections(trace: Trace) -> int:
+    leading = (event for event in trace.of("state") if event.data.get("role") in LEADING)
+    return len({(event.node, repr(event.data.get("epoch"))) for event in leading})
+
+
 class _Run:
     def __init__(self, trial: Trial, seed: int, schedule: Schedule | None) -> None:
         self.trial = trial
         self.seed = seed
+        self.root = root_of(seed)
+        self.guided: GuidedRun | None = None
         self.schedule = schedule
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
@@ -339,12 +378,14 @@ class _Run:
 
     def _cluster(self) -> MonitoredSimulation:
         servers, clients = self.trial.cluster(self.seed)
-        sim = MonitoredSimulation(servers, seed=self.seed, network=self.trial.network)
+        sim = MonitoredSimulation(servers, seed=self.root, network=self.trial.network)
         for client in clients:
             sim.add_client(client)
         for name, _ in self.trial.invoke:
             check_name(name, sim.servers + sim.clients)
-        if self.schedule is None:
+        if self.schedule is None and self.seed < 0:
+            self._start_guided_run(sim)
+        elif self.schedule is None:
             swarm, self.schedule = self.trial.storm(self.seed, sim.servers, sim.clients)
             if swarm.late_every_ms:
                 kinds = [shown_by for _, shown_by in self.trial.features]
@@ -358,11 +399,22 @@ class _Run:
         self.watch = sim.watch = Watch(sim, self.trial.properties)
         return sim
 
+    def _start_guided_run(self, sim: MonitoredSimulation) -> None:
+        trial = self.trial
+        has_clock_bounds = trial.clock_ratio is not None or trial.clock_error_ms is not None
+        self.schedule = []
+        if has_clock_bounds:
+            _, planned = trial.storm(self.root, sim.servers, sim.clients)
+            self.schedule = [(at_ms, fault) for at_ms, fault in planned if isinstance(fault, Skew)]
+        limits = Limits(trial.allows, trial.mortals(self.seed, sim.servers), not has_clock_bounds)
+        adversary = Adversary(sim, lambda fault: self._inject(sim, fault), limits)
+        self.guided = GuidedRun(adversary, self.seed, trial.fault_phase_ms)
+
     def _fault_phase(self, sim: MonitoredSimulation) -> None:
         """Inject the faults and submit the operations at their scheduled times."""
-        random = Random(f"operations {self.seed}")
+        random = Random(f"operations {self.root}")
         last = random.uniform(0, self.trial.fault_phase_ms)  # so some runs get a burst
-        calls = [(random.uniform(0, last), call) for call in self.trial.invoke]
+        calls = [(random.uniform(0, last), pair) for pair in self.trial.invoke]
         todo: list[tuple[float, Fault | tuple[NodeId, Message]]] = [*calls, *(self.schedule or ())]
         self.injected = []
         for at_ms, what in sorted(todo, key=lambda item: item[0]):
@@ -381,6 +433,8 @@ class _Run:
 
     def _advance(self, sim: MonitoredSimulation, until_ms: float) -> None:
         """Advance the simulation to `until_ms`, injecting any faults that react to the run."""
+        if self.guided is not None:
+            self.guided.adversary.advance(until_ms)
         injector = self.injector
         while isinstance(injector, LeaderIsolation) and sim.now_ms < until_ms:
             sim.advance_until(injector.comes, min(sim.now_ms + LOOK_MS, until_ms))
@@ -393,23 +447,40 @@ class _Run:
         if until_ms > sim.now_ms:  # no steps run between simultaneous faults
             sim.run(until_ms=until_ms)
 
-    def _inject(self, sim: MonitoredSimulation, fault: Fault) -> None:
+    def _inject(self, sim: MonitoredSimulation, fault: Fault) -> bool:
+        """Apply a fault unless it would exceed `down_max`. Return whether it took effect."""
+        if isinstance(fault, Kill) and not self._may_go_down(sim, fault.node):
+            return False
         self.injected.append((sim.now_ms, fault))
-        sim.apply(fault)
+        return sim.apply(fault)
+
+    def _may_go_down(self, sim: MonitoredSimulation, name: NodeId) -> bool:
+        if self.trial.down_max is None or name not in sim.servers:
+            return True
+        others = (other for other in sim.servers if other != name)
+        down = sum(sim.is_down(n) or self.trial.is_recovering(sim.node(n)) for n in others)
+        return down < self.trial.down_max
 
     def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
         """Heal the cluster, except for some spare nodes, and wait for the liveness properties."""
         assert self.watch is not None
-        random = Random(f"peace {self.seed}")
+        random = Random(f"peace {self.root}")
         set_clocks = self.trial.clock_ratio is None
         crashable = self.trial.mortals(self.seed, sim.servers)
         dead = random.sample(crashable, random.randrange(min(self.trial.spare, len(crashable)) + 1))
-        for node in dead:
-            sim.kill(node)
+        checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
+        for node in list(dead):
+            if checks_liveness and self._may_go_down(sim, node):
+                sim.kill(node)
+            else:
+                dead.remove(node)
         heal_all(sim, except_for=dead, set_clocks=set_clocks)
         begin = sim.now_ms
         for name, operation in self.trial.invoke:
             sim.submit(name, operation)
+        if not checks_liveness:
+            sim.run(RECOVERY_PHASE_MS)
+            return []
         self.watch.hope()
         while (pending := self.watch.hopes()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
             passed = sim.now_ms - begin
@@ -435,6 +506,8 @@ class _Run:
             duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
             undecided=undecided,
             unmet_needs=self.watch.unmet_needs() if self.watch is not None else frozenset(),
+            elections=_elections(trace),
+            states=self.guided.reached if self.guided is not None else {},
             schedule=self.injected,
             trace=trace,
         )

@@ -232,7 +232,7 @@ class StepTable:
             return Move("deliver", name, src, msg)
         return Move("fire", name, None, trigger)
 
-    def runs(self, i: int, lid: int, trigger: Trigger) -> list[tuple[tuple[int, ...], Any]]:
+    def runs(self, i: int, lid: int, trigger: Trigger) -> Iterator[tuple[tuple[int, ...], Any]]:
         """Run a step with every combination of choices.
 
         Each combination is paired with the resulting Step or NodeError.
@@ -251,7 +251,7 @@ class StepTable:
                     raise cause from None  # the error is in the model, not in the node
                 return error
 
-        return list(all_ways(partial(CheckerEnv, self.ids[i], self.clock, now), run))
+        return all_ways(partial(CheckerEnv, self.ids[i], self.clock, now), run)
 
     def _compute(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
         local = self.states[i][lid]

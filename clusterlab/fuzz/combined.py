@@ -1,0 +1,92 @@
+"""`check_trial`, which looks for a bug with guided fuzzing and then with the model checker."""
+
+from collections.abc import Sequence
+
+from clusterlab.core.errors import ScenarioError
+from clusterlab.fuzz.bounded import check_models
+from clusterlab.fuzz.fuzzer import run_seeds
+from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
+from clusterlab.fuzz.report import FuzzReport, Gathering, ProgressHook
+from clusterlab.fuzz.spread import AHEAD
+from clusterlab.fuzz.trial import Trial
+
+RUNS = 200
+STATES_PER_RUN = 300
+"""The model checker's effort, which is about a tenth of the fuzzer's for a typical protocol."""
+STATES_MAX = 1_000_000
+FUZZING_SHARE = 0.9
+"""The share of a time limit that goes to fuzzing."""
+WORKERS_MAX = (LAG - 1) // AHEAD
+"""More workers would ask for a seed before the runs that it depends on have finished."""
+
+
+def check_trial(
+    trials: Trial | Sequence[Trial],
+    runs: int | None = None,
+    *,
+    seconds: float | None = None,
+    first_seed: int = 0,
+    model_check: bool = True,
+    workers: int = 1,
+    progress: ProgressHook = None,
+    hygiene: bool = True,
+) -> FuzzReport:
+    """Search for a violation with every available method, and stop at the first one.
+
+    The fuzzer mixes runs with random faults and runs whose faults are triggered by protocol events,
+    and it continues the runs that reach rare states. If it finds nothing, the model checker
+    explores a few small models of the same nodes.
+
+    Args:
+        trials: A trial, or several trials to run in rotation.
+        runs: The number of fuzz runs, which also determines the size of the models. With the same
+            number, the same code gives the same result on every machine. The default is 200.
+        seconds: Search for about this long instead of for a number of runs.
+        first_seed: The seed to start from. A different value gives a different search.
+        model_check: Whether to run the model checker too.
+        workers: The number of worker processes, of which at most 7 are used. It doesn't affect the
+            result.
+        progress: See `fuzz`.
+        hygiene: Whether to check at the end that the handlers are deterministic.
+
+    Returns:
+        A `FuzzReport`, which is truthy if the check passed. It says how thorough the search was.
+
+    Raises:
+        ScenarioError: If both `runs` and `seconds` are given, if either isn't positive, or in any
+            of the cases listed for `fuzz`.
+
+    Example:
+        >>> from clusterlab.check.invariants import raft
+        >>> from clusterlab.protocols.raft import Raft
+        >>> check_trial(Trial(Raft.group, properties=raft.SAFETY, fault_phase_ms=500), runs=4).ok
+        True
+    """
+    trials = (trials,) if isinstance(trials, Trial) else tuple(trials)
+    if not trials:
+        raise ScenarioError("There are no trials to check. Pass a Trial or a tuple of trials.")
+    if runs is not None and seconds is not None:
+        raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
+    if runs is not None and not (isinstance(runs, int) and runs >= 1):
+        raise ScenarioError(f"runs={runs!r} is not valid. Use a whole number of at least 1.")
+    if seconds is not None and not seconds > 0:
+        raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
+    runs = RUNS if runs is None and seconds is None else runs
+    fuzzing_s = (seconds or 0.0) * (FUZZING_SHARE if model_check else 1.0)
+    seeds = GuidedSeeds(trials, runs, fuzzing_s, first_seed)
+    report = run_seeds(
+        trials,
+        seeds,
+        Gathering(runs, fuzzing_s, trials, progress),
+        learn=seeds.learn,
+        until_violation=True,
+        workers=min(workers, WORKERS_MAX),
+        hygiene=hygiene,
+    )
+    if model_check and not (report.broken or report.interrupted):
+        states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
+        try:
+            report.models, report.counterexample = check_models(trials, states)
+        except KeyboardInterrupt:
+            report.interrupted = True
+    return report

@@ -1,0 +1,63 @@
+"""Measures how hard a fuzz run tried, so that you can judge what a passing result is worth."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from clusterlab.fuzz.guided.seeds import branches_of
+from clusterlab.fuzz.trial import SeedVerdict
+from clusterlab.histories.verdict import count_of
+
+LEADER_CHANGES = (1, 2, 3, 4)
+
+
+class Effort(NamedTuple):
+    """Totals over all seeds."""
+
+    elections: int = 0
+    leader_changes: tuple[int, ...] = ()
+    """The number of seeds with at least 1, 2, 3 and 4 elections after their first one."""
+    restarts: int = 0
+    guided: int = 0
+    """The number of seeds whose faults were triggered by protocol events."""
+    branched: int = 0
+    """How many of those seeds continued an earlier run from a rare state."""
+    states: int = 0
+    """The number of distinct abstract states and handler paths that those seeds reached."""
+
+    @classmethod
+    def of(cls, verdicts: Sequence[SeedVerdict]) -> "Effort":
+        """Add up the results of the seeds."""
+        return cls(
+            elections=sum(verdict.elections for verdict in verdicts),
+            leader_changes=tuple(
+                sum(verdict.elections > changes for verdict in verdicts)
+                for changes in LEADER_CHANGES
+            ),
+            restarts=sum(verdict.fired.get("restart", 0) for verdict in verdicts),
+            guided=sum(verdict.seed < 0 for verdict in verdicts),
+            branched=sum(bool(branches_of(verdict.seed)) for verdict in verdicts),
+            states=len({state for verdict in verdicts for state in verdict.states}),
+        )
+
+    def lines(self) -> list[str]:
+        """Return the lines for the report."""
+        lines = []
+        if self.elections:
+            seeds = zip(LEADER_CHANGES, self.leader_changes, strict=True)
+            counts = ", ".join(f"{number:,} with {changes}+" for changes, number in seeds)
+            lines.append(
+                f"Stress: elections {self.elections:,}, restarts {self.restarts:,}. Seeds by "
+                f"leader changes: {counts}."
+            )
+        elif self.guided:
+            lines.append(
+                f"Stress: restarts {self.restarts:,}. No server reported that it was the "
+                "leader, so leader changes weren't counted. To report roles, add `replica_state`."
+            )
+        if self.guided:
+            lines.append(
+                f"Guided search: {count_of(self.guided, 'seed')} had event-triggered faults, and "
+                f"{self.branched:,} of them continued an earlier run. They reached {self.states:,} "
+                "distinct abstract states and handler paths."
+            )
+        return lines

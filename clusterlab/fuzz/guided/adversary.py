@@ -1,0 +1,211 @@
+"""Runs plans that wait for protocol events and then inject faults.
+
+A plan is a generator. It yields a `Wait`, and is resumed with the step that it waited for, or with
+None after a timeout. Several plans run concurrently. They inject ordinary faults, which are
+recorded in the run's schedule, so a guided run can be replayed and shrunk like any other.
+"""
+
+from collections.abc import Callable, Collection, Generator, Iterable
+from dataclasses import dataclass
+from math import inf
+from typing import NamedTuple, TypeAlias
+
+from clusterlab.core.faults import (
+    DropMessage,
+    DuplicateMessage,
+    Fault,
+    HoldMessage,
+    Isolate,
+    Kill,
+    Link,
+    Partition,
+    Range,
+    ReleaseMessage,
+    Restart,
+    Skew,
+)
+from clusterlab.core.node import NodeId
+from clusterlab.fuzz.guided.observer import Observer, Sent, Step
+from clusterlab.fuzz.monitored import MonitoredSimulation
+
+INSTANT_MS = 0.01
+"""The minimum time between two groups of faults. A replay runs no steps within a group."""
+FAST_CLOCK = 8.0
+"""The clock rate that makes a chosen server time out first."""
+
+Pair: TypeAlias = tuple[NodeId, NodeId]
+
+
+class Wait(NamedTuple):
+    """Suspends a plan for at most `ms`, or until a step passes `test`."""
+
+    ms: float = inf
+    test: Callable[[Step], bool] | None = None
+
+
+Plan: TypeAlias = Generator[Wait, Step | None, None]
+
+
+class Limits(NamedTuple):
+    """The faults that a trial allows."""
+
+    allows: Callable[..., bool]
+    crashable: Collection[NodeId]
+    may_skew: bool
+
+
+@dataclass(slots=True)
+class _Task:
+    plan: Plan
+    until_ms: float
+    test: Callable[[Step], bool] | None = None
+    step: Step | None = None
+
+
+class Adversary:
+    """Advances a simulation, resumes plans, and offers the faults that they can inject.
+
+    A method does nothing if the trial doesn't allow its fault.
+    """
+
+    def __init__(
+        self, sim: MonitoredSimulation, inject: Callable[[Fault], bool], limits: Limits
+    ) -> None:
+        self.sim = sim
+        self.observer = Observer(sim)
+        self.on_step: Callable[[Step], None] = lambda _: None
+        self._inject = inject
+        self._limits = limits
+        self._may_block = limits.allows(Link, Partition, Isolate)
+        self._may_hold = limits.allows(Link, HoldMessage, ReleaseMessage)
+        self._tasks: list[_Task] = []
+        self._blocked: set[Pair] = set()
+        self._delays: dict[Pair, Range] = {}
+        self._resumed_ms = -inf
+
+    # --- running plans ---
+
+    def start(self, plan: Plan) -> None:
+        """Run a plan up to its first `Wait`, and schedule the rest."""
+        task = _Task(plan, inf)
+        self._tasks.append(task)
+        self._resume(task)
+
+    def advance(self, until_ms: float) -> None:
+        """Advance the simulation to `until_ms`, resuming the plans whose waits end."""
+        sim = self.sim
+        while sim.now_ms < until_ms:
+            earliest = self._resumed_ms + INSTANT_MS
+            deadline = min((task.until_ms for task in self._tasks), default=inf)
+            sim.advance_until(self._observe, min(max(deadline, earliest), until_ms))
+            if earliest <= sim.now_ms < until_ms:
+                self._resumed_ms = sim.now_ms
+                for task in [task for task in self._tasks if task.until_ms <= sim.now_ms]:
+                    self._resume(task)
+
+    def _observe(self) -> bool:
+        """Show new steps to the waiting plans. Return whether a plan is ready to continue."""
+        is_ready = False
+        for step in self.observer.new_steps():
+            self.on_step(step)
+            for task in self._tasks:
+                if task.test is not None and task.test(step):
+                    task.step, task.test, task.until_ms = step, None, -inf
+                    is_ready = True
+        return is_ready
+
+    def _resume(self, task: _Task) -> None:
+        step, task.step = task.step, None
+        try:
+            wait = task.plan.send(step)
+        except StopIteration:
+            self._tasks = [other for other in self._tasks if other is not task]
+        else:
+            task.until_ms, task.test = self.sim.now_ms + wait.ms, wait.test
+
+    # --- nodes ---
+
+    def inject(self, fault: Fault) -> bool:
+        """Inject a fault if the trial allows it, and return whether it does."""
+        return self._limits.allows(type(fault)) and self._inject(fault)
+
+    def crash(self, node: NodeId, effects: int | None = None) -> bool:
+        """Crash a server, now or partway through its next step. Return whether that is allowed."""
+        may_crash = node in self._limits.crashable and self._limits.allows(Restart)
+        return may_crash and self.sim.health(node) != "dead" and self.inject(Kill(node, effects))
+
+    def restart(self, *nodes: NodeId) -> None:
+        """Restart those of the nodes that are down."""
+        for node in nodes:
+            if self.sim.health(node) == "dead":
+                self.inject(Restart(node))
+
+    def reboot(self, node: NodeId) -> None:
+        """Crash a server and restart it at once, so that it loses only its memory."""
+        if self.crash(node):
+            self.restart(node)
+
+    def hurry(self, node: NodeId) -> Plan:
+        """Speed up a server's clock until the server starts a campaign."""
+        if self._limits.may_skew and self.inject(Skew(node, 0, FAST_CLOCK)):
+            yield Wait(150, lambda step: step.node == node and (step.campaigns or step.is_elected))
+            self.inject(Skew(node))
+
+    # --- links ---
+
+    def block_only(self, links: Iterable[Pair]) -> None:
+        """Block these one-way links, and unblock all others."""
+        if self._may_block:
+            before, self._blocked = self._blocked, set(links)
+            for link in sorted(before ^ self._blocked):
+                self._set_link(link)
+
+    def block(self, links: Iterable[Pair]) -> None:
+        """Block these one-way links too."""
+        self.block_only(self._blocked.union(links))
+
+    def unblock(self, links: Iterable[Pair]) -> None:
+        """Unblock these one-way links."""
+        self.block_only(self._blocked.difference(links))
+
+    def slow_down(self, link: Pair, delay_ms: Range) -> None:
+        """Change the delay of a link for the rest of the fault phase."""
+        self._delays[link] = delay_ms
+        self._set_link(link)
+
+    def _set_link(self, link: Pair) -> None:
+        self.inject(Link(*link, block=link in self._blocked, delay_ms=self._delays.get(link)))
+
+    # --- messages ---
+
+    def drop(self, message: Sent) -> None:
+        """Lose a message."""
+        if self._may_block:
+            self.inject(DropMessage(message.seq))
+
+    def hold(self, message: Sent) -> bool:
+        """Hold a message back. Return whether it was still in flight."""
+        return self._may_hold and self.inject(HoldMessage(message.seq))
+
+    def duplicate(self, message: Sent) -> Sent | None:
+        """Duplicate a message. Return the copy, or None if the message wasn't in flight."""
+        if not (self._may_hold and self.inject(DuplicateMessage(message.seq))):
+            return None
+        return message._replace(seq=self.sim.trace.events[-1].seq)
+
+    def release(self, messages: Iterable[Sent]) -> Plan:
+        """Deliver held messages, briefly opening their links if those are blocked."""
+        messages = list(messages)
+        opened = sorted(self._blocked & {(message.src, message.dst) for message in messages})
+        for link in opened:
+            self.inject(Link(*link))
+        for message in messages:
+            self.inject(ReleaseMessage(message.seq))
+        yield Wait(0)
+        for link in opened:
+            self._set_link(link)
+
+
+def between(some: Iterable[NodeId], others: Collection[NodeId]) -> set[Pair]:
+    """Return the links between two sets of nodes, in both directions."""
+    return {link for a in some for b in others if a != b for link in ((a, b), (b, a))}

@@ -1,0 +1,258 @@
+"""Deposes one leader after another, each at a critical moment.
+
+Most safety bugs in consensus protocols need a leader that is interrupted halfway: right after its
+election, after its first append, or after its first commit. Figure 8 of the Raft paper needs three
+such interruptions in a row. Each run favors a few moments and a few attacks (Groce et al., "Swarm
+Testing", 2012), which makes such repetitions likely.
+"""
+
+from collections.abc import Callable, Sequence
+from random import Random
+from typing import TypeAlias
+
+from clusterlab.core.faults import Pause, Resume
+from clusterlab.core.node import NodeId
+from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait, between
+from clusterlab.fuzz.guided.observer import Sent, Step
+
+ELECTION_MS = 500
+"""How long to wait for a new leader before trying a different partition."""
+EVENT_MS = 300
+"""How long to wait for any other event."""
+
+Tactic: TypeAlias = Callable[[NodeId], Plan]
+
+
+class LeaderAttacks:
+    """A plan that repeatedly waits for a leader, waits for a moment, and attacks."""
+
+    def __init__(self, adversary: Adversary, random: Random) -> None:
+        self._adversary = adversary
+        self._random = random
+        self._servers = adversary.sim.servers
+        self._clients = adversary.sim.clients
+        self._minority = (len(self._servers) - 1) // 2
+        self._deposed: list[NodeId] = []
+        self._last_step: Step | None = None
+        self.draw_preferences()
+
+    def draw_preferences(self) -> None:
+        """Choose how often each moment and each attack is used from now on."""
+        self._moments = self._weighted(
+            (self._at_once, 3),
+            (self._after_a_few_steps, 2),
+            (self._after_a_request, 2),
+            (self._after_an_answer, 3),
+            (self._after_a_while, 2),
+        )
+        self._attacks = self._weighted(
+            (self._isolate, 5),
+            (self._narrow, 3),
+            (self._crash, 2),
+            (self._reboot, 1),
+            (self._strand_a_client, 1.5),
+            (self._pause, 0.5),
+            (self._start_rivals, 2),
+            (self._challenge, 1.5),
+            (self._leave_behind, 1),
+        )
+        self._hurry_chance = self._random.choice((0.0, 0.7, 1.0, 1.0))
+        self._comeback_chance = self._random.choice((0.0, 0.5, 0.9))
+        self._heal_chance = self._random.choice((0.0, 0.3, 0.7))
+
+    def _weighted(self, *options: tuple[Tactic, float]) -> Callable[[], Tactic]:
+        tactics = [tactic for tactic, _ in options]
+        weights = [weight * self._random.random() ** 3 for _, weight in options]
+        return lambda: self._random.choices(tactics, weights)[0]
+
+    def plan(self) -> Plan:
+        """Attack until the fault phase ends."""
+        observer, attacked = self._adversary.observer, None
+        while True:
+            if observer.leader in (None, attacked):
+                elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+                if elected is None:
+                    self._reconnect()
+            leader = observer.leader or self._random.choice(self._servers)
+            self._last_step = None
+            if self._chance(self._heal_chance):
+                self._reconnect()
+            yield from self._moments()(leader)
+            attacked = leader = observer.leader or leader
+            attack = self._attacks()
+            yield from attack(leader)
+            self._deposed.append(leader)
+            if attack in (self._leave_behind, self._start_rivals):
+                attacked = None
+
+    # --- moments ---
+
+    def _at_once(self, _: NodeId) -> Plan:
+        yield Wait(0)
+
+    def _after_a_few_steps(self, leader: NodeId) -> Plan:
+        for _ in range(1 + int(self._random.expovariate(0.4))):
+            self._last_step = yield Wait(EVENT_MS, lambda step: step.node == leader)
+
+    def _after_a_request(self, leader: NodeId) -> Plan:
+        yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
+
+    def _after_an_answer(self, leader: NodeId) -> Plan:
+        self._last_step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.answers)
+
+    def _after_a_while(self, leader: NodeId) -> Plan:
+        yield Wait(self._random.uniform(30, EVENT_MS))
+        yield from self._random.choice((self._after_a_request, self._after_an_answer))(leader)
+
+    # --- attacks ---
+
+    def _isolate(self, leader: NodeId) -> Plan:
+        """Put the leader in a minority. Clients can end up on either side, or reach both."""
+        side = [leader, *self._some(self._others(leader), 0, self._minority - 1)]
+        self._partition(side)
+        yield from self._choose_successor(self._others(*side))
+
+    def _narrow(self, leader: NodeId) -> Plan:
+        """Let the leader's entries reach some servers without being committed, then isolate it."""
+        others = self._others(leader)
+        hearing = self._some(others, 0, max(1, self._minority))
+        blocked = between([leader], [name for name in others if name not in hearing])
+        if len(hearing) >= self._minority:
+            blocked |= {(name, leader) for name in hearing}
+        self._reconnect()
+        self._adversary.block(blocked)
+        yield Wait(self._random.choice((20, 60, 150)))
+        yield from self._isolate(leader)
+
+    def _crash(self, leader: NodeId) -> Plan:
+        """Crash the leader, and lose some of the messages that it has just sent."""
+        self._reconnect()
+        self._adversary.block((leader, name) for name in self._some(self._others(leader), 0))
+        if not self._adversary.crash(leader):
+            self._partition([leader])
+        yield from self._choose_successor(self._others(leader))
+
+    def _reboot(self, leader: NodeId) -> Plan:
+        """Restart the leader and other servers at once, so that only their disks survive."""
+        if self._chance(0.5):
+            self._partition(self._some(self._servers, 0, self._minority))
+        for name in (leader, *self._some(self._others(leader), 0)):
+            self._adversary.reboot(name)
+        yield from self._choose_successor(self._servers)
+
+    def _strand_a_client(self, leader: NodeId) -> Plan:
+        """Make a client send its next request to this leader after another one has taken over."""
+        step = self._last_step
+        if step is None or not step.answers:
+            step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.answers)
+        sent = step.sent if step is not None else []
+        held = [one for one in sent if one.dst in self._clients and self._adversary.hold(one)]
+        stranded = [message.dst for message in held]
+        side = [leader, *self._some(self._others(leader), 0, self._minority - 1)]
+        self._reconnect()
+        self._adversary.block(between(side, self._others(*side)) | between(stranded, self._servers))
+        yield from self._choose_successor(self._others(*side))
+        yield from self._await_answers(leader)
+        self._adversary.unblock(between(stranded, [leader]))
+        yield from self._adversary.release(held)
+        yield Wait(self._random.uniform(50, 200))
+
+    def _pause(self, leader: NodeId) -> Plan:
+        """Pause the leader until another one has served some clients."""
+        self._reconnect()
+        self._adversary.inject(Pause(leader))
+        yield from self._choose_successor(self._others(leader))
+        yield from self._await_answers(leader)
+        if self._chance(0.5):
+            self._partition([leader])
+        self._adversary.inject(Resume(leader))
+
+    def _start_rivals(self, leader: NodeId) -> Plan:
+        """Make two servers that can't reach each other ask the same voters at the same time."""
+        if len(self._servers) < 3:
+            return
+        self._reconnect()
+        self._adversary.reboot(leader)
+        first, second, *voters = self._random.sample(self._servers, len(self._servers))
+        loyal = self._random.choice((0, (len(voters) - 1) // 2))
+        blocked = between([first, *voters[:loyal]], [second, *voters[loyal : 2 * loyal]])
+        self._adversary.block(blocked)
+        requests: dict[NodeId, list[Sent]] = {}
+        for name in (first, second):
+            self._adversary.start(self._adversary.hurry(name))
+        while len(requests) < 2:
+            step = yield Wait(
+                EVENT_MS, lambda step: step.campaigns and step.node in {first, second} - {*requests}
+            )
+            if step is None:
+                break
+            sent = [message for message in step.sent if message.dst in voters]
+            requests[step.node] = [message for message in sent if self._adversary.hold(message)]
+        yield Wait(20)
+        reboots = self._chance(0.6)
+        for name in self._random.sample(sorted(requests), len(requests)):
+            yield from self._adversary.release(
+                message for message in requests[name] if (name, message.dst) not in blocked
+            )
+            for voter in voters[2 * loyal :] if reboots else ():
+                self._adversary.reboot(voter)
+            yield Wait(self._random.choice((0, 0, 0, 20, 50)))
+        yield Wait(self._random.choice((30, 150, EVENT_MS)))
+
+    def _challenge(self, leader: NodeId) -> Plan:
+        """Separate one server from the leader only, so that both can reach the others."""
+        challenger = self._random.choice(self._others(leader) or [leader])
+        self._reconnect()
+        self._adversary.block(between([leader], [challenger]))
+        yield from self._choose_successor([challenger])
+
+    def _leave_behind(self, leader: NodeId) -> Plan:
+        """Cut off a minority, so that it falls behind and the leader has no vote to spare."""
+        behind = self._some(self._others(leader), self._minority, self._minority)
+        self._reconnect()
+        self._adversary.block(between(behind, self._others(*behind)))
+        yield Wait(self._random.uniform(30, 2 * EVENT_MS))
+
+    # --- building blocks ---
+
+    def _choose_successor(self, candidates: Sequence[NodeId]) -> Plan:
+        """Make one server time out early. Former leaders are favored, since their logs differ."""
+        former = [name for name in self._deposed[-2:] if name in candidates]
+        if candidates and self._chance(self._hurry_chance):
+            favored = former if former and self._chance(self._comeback_chance) else candidates
+            self._adversary.start(self._urge(self._random.choice(favored)))
+        yield Wait(0)
+
+    def _urge(self, name: NodeId) -> Plan:
+        """Hurry a server again if it loses, as it does when its epoch is out of date."""
+        for _ in range(3):
+            yield from self._adversary.hurry(name)
+            if (yield Wait(50, lambda step: step.is_elected)):
+                return
+
+    def _await_answers(self, old_leader: NodeId) -> Plan:
+        for _ in range(self._random.randint(2, 6)):
+            if not (yield Wait(ELECTION_MS, lambda step: step.answers and step.node != old_leader)):
+                return
+
+    def _partition(self, side: Sequence[NodeId]) -> None:
+        """Replace all earlier faults with a partition between `side` and the other servers."""
+        others = self._others(*side)
+        blocked = between(side, others)
+        for client in self._clients if side and self._chance(0.3) else ():
+            blocked |= between([client], self._random.choice((side, others)))
+        self._adversary.block_only(blocked)
+        self._adversary.restart(*self._servers)
+
+    def _reconnect(self) -> None:
+        self._partition([])
+
+    def _others(self, *excluded: NodeId) -> list[NodeId]:
+        return [name for name in self._servers if name not in excluded]
+
+    def _some(self, names: Sequence[NodeId], least: int, most: int | None = None) -> list[NodeId]:
+        most = len(names) if most is None else max(least, most)
+        return self._random.sample(names, min(len(names), self._random.randint(least, most)))
+
+    def _chance(self, probability: float) -> bool:
+        return self._random.random() < probability

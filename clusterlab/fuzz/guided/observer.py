@@ -1,0 +1,132 @@
+"""Recognizes protocol events, such as elections and replies to clients, in a running simulation.
+
+If the servers report a role, the observer uses it. Otherwise, it infers the leader from the
+traffic: a server has been elected when a message from a peer makes it start broadcasting. A wrong
+guess only makes a fault less well aimed, because no property depends on it.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from clusterlab.core.cluster import LEADING
+from clusterlab.core.node import NodeId
+from clusterlab.core.trace import TraceEvent
+from clusterlab.sim import Simulation
+
+
+class Sent(NamedTuple):
+    """A message that a step put on the network."""
+
+    seq: int
+    src: NodeId
+    dst: NodeId
+    kind: str
+
+
+@dataclass(slots=True)
+class Step:
+    """One handler call, described without any knowledge of the protocol."""
+
+    node: NodeId
+    src: NodeId | None
+    """The sender of the message, or None for a timer or a start."""
+    kind: str
+    """The class name of the message or timer, or "start"."""
+    sent: list[Sent] = field(default_factory=list)
+    saved: tuple[str, ...] = ()
+    """The names of the durable fields that changed."""
+    shape: tuple[str, ...] = ()
+    """`kind`, followed by the classes that were sent. It approximates a handler's path."""
+    quiet_ms: float = 0.0
+    """How long ago this node last took a step of the same shape."""
+    campaigns: bool = False
+    """Whether a timer made a server other than the leader contact its peers."""
+    is_elected: bool = False
+    answers: bool = False
+    """Whether a leader sent something to a client."""
+
+
+class Observer:
+    """Turns the new events of a simulation into steps, and keeps track of the leaders."""
+
+    def __init__(self, sim: Simulation) -> None:
+        self._sim = sim
+        self._servers = frozenset(sim.servers)
+        self._events = sim.trace.events
+        self._position = 0
+        self._last_ms: dict[tuple[NodeId, tuple[str, ...]], float] = {}
+        self._last_broadcast: dict[NodeId, str] = {}
+        self._leading: dict[NodeId, object] = {}  # the nodes that claim to lead, with their epochs
+        self._has_roles = any("role" in sim.status(name) for name in sim.servers)
+        self.leader: NodeId | None = None
+        """The server that was elected last, unless it is known to have stepped down."""
+
+    def new_steps(self) -> Iterator[Step]:
+        """Yield the steps that have happened since the last call."""
+        events, step = self._events[self._position :], None
+        self._position += len(events)
+        for event in events:
+            kind, data = event.kind, event.data
+            if kind in ("deliver", "fire", "start"):
+                if step is not None:
+                    yield self._complete(step)
+                cause = data.get("msg", data.get("timer"))
+                name = kind if cause is None else type(cause).__name__
+                step = Step(event.node or "", data.get("src"), name)
+            elif kind == "kill":
+                self._steps_down(event.node)
+            elif step is None:
+                continue
+            elif kind == "send":
+                name = type(data["msg"]).__name__
+                step.sent.append(Sent(event.seq, step.node, data["dst"], name))
+            elif kind == "save":
+                step.saved = tuple(data["values"])
+            elif kind == "state" and step.node in self._servers:
+                self._read_status(step, event)
+        if step is not None:
+            yield self._complete(step)
+
+    def _read_status(self, step: Step, event: TraceEvent) -> None:
+        epoch = event.data.get("epoch", 0)
+        if event.data.get("role") not in LEADING:
+            if self._has_roles:
+                self._steps_down(step.node)
+        elif self._leading.get(step.node) != epoch:
+            self._elect(step, epoch)
+
+    def _elect(self, step: Step, epoch: object) -> None:
+        self._leading[step.node], self.leader, step.is_elected = epoch, step.node, True
+
+    def _steps_down(self, node: NodeId | None) -> None:
+        self._leading.pop(node or "", None)
+        if self.leader == node:
+            self.leader = None
+
+    def _complete(self, step: Step) -> Step:
+        step.shape = (step.kind, *dict.fromkeys(sent.kind for sent in step.sent))
+        now, key = self._sim.now_ms, (step.node, step.shape)
+        step.quiet_ms = now - self._last_ms.get(key, float("-inf"))
+        self._last_ms[key] = now
+        if step.sent and step.node in self._servers:
+            to_peers = [sent for sent in step.sent if sent.dst in self._servers]
+            if not self._has_roles:
+                self._infer_role(step, to_peers)
+            leads = step.node in self._leading
+            step.campaigns = step.src is None and bool(to_peers) and not leads
+            step.answers = leads and len(to_peers) < len(step.sent)
+        return step
+
+    def _infer_role(self, step: Step, to_peers: list[Sent]) -> None:
+        if len({sent.dst for sent in to_peers}) < 2:
+            return
+        kind, before = to_peers[-1].kind, self._last_broadcast.get(step.node)
+        self._last_broadcast[step.node] = kind
+        if step.src is None and self._last_broadcast.setdefault("", kind) == kind:
+            self._steps_down(step.node)  # the first timeout of a run shows how a campaign starts
+        elif step.src in self._servers and kind not in (before, step.kind):
+            if before in (None, self._last_broadcast.get("")) or step.node not in self._leading:
+                self._elect(step, 0)
+        elif step.src is not None and step.src not in self._servers and self.leader is None:
+            self._elect(step, 0)  # it replicates a client's request, so it is in charge

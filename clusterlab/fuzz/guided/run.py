@@ -1,0 +1,100 @@
+"""The fault phase of one guided run, and the abstract states that the run reaches.
+
+An abstract state keeps only how the servers relate to each other: who leads, and whose epoch, log
+and commit point are ahead. Two runs with different terms and commands can therefore reach the same
+abstract state, and a state that few runs reach is worth exploring further.
+"""
+
+from collections.abc import Hashable, Iterable, Sized
+from random import Random
+from typing import Any
+
+from clusterlab.check.replica_notes import replica_of
+from clusterlab.core.cluster import LEADING
+from clusterlab.core.node import Node
+from clusterlab.core.replica import epoch_number, split_entry
+from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
+from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
+from clusterlab.fuzz.guided.observer import Step
+from clusterlab.fuzz.guided.reflexes import Reflexes
+from clusterlab.fuzz.guided.seeds import POSITIONS, branches_of, root_of
+
+SLOW_LINK_MS = (5.0, 60.0)
+
+
+class GuidedRun:
+    """Starts the plans for a negative seed, and records what the run reaches."""
+
+    def __init__(self, adversary: Adversary, seed: int, fault_phase_ms: float) -> None:
+        self.adversary = adversary
+        self.reached: dict[Hashable, int] = {}
+        """Each abstract state and handler path, with the position at which it first occurred."""
+        self._position_ms = fault_phase_ms / POSITIONS
+        self._seed = seed
+        self._random = Random(f"guided {root_of(seed)}")
+        self._attacks = LeaderAttacks(adversary, self._random)
+        self._reflexes = Reflexes(adversary, self._random)
+        adversary.on_step = self._record
+        plans = self._branch(), self._slow_links(), self._attacks.plan(), self._reflexes.plan()
+        for plan in plans:
+            adversary.start(plan)
+
+    def _branch(self) -> Plan:
+        for position, variant in branches_of(self._seed):
+            yield Wait(position * self._position_ms - self.adversary.sim.now_ms)
+            self._random.seed(f"branch {root_of(self._seed)} {position} {variant}")
+            for tactics in (self._attacks, self._reflexes):
+                if self._random.random() < 0.5:
+                    tactics.draw_preferences()
+
+    def _slow_links(self) -> Plan:
+        yield Wait(0)
+        servers = self.adversary.sim.servers
+        links = [(src, dst) for src in servers for dst in servers if src != dst]
+        if self._random.random() < 0.2:
+            for link in self._random.sample(links, len(links) // 2):
+                self.adversary.slow_down(link, SLOW_LINK_MS)
+
+    def _record(self, step: Step) -> None:
+        sim = self.adversary.sim
+        if step.node not in sim.servers:
+            return
+        position = int(sim.now_ms / self._position_ms) + 1
+        role = sim.status(step.node).get("role")
+        self.reached.setdefault((role, step.shape, step.saved), position)
+        if step.is_elected or (step.answers and step.quiet_ms > 200):
+            self.reached.setdefault(self._abstract_state(step), position)
+
+    def _abstract_state(self, step: Step) -> Hashable:
+        """Describe every server by how it compares with the leader that took this step."""
+        sim = self.adversary.sim
+        measures = {name: self._measures(sim.node(name)) for name in sim.servers}
+        own = measures.pop(step.node)
+        others = {
+            (
+                sim.status(name).get("role") in LEADING,
+                *((a > b) - (a < b) for a, b in zip(theirs, own, strict=False)),
+            )
+            for name, theirs in measures.items()
+        }
+        return step.is_elected, frozenset(others)
+
+    def _measures(self, node: Node) -> list[int]:
+        replica = replica_of(node)
+        if replica is None:
+            return list(_sizes(getattr(node, name) for name in node._durable))
+        last = split_entry(replica.entries[-1])[0] if replica.entries else None
+        end = replica.start + len(replica.entries)
+        epochs = (epoch_number(epoch) or 0 for epoch in (replica.epoch, last))
+        return [*epochs, end, replica.commit_index]
+
+
+def _sizes(values: Iterable[Any]) -> Iterable[int]:
+    """Reduce the values of fields to numbers that can be compared between servers."""
+    for value in values:
+        if type(value) is tuple and len(value) == 2 and type(value[0]) is int:
+            yield value[0]  # probably a ballot
+        elif isinstance(value, Sized) and not isinstance(value, str):
+            yield len(value)
+        else:
+            yield epoch_number(value) or 0

@@ -1,0 +1,81 @@
+"""Chooses the seeds of a guided search, using what earlier runs reached.
+
+The search counts how many runs have reached each abstract state and each path through a handler. It
+then returns to a rare one and continues differently from there, as in Go-Explore (Ecoffet et al.,
+"First Return, Then Explore", 2021). It also keeps starting new runs, with and without
+event-triggered faults, because each kind of run finds bugs that the others miss.
+"""
+
+import time
+from collections import Counter, deque
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import count
+from random import Random
+
+from clusterlab.fuzz.guided.seeds import GROUP, POSITIONS, VARIANTS, Branch, branched, branches_of
+from clusterlab.fuzz.trial import SeedVerdict, Trial
+
+LAG = 16
+"""A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
+SCHEDULE = "gbggrbgb"
+"""The rotation of runs: guided (g), branched from an earlier run (b), and random faults (r)."""
+LATEST = POSITIONS * 4 // 5
+"""The latest position at which a branch still has enough time to do something."""
+BRANCHES_MAX = 4
+
+
+class GuidedSeeds:
+    """Yields seeds until `runs` have been yielded or, if `runs` is None, `seconds` have passed.
+
+    `first` selects one of many searches.
+    """
+
+    def __init__(
+        self, trials: Sequence[Trial], runs: int | None, seconds: float, first: int = 0
+    ) -> None:
+        self._trials = len(trials)
+        # Nearly every event-triggered fault loses a message, which a reliable network rules out.
+        self._schedule = "r" if all(trial.reliable for trial in trials) else SCHEDULE
+        self._runs = runs
+        self._end = time.monotonic() + seconds
+        self._first = abs(first)
+        self._random = Random(f"search {first}")
+        self._finished: deque[SeedVerdict] = deque()
+        self._visits: Counter[Hashable] = Counter()
+        self._starts: dict[Hashable, tuple[int, int]] = {}  # state -> a seed and its position
+
+    def learn(self, verdict: SeedVerdict) -> None:
+        """Record the result of the oldest unfinished run."""
+        self._finished.append(verdict)
+
+    def __iter__(self) -> Iterator[int]:
+        random_seeds, roots = count(self._first), count(self._first)
+        for turn in count() if self._runs is None else range(self._runs):
+            if self._runs is None and turn and time.monotonic() > self._end:
+                return
+            if turn >= LAG:
+                self._absorb(self._finished.popleft())
+            kind = self._schedule[turn % len(self._schedule)]
+            if kind == "r":
+                yield next(random_seeds)
+            elif kind == "b" and self._starts:
+                yield self._branch()
+            else:
+                yield -(next(roots) % (GROUP - 1) + 1)
+
+    def _absorb(self, verdict: SeedVerdict) -> None:
+        branches = branches_of(verdict.seed)
+        for state, position in verdict.states.items():
+            self._visits[state] += 1
+            is_earlier = position < self._starts.get(state, (0, LATEST))[1]
+            if is_earlier and sum(old.position < position for old in branches) < BRANCHES_MAX:
+                self._starts[state] = verdict.seed, position
+
+    def _branch(self) -> int:
+        states = list(self._starts)
+        (state,) = self._random.choices(states, [self._visits[state] ** -2 for state in states])
+        self._visits[state] += 1
+        seed, position = self._starts[state]
+        # The variant is chosen so that `seed % trials`, which selects the trial, stays the same.
+        variants = range(-position * VARIANTS % self._trials, VARIANTS, self._trials)
+        return branched(seed, Branch(position, self._random.choice(variants or [0])))

@@ -1,0 +1,46 @@
+"""Negative seeds, which identify guided runs.
+
+A guided run may repeat an earlier run up to some point and then branch off. Its seed encodes the
+root run and all branches, so the seed alone reproduces the run, as any other seed does. Read from
+the right, the first six digits are the root. Each further group of six digits is a branch: three
+digits for its position in the fault phase, in thousandths, and three for its variant.
+
+>>> seed = branched(-17, Branch(position=400, variant=2))
+>>> seed, root_of(seed), branches_of(seed)
+(-400002000017, 17, [Branch(position=400, variant=2)])
+"""
+
+from typing import NamedTuple
+
+POSITIONS = VARIANTS = 1_000
+GROUP = POSITIONS * VARIANTS
+
+
+class Branch(NamedTuple):
+    """The point at which a run starts to make different random decisions than its parent."""
+
+    position: int
+    variant: int
+
+
+def root_of(seed: int) -> int:
+    """Return the seed for everything but the faults: the trial, the clients and the delays."""
+    return seed if seed >= 0 else -seed % GROUP
+
+
+def branches_of(seed: int) -> list[Branch]:
+    """Return the branches of a negative seed, earliest first."""
+    branches, rest = [], -seed // GROUP
+    while rest > 0:
+        rest, digits = divmod(rest, GROUP)
+        branches.append(Branch(*divmod(digits, VARIANTS)))
+    return branches
+
+
+def branched(seed: int, branch: Branch) -> int:
+    """Return the seed of the run that follows `seed` until `branch`."""
+    earlier = [old for old in branches_of(seed) if old.position < branch.position]
+    number = 0
+    for position, variant in reversed([*earlier, branch]):
+        number = number * GROUP + position * VARIANTS + variant
+    return -(number * GROUP + root_of(seed))

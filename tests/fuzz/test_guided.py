@@ -1,0 +1,240 @@
+"""Guided runs react to protocol events, stay within the trial's limits, and are reproducible."""
+
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+
+import pytest
+
+from clusterlab import (
+    KeyValue,
+    Link,
+    Message,
+    Node,
+    Raft,
+    ReplicaState,
+    ScenarioError,
+    Timer,
+    Trial,
+    always,
+    check_trial,
+    durable,
+    volatile,
+)
+from clusterlab.cli import FAILED, USAGE
+from clusterlab.core.faults import Kill, Restart, Skew
+from clusterlab.fuzz.bounded import check_models
+from clusterlab.fuzz.guided.observer import Observer
+from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
+from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
+from clusterlab.fuzz.trial import SeedVerdict
+from clusterlab.fuzz.trials.workloads import store_clients
+from clusterlab.sim import Simulation
+
+
+class Described(Raft):
+    def replica_state(self):
+        return ReplicaState(self.role, self.current_term, self.log, self.commit_index)
+
+
+class Forgetful(Described):
+    voted_for: str | None = volatile(None)
+
+
+class Unlabeled(Raft):
+    status = Node.status
+
+
+def store(server, **options):
+    clients = partial(store_clients, count=2)
+    nodes = partial(server.group, 3, spec=KeyValue())
+    return Trial(nodes, clients, spec=KeyValue(), **{"fault_phase_ms": 1000, **options})
+
+
+FORGETFUL = Trial(partial(Forgetful.group, 3), fault_phase_ms=1000)
+
+
+@pytest.mark.parametrize("seed", [-1, -2, branched(-3, Branch(400, 7))])
+def test_the_schedule_of_a_guided_run_reproduces_it(seed):
+    trial = store(Described)
+    run = trial.run(seed)
+    assert run.schedule
+    assert trial.run(seed, run.schedule).trace.digest() == run.trace.digest()
+
+
+def test_a_branch_repeats_its_parent_and_then_differs():
+    trial = store(Described)
+    parent, child = (trial.run(seed).schedule for seed in (-4, branched(-4, Branch(500, 1))))
+    early = [fault for fault in parent if fault[0] < 500]
+    assert early
+    assert child[: len(early)] == early
+    assert child != parent
+
+
+def test_a_branch_runs_the_same_trial_as_its_parent():
+    seeds = GuidedSeeds([FORGETFUL] * 3, runs=100, seconds=0)
+    chosen = []
+    for seed in islice(seeds, 3 * LAG):
+        chosen.append(seed)
+        states = {seed: 123} if seed < 0 else {}
+        seeds.learn(SeedVerdict(seed, [], {}, {}, {}, (), 0, 0.0, states=states))
+    branches = [seed for seed in chosen if branches_of(seed)]
+    assert branches
+    assert all(seed % 3 == -root_of(seed) % 3 for seed in branches)
+
+
+def test_the_leader_is_inferred_if_no_server_reports_a_role():
+    sim = Simulation(Unlabeled.group(3))
+    observer = Observer(sim)
+    sim.run(1000)
+    elected = [step.node for step in observer.new_steps() if step.is_elected]
+    assert elected == [name for name in sim.servers if sim.state(name)["role"] == "leader"]
+
+
+def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
+    trial = Trial(
+        partial(Described.group, 3), fault_phase_ms=1000, crashable=1, without=(Link, Skew)
+    )
+    runs = [trial.run(seed) for seed in range(-1, -9, -1)]
+    assert any(run.trace.of("kill") for run in runs)
+    for run in runs:
+        assert len({event.node for event in run.trace.of("kill")}) <= 1
+        assert not run.trace.of("link", "skew", "hold_message", "drop_message")
+
+
+def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
+    first, second = (check_trial(FORGETFUL, runs=60, hygiene=False) for _ in range(2))
+    assert first.property == "OneLeaderPerEpoch"
+    assert (first.seed, first.seeds) == (second.seed, second.seeds)
+    assert not FORGETFUL.run(first.seed).ok
+
+
+def test_a_passing_report_says_how_hard_it_tried():
+    report = check_trial(
+        Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, hygiene=False
+    )
+    assert report.ok
+    assert report.effort.guided == 4
+    assert report.effort.leader_changes[0] > 0
+    for words in ("Seeds by leader changes", "event-triggered", "3 servers, 0 clients, 1 timer"):
+        assert words in str(report)
+
+
+# --- model checking with automatic bounds ---
+
+
+class Tick(Timer):
+    pass
+
+
+class Hello(Message):
+    pass
+
+
+class Greeter(Node):
+    """Greets its friend once, at a time when every fuzz run has long ended."""
+
+    friend: str
+    options: int = 1
+    greeted: bool = durable(False)
+
+    def on_start(self):
+        self.set_timer(Tick(), 10**9)
+
+    def on_tick(self, t):
+        self.choose(range(self.options))
+        self.send(self.friend, Hello())
+
+    def on_hello(self, src, m):
+        self.greeted = True
+
+
+def greeters(**options):
+    return [Greeter("a", friend="b", **options), Greeter("b", friend="a", **options)]
+
+
+NOT_BOTH = always("NotBoth", lambda world: not all(node.greeted for node in world.nodes))
+
+
+def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
+    report = check_trial(Trial(greeters, properties=(NOT_BOTH,), fault_phase_ms=100), runs=2)
+    assert (report.ok, report.broken, report.property) == (False, [], "NotBoth")
+    assert str(report).startswith("VIOLATED in a bounded model")
+    assert report.as_json()["counterexample"]
+
+
+def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
+    trial = Trial(lambda: [Greeter("a", friend="c")], clients=[Greeter("c", friend="a")])
+    assert check_models([trial], 1000).violation is None
+
+
+def test_a_trial_with_timing_assumptions_is_not_model_checked():
+    lines, violation = check_models([Trial(greeters, properties=(NOT_BOTH,), clock_ratio=1)], 1000)
+    assert violation is None
+    assert "clock_ratio" in lines[0]
+
+
+def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
+    monkeypatch.setattr("clusterlab.fuzz.bounded.CALLS_MIN", 50)
+    lines, _ = check_models([Trial(partial(greeters, options=10**9))], 100)
+    assert all("handler calls" in line for line in lines)
+
+
+# --- at most f servers are down or recovering ---
+
+
+class Recovers(Node):
+    starts: int = durable(0)
+    is_ready: bool = volatile(False)
+
+    def on_start(self):
+        self.starts += 1
+        self.is_ready = self.starts == 1
+        self.set_timer(Tick(), 100)
+
+    def on_tick(self, t):
+        self.is_ready = True
+
+    def replica_state(self):
+        return ReplicaState("normal" if self.is_ready else "recovering")
+
+
+TWO_READY = always("TwoReady", lambda world: sum(node.is_ready for node in world.nodes) >= 2)
+RECOVERS = Trial(
+    lambda: [Recovers(name) for name in "abc"],
+    properties=(TWO_READY,),
+    fault_phase_ms=1000,
+    spare=1,
+    hygiene_ignore=("restart",),
+)
+
+
+def test_no_more_than_down_max_servers_are_down_or_recovering():
+    assert not check_trial(RECOVERS, runs=16).ok
+    report = check_trial(replace(RECOVERS, down_max=1), runs=16)
+    assert report.ok
+    assert report.effort.restarts > 0
+
+
+def test_a_function_can_say_which_servers_are_recovering():
+    trial = replace(RECOVERS, down_max=1, recovering=lambda node: node.starts > 1)
+    run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b"))])
+    assert "b" not in {event.node for event in run.trace.of("kill")}
+
+
+# --- arguments ---
+
+
+@pytest.mark.parametrize("limits", [{"runs": 0}, {"seconds": 0}, {"runs": 1, "seconds": 1}])
+def test_an_invalid_limit_is_refused(limits):
+    with pytest.raises(ScenarioError, match=next(iter(limits))):
+        check_trial(FORGETFUL, **limits)
+
+
+def test_the_command_prints_a_seed_that_reproduces_the_failure(command):
+    what = f"{__name__}:FORGETFUL"
+    output = command("check", what, "--runs", "60", "--workers", "1", code=FAILED)
+    seed = output.split("--first-seed ")[1].split()[0]
+    again = ("--first-seed", seed, "--seeds", "1", "--workers", "1")
+    assert "OneLeaderPerEpoch" in command("check", what, *again, code=FAILED)
+    assert "Remove --seeds" in command("check", what, "--deep", *again, code=USAGE)
