@@ -395,7 +395,8 @@ def epoch_of(shown: Mapping[str, Any]) -> Any:
 
 def _status_of_replica(node: Node) -> Mapping[str, Any]:
     """Fill in the role and the epoch if a replica's own `status` leaves them out."""
-    return {**Node.status(node), **node.status()}
+    status = node.status()
+    return status if "role" in status and "epoch" in status else {**Node.status(node), **status}
 
 
 def _status_and_gauges(node: Node) -> Mapping[str, Any]:

@@ -174,6 +174,10 @@ class Watch:
         self._folding = [q for q in self._monitors if q.about.ghost is not None]
         self._readers = self._readers_by_field()
         self._heard = 0
+        # Finding the changed fields is costly, so it is put off while no property reads them.
+        self._reads_fields = bool(self._steps) or any(
+            monitor.waits and monitor.about.reads != () for monitor in self._monitors
+        )
         self.reached: dict[str, float] = {}
         """The time (ms) at which each `sometimes` and `eventually` property became true."""
         self._unmet = needs_of(properties)
@@ -218,7 +222,7 @@ class Watch:
         """
         seen = self._nodes[host.id]
         seen.move_to(host.node, up=False)
-        if not host.flips:
+        if self._reads_fields and not host.flips:
             seen.changes()
 
     def look(self, host: Host, *, birth: bool = False) -> None:
@@ -229,7 +233,7 @@ class Watch:
             seen.move_to(restart(host.node, host.disk), up=False)
         elif host.alive:
             seen.up = True
-        changed = seen.changes()
+        changed = seen.changes() if self._reads_fields else {}
         if died or birth:
             up_nodes = self._up_nodes()
             for monitor in self._monitors:
@@ -243,7 +247,7 @@ class Watch:
                 self._depending_on_state = [n for n in self._depending_on_state if n is not need]
         if self._folding:
             self._update_ghosts()
-        if (changed or died or birth) and host.id in self._replicas:
+        if host.id in self._replicas and (changed or died or birth or not self._reads_fields):
             self._follow_replica(seen)
         broken = self._check_state()
         if changed or died or birth:
@@ -252,6 +256,10 @@ class Watch:
 
     def hope(self) -> None:
         """Start evaluating the liveness properties. Each is evaluated until it becomes true."""
+        if not self._reads_fields:
+            self._reads_fields = True
+            for seen in self._nodes.values():
+                seen.changes()
         for monitor in self._monitors:
             if monitor.about.kind == "eventually":
                 monitor.waits = monitor.due = True

@@ -92,9 +92,7 @@ def test_the_leader_is_inferred_if_no_server_reports_a_role():
 
 
 def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
-    trial = Trial(
-        partial(Described.group, 3), fault_phase_ms=1000, crashable=1, without=(Link, Skew)
-    )
+    trial = Trial(partial(Described.group, 3), crashable=1, without=(Link, Skew))
     runs = [trial.run(seed) for seed in range(-1, -9, -1)]
     assert any(run.trace.of("kill") for run in runs)
     for run in runs:
