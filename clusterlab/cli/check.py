@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 from rich.markup import escape
 
+from clusterlab.cli.debug import target_arguments
 from clusterlab.cli.exit_codes import FAILED, INTERRUPTED
 from clusterlab.cli.validation import require_positive
 from clusterlab.core.errors import ScenarioError
@@ -138,6 +139,9 @@ def run(options: argparse.Namespace) -> int:
             console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
         if options.shrink:
             _shrink(options, spread.trial_of(trials, report.run.seed), report.run, console)
+        else:
+            words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
+            console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
         command = _rerun_command(options, report.run.seed)
         console.print(f"To rerun only this seed: {command}", soft_wrap=True, markup=False)
     elif report.trace is not None and options.save is not None:
@@ -193,6 +197,7 @@ def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:
 
 def _shrink(options: argparse.Namespace, trial: Trial, failure: SeedRun, console: Console) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
+    from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk
     from clusterlab.fuzz.minimize import shortest
 
     def show(text: str) -> None:
@@ -200,11 +205,13 @@ def _shrink(options: argparse.Namespace, trial: Trial, failure: SeedRun, console
 
     show(f"\nShrinking seed {failure.seed}:")
     try:
-        counterexample = shortest(trial, failure, say=show)
+        # Without a timed search, `clusterlab debug` arrives at the same step numbers.
+        counterexample = shortest(trial, failure, say=show, search_s=0)
     except ScenarioError as error:
         show(str(error))
         return
-    show(f"\n{counterexample.story()}")
+    command = command_for(target_arguments(options), failure.seed)
+    show(f"\n{diagnose_shrunk(trial, failure, counterexample, command)}")
     if options.save is not None:
         name = f"{_file_name(options, failure)}-shortest"
         scenario, trace = counterexample.save(options.save, name)

@@ -10,7 +10,7 @@ from math import inf
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.core.errors import is_own
 from clusterlab.core.history import History
-from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, shortest
+from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, Minimal, shortest
 from clusterlab.fuzz.reduction import Say
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.histories.linearizability import check_linearizability
@@ -18,7 +18,7 @@ from clusterlab.histories.verdict import count_of
 from clusterlab.replay.changes import in_short
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 
-__all__ = ["Diagnosis", "command_for", "debug_command", "diagnose"]
+__all__ = ["Diagnosis", "command_for", "debug_command", "diagnose", "diagnose_shrunk"]
 
 
 def diagnose(
@@ -50,6 +50,13 @@ def diagnose(
         ScenarioError: If the run didn't fail.
     """
     small = shortest(trial, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
+    return diagnose_shrunk(trial, run, small, command)
+
+
+def diagnose_shrunk(
+    trial: Trial, run: SeedRun, small: Minimal | FewestFaults, command: str = ""
+) -> Diagnosis:
+    """Like `diagnose`, for a run that `shortest` has already shrunk."""
     nodes = list(chain(*trial.cluster(run.seed)))
     if isinstance(small, FewestFaults):
         name, _, explanation = small.explanation.partition(": ")
