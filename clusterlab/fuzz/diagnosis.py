@@ -1,14 +1,16 @@
 """Shrinks a failing fuzz run and explains it. `replay/diagnosis.py` writes the report."""
 
+import re
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, groupby
 from math import inf
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.core.errors import is_own
+from clusterlab.core.faults import Schedule
 from clusterlab.core.history import History
 from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, Minimal, shortest
 from clusterlab.fuzz.reduction import Say
@@ -62,7 +64,7 @@ def diagnose_shrunk(
         name, _, explanation = small.explanation.partition(": ")
         faults = [
             f"Faults in seed {run.seed} (shrunk from {small.of} to {len(small.schedule)}):",
-            *(f"{at_ms:>8.0f} ms  {in_short(fault)}" for at_ms, fault in small.schedule),
+            *_fault_lines(small.schedule),
             f"Then the network heals, and all but at most {trial.spare} servers are up (`spare`).",
         ]
         found = diagnose_stall(
@@ -86,6 +88,14 @@ def diagnose_shrunk(
     summary = summary_of(small.property, explanation)
     found = diagnose_trace(small.trace, nodes, summary, title=title, wrong_return=wrong_return)
     return replace(found, command=command)
+
+
+def _fault_lines(schedule: Schedule) -> Iterator[str]:
+    """List faults in order. Simultaneous faults of one kind, as on every link, share a line."""
+    for (at_ms, _), group in groupby(schedule, lambda pair: (pair[0], type(pair[1]))):
+        texts = [re.sub(r"(\.\d\d)\d+", r"\1", in_short(fault, most=200)) for _, fault in group]
+        more = f" and {len(texts) - 2} more of this kind" if len(texts) > 3 else ""
+        yield f"{at_ms:>8.0f} ms  {', '.join(texts[:2] if more else texts)}{more}"
 
 
 def debug_command(trials: Sequence[Trial], seed: int, steps_max: float = STEPS_MAX) -> str:

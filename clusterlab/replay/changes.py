@@ -40,7 +40,9 @@ def describe_change(name: str, old: Any, new: Any) -> list[str]:
         before, after = parts_of(old), parts_of(new)
         for part, value in after.items():
             found += describe_change(f"{name}.{part}", before[part], value)
-    return found or [f"changes {name} from {in_short(old)} to {in_short(new)}"]
+    return found or [
+        f"changes {name} from {in_short(old, exact=True)} to {in_short(new, exact=True)}"
+    ]
 
 
 def parts_of(record: Any) -> dict[str, Any]:

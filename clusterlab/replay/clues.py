@@ -16,7 +16,7 @@ from clusterlab.core.node import WORLD, Effect, Node, NodeId, Send
 from clusterlab.core.replica import EPOCH_WORDS
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import in_short, parts_of, with_and
-from clusterlab.replay.replicas import fields_behind, replica_of
+from clusterlab.replay.replicas import epoch_text, fields_behind, replica_of
 from clusterlab.replay.steps import RecordedStep
 
 LOOKAHEAD = 40
@@ -104,8 +104,8 @@ def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
             own = replica.epoch if replica is not None else getattr(step.before, name, None)
             if is_less(value, own):
                 reason = (
-                    f"{step.node} is already in {name} {in_short(own)}, but it acts on a {kind} "
-                    f"from {name} {in_short(value)} and {effect}"
+                    f"{step.node} is already in {name} {epoch_text(own)}, but it acts on a {kind} "
+                    f"from {name} {epoch_text(value)} and {effect}"
                 )
                 yield Clue(Weight.WRONG, step, reason, frozenset(changed))
                 return
@@ -118,8 +118,8 @@ def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
     then = replica_of(request.after)
     if then is not None and is_less(then.epoch, replica.epoch) and now.epoch == replica.epoch:
         reason = (
-            f"{step.node} is in epoch {in_short(replica.epoch)} and {effect}, but this {kind} "
-            f"answers a message that it sent in epoch {in_short(then.epoch)} (step "
+            f"{step.node} is in epoch {epoch_text(replica.epoch)} and {effect}, but this {kind} "
+            f"answers a message that it sent in epoch {epoch_text(then.epoch)} (step "
             f"{request.number})"
         )
         yield Clue(Weight.RELATED, step, reason, frozenset(changed))
@@ -140,7 +140,7 @@ def _lost_fields(
                 break
             if difference := _decides_differently(other, name, value, clients):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {in_short(value)}. With that value, "
+                    f"{step.node} restarts and loses {name} = {in_short(value, exact=True)}. With that value, "
                     f"it would have {difference} in step {other.number}"
                 )
                 weight = (
@@ -168,7 +168,9 @@ def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set
                 if extra
                 else next(s for s in actual if s not in imagined[: len(actual) - 1])
             )
-            return f"{'sent' if extra else 'not sent'} {in_short(send.msg)} to {send.dst}"
+            return (
+                f"{'sent' if extra else 'not sent'} {in_short(send.msg, exact=True)} to {send.dst}"
+            )
     return ""
 
 

@@ -31,11 +31,11 @@ from clusterlab.replay.source_lines import (
     executed_lines,
     listing,
 )
-from clusterlab.replay.stalls import Stall
+from clusterlab.replay.stalls import Stall, until_stuck
 from clusterlab.replay.steps import RecordedStep, recorded_steps, surviving_state
 from clusterlab.replay.story import trigger
 
-SUSPECTS_MAX = 3
+SUSPECTS_MAX, STALL_SUSPECTS_MAX = 3, 5
 MESSAGE_MAX = 160
 """The maximum length of a message in a step's description, in characters."""
 
@@ -160,23 +160,33 @@ def diagnose_stall(
         end_ms: The time at which the run ended.
         faults: The lines of text that list the run's faults.
     """
-    steps = recorded_steps(trace, nodes)
+    examined, end_ms = until_stuck(trace, end_ms)
+    steps = recorded_steps(examined, nodes)
     stall, diagrams = Stall(steps, end_ms), LogDiagrams()
     # This run isn't minimal, so most of its unusual steps have nothing to do with the stall.
     earlier = [c for c in (*general_clues(steps), *log_clues(steps, nodes)) if not c.weight]
     earlier.sort(key=lambda clue: clue.step.number)
-    suspects = _suspects([*earlier[:1], *stall.clues()])
+    suspects = _suspects([*earlier[:1], *stall.clues()], STALL_SUSPECTS_MAX)
+    losses = [
+        f"  step {step.number}: {in_short(event.data['msg'], exact=True)} from {step.node} to {event.data['dst']}"
+        for step, event in stall.losses()
+    ]
     repeats = [f"  {line}" for line in stall.repeats()] or ["  none"]
     lines = [
         *faults,
         "",
-        "Final state, with the step that last changed each field:",
+        f"State at {end_ms:.0f} ms, with the step that last changed each field:",
         *(f"  {line}" for line in stall.states()),
-        *_logs(diagrams, nodes, stall.last.values(), "Logs at the end:"),
+        *_logs(diagrams, nodes, stall.last.values(), "Logs:"),
         *diagrams.legend(),
         "",
         f"Messages that keep repeating in the last {stall.window_ms:.0f} ms:",
         *repeats,
+        *(
+            ["", "The last messages that were lost and never sent again:", *losses]
+            if losses
+            else []
+        ),
     ]
     numbered = tuple(step for step in steps if step.number)
     return Diagnosis(summary, suspects, "\n".join(lines), trace, numbered)
@@ -191,11 +201,11 @@ def _violation_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         yield Clue(Weight.UNUSUAL, last.origin, reason)
 
 
-def _suspects(clues: Iterable[Clue]) -> tuple[Suspect, ...]:
+def _suspects(clues: Iterable[Clue], most: int = SUSPECTS_MAX) -> tuple[Suspect, ...]:
     """Turn the first clues into suspects, skipping any that would show the same code again."""
     suspects: list[Suspect] = []
     for clue in clues:
-        if len(suspects) == SUSPECTS_MAX:
+        if len(suspects) == most:
             break
         if any(other.step == clue.step.number and clue.declared is None for other in suspects):
             continue
@@ -214,7 +224,7 @@ def _suspect(clue: Clue) -> Suspect:
     executed = executed_lines(step, clue.fields)
     marked = [e for e in executed if _is_behind(e, clue)]
     declared = declaration_of(step.after, clue.declared) if clue.declared else None
-    code = [f"  {trigger(step.event, MESSAGE_MAX)}."] if step.number else []
+    code = [f"  {trigger(step.event, MESSAGE_MAX, exact=True)}."] if step.number else []
     lines = [e.line for e in marked]
     if declared is not None:
         code += [f"  {declared}, in {declared.function}:"]
@@ -248,7 +258,7 @@ def _walkthrough(
             continue
         sent = f" (sent in step {step.origin.number})" if _is_delayed(step) and step.origin else ""
         mark = ">" if step.number in suspects else " "
-        yield f"{mark}{step.number:>4}. {trigger(step.event, MESSAGE_MAX)}{sent}"
+        yield f"{mark}{step.number:>4}. {trigger(step.event, MESSAGE_MAX, exact=True)}{sent}"
         yield from (f"         {line}" for line in _consequences(step, delivered))
         if step.number in suspects or step is steps[-1]:
             yield from _logs(diagrams, nodes, latest.values(), f"Logs after step {step.number}:")
@@ -275,7 +285,10 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
     old = step.before
     if step.event.kind == "restart" and step.origin is not None:
         lost = changed_fields(step.origin.after, step.after)
-        values = [f"{name}={in_short(getattr(step.origin.after, name), most=40)}" for name in lost]
+        values = [
+            f"{name}={in_short(getattr(step.origin.after, name), exact=True, most=40)}"
+            for name in lost
+        ]
         yield from [f"loses {with_and(values)}"] if lost else []
     else:
         by_place: dict[str, list[str]] = defaultdict(list)

@@ -7,9 +7,9 @@ from typing import Any
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.core.values import equal
-from clusterlab.replay.changes import describe_change, in_short, parts_of, with_and
+from clusterlab.replay.changes import describe_change, parts_of, with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
-from clusterlab.replay.replicas import Replica, fields_behind, replica_of
+from clusterlab.replay.replicas import Replica, epoch_text, fields_behind, replica_of
 from clusterlab.replay.steps import RecordedStep
 
 
@@ -49,7 +49,9 @@ class _Group:
         """Yield the clues for the next step, in which the node went from `old` to `new`."""
         self.step, self.old, self.new = step, old, new
         self.now[step.node] = new
-        for index in new.log or ():
+        before = old.log or {}
+        self.written = [i for i, entry in (new.log or {}).items() if before.get(i) != entry]
+        for index in self.written if step.number else new.log or ():
             self.holders[index, new.command(index)].add(step.node)
         if old.epoch != new.epoch or step.event.kind == "restart":
             self.heard[step.node] = []
@@ -66,7 +68,7 @@ class _Group:
             if new.leads and not old.leads:
                 yield from self._election()
             if old.log is not None and new.log is not None:
-                yield from self._removed()
+                yield from self._removed() if old.log != new.log else ()
                 yield from self._stored()
                 yield from self._commit()
 
@@ -81,18 +83,22 @@ class _Group:
             return
         lost = [i for i in old.log or () if i > new.snapshot_index and new.command(i) is None]
         losses: list[tuple[bool, str, Callable[[Replica], Any]]] = [
-            (is_less(new.epoch, old.epoch), f"its epoch, {in_short(old.epoch)}", lambda r: r.epoch),
+            (
+                is_less(new.epoch, old.epoch),
+                f"its epoch, {epoch_text(old.epoch)}",
+                lambda r: r.epoch,
+            ),
             (bool(lost), f"log entry {min(lost, default=0)}", lambda r: r.log),
         ]
         for is_lost, what, aspect in losses:
             names = fields_behind(step.origin.after, step.after, aspect) if is_lost else ()
             for name in sorted(names):
                 reason = f"{step.node} restarts and loses {what}"
-                yield Clue(Weight.SUSPICIOUS, step, reason, frozenset([name]), name)
+                yield Clue(Weight.WRONG, step, reason, frozenset([name]), name)
 
     def _epoch(self) -> Iterator[Clue]:
         old, new = self.old, self.new
-        change = f"from epoch {in_short(old.epoch)} to epoch {in_short(new.epoch)}"
+        change = f"from epoch {epoch_text(old.epoch)} to epoch {epoch_text(new.epoch)}"
         if is_less(new.epoch, old.epoch):
             yield self._clue(Weight.WRONG, f"goes back {change}", lambda r: r.epoch)
         elif old.leads and new.leads and old.epoch != new.epoch:
@@ -101,7 +107,7 @@ class _Group:
 
     def _election(self) -> Iterator[Clue]:
         step, new = self.step, self.new
-        epoch, kind = in_short(new.epoch), type(step.message)
+        epoch, kind = epoch_text(new.epoch), type(step.message)
         counted = {s.src: s for s in self.heard[step.node] if type(s.message) is kind}
         votes = [s.origin for s in counted.values() if s.origin and s.origin.node != step.node]
         leads = f"becomes the leader of epoch {epoch}"
@@ -176,7 +182,7 @@ class _Group:
 
     def _stored(self) -> Iterator[Clue]:
         old, new, leader = self.old, self.new, self._sender()
-        stored = [i for i in new.log or () if new.command(i) != old.command(i)]
+        stored = [i for i in self.written if new.command(i) != old.command(i)]
         if leader is None or not stored:
             return
         for index in range(new.snapshot_index + 1, max(stored) + 1):
@@ -226,8 +232,8 @@ class _Group:
         decides = source is self.step and index == new.commit_index and new.leads
         if decides and is_less(new.epoch_at(index), new.epoch):
             return Weight.SUSPICIOUS, (
-                f"is the leader of epoch {in_short(new.epoch)}, and commits entry {index} from "
-                f"epoch {in_short(new.epoch_at(index))} without an entry of its own epoch"
+                f"is the leader of epoch {epoch_text(new.epoch)}, and commits entry {index} from "
+                f"epoch {epoch_text(new.epoch_at(index))} without an entry of its own epoch"
             )
         twins = [i for i, (other, _) in self.committed.items() if other == command and i < index]
         if twins and command != (None,):

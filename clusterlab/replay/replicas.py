@@ -101,7 +101,7 @@ class LogDiagrams:
         for name, replica in replicas.items():
             role = "down" if name in down else replica.role
             cells = [self._cell(replica, index) for index in indexes]
-            rows.append([name, role, f"epoch {in_short(replica.epoch)}", *cells])
+            rows.append([name, role, f"epoch {epoch_text(replica.epoch)}", *cells])
         return table(rows)
 
     def _cell(self, replica: Replica, index: int) -> str:
@@ -113,7 +113,7 @@ class LogDiagrams:
         key = replica.command(index)
         if key not in self._letters:
             self._letters[key] = next(self._names), command
-        text = ("" if epoch is None else f"{in_short(epoch)}:") + self._letters[key][0]
+        text = ("" if epoch is None else f"{epoch_text(epoch)}:") + self._letters[key][0]
         return f"[{text}]" if index <= replica.commit_index else text
 
     def legend(self) -> Iterator[str]:
@@ -122,6 +122,11 @@ class LogDiagrams:
             yield "In the logs, 2:A is command A from epoch 2, and [brackets] mean committed."
         for letter, command in self._letters.values():
             yield f"  {letter} = {in_short(command)}"
+
+
+def epoch_text(epoch: Any) -> str:
+    """Format an epoch compactly. A ballot such as (3, "n1") becomes 3.n1."""
+    return ".".join(map(str, epoch)) if isinstance(epoch, tuple) else in_short(epoch)
 
 
 def _indexes_to_show(replicas: list[Replica]) -> list[int]:

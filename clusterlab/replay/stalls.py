@@ -1,18 +1,23 @@
 """Explain a stall: what state the nodes are stuck in, and which messages keep repeating."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import Any
 
 from clusterlab.core.node import NodeId
-from clusterlab.replay.changes import in_short, with_and
+from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent
+from clusterlab.replay.changes import in_short, parts_of, with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields
 from clusterlab.replay.replicas import replica_of
 from clusterlab.replay.steps import RecordedStep, surviving_state
 
 WINDOW_MS = 1_000.0
 """How much of the end of the run to search for repeating messages."""
+STUCK_STEPS = 1_000
+"""How many steps to examine after the last sign of progress."""
 REPEATS_MIN = 2
+LOSSES_MAX = 6
 VALUE_MAX = 60
 
 
@@ -28,6 +33,7 @@ class Stall:
         self.steps = steps
         self.window_ms = min(WINDOW_MS, end_ms)
         self.last = {step.node: step for step in steps}
+        self.clients = {step.node for step in steps if step.outputs_of("invoke")}
         self.recent = [step for step in steps if step.event.at_ms >= end_ms - self.window_ms]
         groups: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
         for step in self.recent:
@@ -64,7 +70,7 @@ class Stall:
             waiting = f"pending timers: {', '.join(timers)}" if timers else "no timer is pending"
             yield f"{name} is down" if step.crashes else f"{name} is up ({waiting})"
             values = [
-                f"{field}={in_short(value, most=VALUE_MAX)}"
+                f"{field}={_brief(value)}"
                 + (f" (step {changes[name, field]})" if changes.get((name, field)) else "")
                 for field, value in surviving_state(step).state().items()
             ]
@@ -78,41 +84,72 @@ class Stall:
             changed = sorted({name for s in group for name in changed_fields(s.before, s.after)})
             effect = f"changes {with_and(changed)}" if changed else "changes nothing"
             yield (
-                f"{step.src} -> {step.node} {in_short(step.message, most=2 * VALUE_MAX)}: "
+                f"{step.src} -> {step.node} {in_short(step.message, exact=True, most=2 * VALUE_MAX)}: "
                 f"{len(group)} times, {same}, {effect} (step {step.number})"
             )
 
+    def losses(self) -> list[tuple[RecordedStep, TraceEvent]]:
+        """Return the last messages between servers that never arrived and were never sent again.
+
+        Each comes with the step that sent it. There is one for each class and link.
+        """
+        arrived = {(step.src, step.node, step.message) for step in self.steps}
+        found = {}
+        for step in self.steps[: len(self.steps) - len(self.recent)]:
+            for event in step.outputs:
+                if event.kind != "send" or event.data["dst"] not in self.last:
+                    continue
+                ends, message = (step.node, event.data["dst"]), event.data["msg"]
+                is_up = not any(self.last[name].crashes for name in ends)
+                if is_up and not self.clients & {*ends} and (*ends, message) not in arrived:
+                    found[ends, type(message)] = step, event
+        return sorted(found.values(), key=lambda pair: pair[1].seq)[-LOSSES_MAX:]
+
     def clues(self) -> Iterator[Clue]:
-        """Yield the steps that keep repeating without progress, and timers that have stopped."""
-        servers = {name for name, step in self.last.items() if replica_of(step.after)}
+        """Yield the timers that have stopped, and the steps that repeat without progress."""
         for name, (step, timer) in self.ended_timer.items():
-            if not self.timers[name] and not self.last[name].crashes and name in servers:
+            if not (self.timers[name] or self.last[name].crashes or name in self.clients):
                 reason = f"{name} has had no pending timer since {in_short(timer)} ended here"
                 yield Clue(Weight.SUSPICIOUS, step, reason)
-        behind = self._behind()
-
-        def involvement(group: list[RecordedStep]) -> tuple[bool, bool, bool, int]:
-            ends = {group[0].node, group[0].src}
-            return not ends <= servers, not ends & behind, group[0].node not in behind, -len(group)
-
-        kinds = set()
-        for group in sorted(self.repeating, key=involvement):
+        repeating = self._unusual_repeats()
+        timers = {(s.node, s.event.data["timer"]): s for s in self.recent if s.event.kind == "fire"}
+        for group in repeating:
             step = group[-1]
-            if type(step.message) not in kinds:
-                kinds.add(type(step.message))
-                reason = (
-                    f"{step.node} receives {type(step.message).__name__} from {step.src} "
-                    f"{len(group)} times in the last {self.window_ms:.0f} ms, without progress"
-                )
-                yield Clue(Weight.RELATED, step, reason)
-                if not kinds - {type(step.message)} and step.origin is not None:
-                    reason = (
-                        f"{step.src} keeps sending {type(step.message).__name__} to {step.node}"
-                    )
-                    yield Clue(Weight.RELATED, step.origin, reason)
+            kind = type(step.message).__name__
+            reaction = "receives" if any(_behavior(step)[2:]) else "ignores"
+            reason = (
+                f"{step.node} {reaction} {kind} from {step.src} {len(group)} times in the last "
+                f"{self.window_ms:.0f} ms, without progress"
+            )
+            yield Clue(Weight.RELATED, step, reason)
+            if group is repeating[0] and step.origin is not None and step.src not in self.clients:
+                yield Clue(Weight.RELATED, step.origin, f"{step.src} keeps sending that {kind}")
+            for (name, _), fired in timers.items() if group is repeating[0] else ():
+                if name == step.node and name not in self.clients:
+                    reason = f"The timer of {name} keeps firing, but doesn't resolve the stall"
+                    yield Clue(Weight.RELATED, fired, reason)
         for name, step in self.last.items():
             if not step.crashes and step not in self.recent:
                 yield Clue(Weight.UNUSUAL, step, f"{name} takes no step after this one")
+
+    def _unusual_repeats(self) -> list[list[RecordedStep]]:
+        """Sort the repeating steps so that ordinary heartbeats come last.
+
+        A step is ordinary if servers reacted in the same way while operations were still finishing.
+        """
+        end = max((at for at, s in enumerate(self.steps) if s.outputs_of("return")), default=0)
+        healthy = Counter(map(_behavior, self.steps[:end]))
+        groups: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
+        for step in chain(*self.repeating):
+            groups[_behavior(step), step.src, step.node].append(step)
+        behind = self._behind()
+
+        def rank(group: list[RecordedStep]) -> tuple[bool, bool, float]:
+            step = group[-1]
+            is_elsewhere = not {step.node, step.src} & behind
+            return step.node in self.clients, is_elsewhere, healthy[_behavior(step)] / len(group)
+
+        return sorted((group for group in groups.values() if len(group) >= REPEATS_MIN), key=rank)
 
     def _behind(self) -> set[NodeId]:
         """The running replicas with the shortest log or the lowest commit index."""
@@ -123,6 +160,44 @@ class Stall:
             if replica is not None
         }
         return {name for name, end in ends.items() if end < max(ends.values())}
+
+
+def _behavior(step: RecordedStep) -> tuple[Any, ...]:
+    """Summarize a step by its input, the kinds of messages it sent and the fields it changed."""
+
+    def kind(message: Any) -> tuple[Any, ...]:
+        return type(message), *(v for v in parts_of(message).values() if isinstance(v, bool))
+
+    sent = frozenset(kind(data["msg"]) for data in step.outputs_of("send"))
+    changed = tuple(changed_fields(step.before, step.after))
+    return step.event.kind, kind(step.message), sent, changed
+
+
+def _brief(value: Any) -> str:
+    """Format a field. For a long collection, give its size and its first or last item."""
+    text = in_short(value, exact=True, most=2 * VALUE_MAX)
+    if len(text) <= VALUE_MAX or not isinstance(value, dict | list | tuple | deque):
+        return text
+    if isinstance(value, dict):
+        keys = [in_short(key, exact=True) for key in value]
+        shown = keys if len(keys) <= 4 else [*keys[:2], "...", keys[-1]]
+        return text if text.endswith("}") else f"<{len(value)} items, keys {', '.join(shown)}>"
+    return f"<{len(value)} items, last {in_short(value[-1], exact=True, most=VALUE_MAX)}>"
+
+
+def until_stuck(trace: Trace, end_ms: float) -> tuple[Trace, float]:
+    """Cut a long run short, well after its last fault and its last finished operation.
+
+    A stalled cluster may repeat itself for thousands of steps, which take long to reconstruct.
+    """
+    progress = max((event.seq for event in trace.of("return", *FAULT_KINDS)), default=0)
+    later = [event for event in trace.of("deliver", "fire") if event.seq > progress]
+    for event in later[STUCK_STEPS:]:
+        if event.at_ms > trace[progress].at_ms + 2 * WINDOW_MS:
+            short = Trace(**trace.meta)
+            short.events, short.nodes = trace.events[: event.seq], trace.nodes
+            return short, event.at_ms
+    return trace, end_ms
 
 
 def _wrapped(items: list[str], width: int = 96) -> Iterator[str]:

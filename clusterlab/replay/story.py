@@ -286,8 +286,8 @@ def _is_input(event: TraceEvent) -> bool:
     return event.kind == "restart" or (event.kind in STEPS and not is_restart)
 
 
-def trigger(event: TraceEvent, most: int = WORDS_MAX) -> str:
-    """Describe the input of a step, using at most `most` characters for a message."""
+def trigger(event: TraceEvent, most: int = WORDS_MAX, *, exact: bool = False) -> str:
+    """Describe the input of a step. `most` and `exact` apply to its message, as in `in_short`."""
     node, data = event.node, event.data
     match event.kind:
         case "kill":
@@ -303,7 +303,7 @@ def trigger(event: TraceEvent, most: int = WORDS_MAX) -> str:
     if data["src"] == WORLD:
         operation = msg.operation if isinstance(msg, Invoke) else msg
         return f"A user submits {in_short(operation)} to {node}"
-    return f"{node} receives {in_short(msg, most=most)} from {data['src']}"
+    return f"{node} receives {in_short(msg, exact=exact, most=most)} from {data['src']}"
 
 
 def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
