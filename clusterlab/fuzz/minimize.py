@@ -266,7 +266,10 @@ def _with_fewer_faults(
     tries = int(min(SCHEDULE_TRIES_MAX, steps_max / steps))
     if tries < 2 or time.process_time() >= until_s:
         return run, f"Kept all {len(run.schedule)} faults."
-    small = shrink(run.schedule, fails, tries_max=tries, until_s=until_s)
+    try:
+        small = shrink(run.schedule, fails, tries_max=tries, until_s=until_s)
+    except ScenarioError:  # the fault times alone don't reproduce the run
+        return run, f"Kept all {len(run.schedule)} faults."
     again = trial.run(run.seed, list(small))
     return again, f"Kept {len(small)} of {len(run.schedule)} faults."
 

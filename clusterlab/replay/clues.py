@@ -140,8 +140,8 @@ def _lost_fields(
                 break
             if difference := _decides_differently(other, name, value, clients):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {in_short(value, exact=True)}. With that value, "
-                    f"it would have {difference} in step {other.number}"
+                    f"{step.node} restarts and loses {name} = {in_short(value, exact=True)}. With "
+                    f"that value, it would have {difference} in step {other.number}"
                 )
                 weight = (
                     Weight.RELATED if isinstance(value, list | dict | set) else Weight.SUSPICIOUS

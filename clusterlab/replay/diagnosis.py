@@ -167,27 +167,20 @@ def diagnose_stall(
     earlier = [c for c in (*general_clues(steps), *log_clues(steps, nodes)) if not c.weight]
     earlier.sort(key=lambda clue: clue.step.number)
     suspects = _suspects([*earlier[:1], *stall.clues()], STALL_SUSPECTS_MAX)
-    losses = [
-        f"  step {step.number}: {in_short(event.data['msg'], exact=True)} from {step.node} to {event.data['dst']}"
-        for step, event in stall.losses()
-    ]
+    losses = [f"  {line}" for line in stall.losses()]
     repeats = [f"  {line}" for line in stall.repeats()] or ["  none"]
     lines = [
-        *faults,
-        "",
         f"State at {end_ms:.0f} ms, with the step that last changed each field:",
         *(f"  {line}" for line in stall.states()),
         *_logs(diagrams, nodes, stall.last.values(), "Logs:"),
         *diagrams.legend(),
         "",
-        f"Messages that keep repeating in the last {stall.window_ms:.0f} ms:",
+        f"Messages that keep being sent in the last {stall.window_ms:.0f} ms:",
         *repeats,
-        *(
-            ["", "The last messages that were lost and never sent again:", *losses]
-            if losses
-            else []
-        ),
     ]
+    if losses:
+        lines += ["", "The last messages that were lost and never sent again:", *losses]
+    lines += ["", *faults]
     numbered = tuple(step for step in steps if step.number)
     return Diagnosis(summary, suspects, "\n".join(lines), trace, numbered)
 

@@ -27,6 +27,13 @@ def log_clues(steps: Sequence[RecordedStep], nodes: Sequence[Node]) -> Iterator[
         yield from detective.divergence()
 
 
+def _tally(value: Any) -> dict[Any, Any]:
+    """View a dict, or a collection of node IDs, as a dict. Other values give an empty dict."""
+    if isinstance(value, set | frozenset | list | tuple):
+        return {item: True for item in value if isinstance(item, str)}
+    return value if isinstance(value, dict) else {}
+
+
 class _Group:
     """Follows the replicas of one group through a run."""
 
@@ -40,6 +47,8 @@ class _Group:
         """For each epoch, its first leader and the steps that sent the votes for that leader."""
         self.heard: dict[NodeId, list[RecordedStep]] = defaultdict(list)
         """The messages that each node has received from other replicas in its current epoch."""
+        self.history: dict[NodeId, list[RecordedStep]] = defaultdict(list)
+        """Each node's steps in its current epoch, starting with the step that entered it."""
         self.progress: list[tuple[RecordedStep, int]] = []
         """The steps after which a node had a new commit index, with that index."""
         self.unrelated: set[str] = set()
@@ -54,7 +63,8 @@ class _Group:
         for index in self.written if step.number else new.log or ():
             self.holders[index, new.command(index)].add(step.node)
         if old.epoch != new.epoch or step.event.kind == "restart":
-            self.heard[step.node] = []
+            self.heard[step.node], self.history[step.node] = [], []
+        self.history[step.node].append(step)
         if step.src in self.now:
             self.heard[step.node].append(step)
         if old.commit_index != new.commit_index:
@@ -127,6 +137,25 @@ class _Group:
                 Weight.SUSPICIOUS, f"{leads}, which {rival} already led", lambda r: r.role
             )
         yield from self._incomplete_leader(votes)
+        yield from self._leftovers(self.history[step.node][0])
+
+    def _leftovers(self, blamed: RecordedStep) -> Iterator[Clue]:
+        """Report a tally of votes or acknowledgments that wasn't reset for the current epoch."""
+        step, history = self.step, self.history[self.step.node]
+        if not history[0].number or history[0].event.kind == "restart":
+            return
+        for name in changed_fields(step.before, step.after):
+            states = [history[0].before, *(earlier.after for earlier in history)]
+            first, *later = (_tally(getattr(state, name)) for state in states)
+            for server in sorted(first.keys() & self.now.keys() - {step.node, step.src}):
+                if first[server] and all(equal(first[server], one.get(server)) for one in later):
+                    reason = (
+                        f"{step.node} doesn't reset {name} for epoch {epoch_text(self.new.epoch)}, "
+                        f"so an item for {server} from an earlier epoch is still there in step "
+                        f"{step.number}"
+                    )
+                    yield Clue(Weight.WRONG, blamed, reason)
+                    return
 
     def _incomplete_leader(self, votes: list[RecordedStep]) -> Iterator[Clue]:
         step, new = self.step, self.new
@@ -206,7 +235,9 @@ class _Group:
         for index in range(old.commit_index + 1, new.commit_index + 1):
             command = (old if index <= new.snapshot_index and new.leads else new).command(index)
             if command is not None:
-                problems.append(self._commit_problem(index, command))
+                problems.append(problem := self._commit_problem(index, command))
+                if problem is not None and problem[0] is Weight.WRONG and new.leads:
+                    yield from self._false_acknowledgments(index)
             elif index > new.snapshot_index:
                 problems.append(
                     (Weight.SUSPICIOUS, f"commits entry {index}, which it doesn't have")
@@ -219,6 +250,24 @@ class _Group:
                     f"{step.origin.node} sends the message behind the commit in step {step.number}"
                 )
                 yield Clue(Weight.RELATED, step.origin, reason)
+
+    def _false_acknowledgments(self, index: int) -> Iterator[Clue]:
+        """Explain why a leader believed that a majority had stored an entry."""
+        step, new = self.step, self.new
+        history = self.history[step.node]
+        elected = next((s for s in history if (r := replica_of(s.after)) and r.leads), history[0])
+        yield from self._leftovers(elected)
+        holders = self.holders[
+            index, (new if index in (new.log or ()) else self.old).command(index)
+        ]
+        for heard in self.heard[step.node]:
+            counts = type(heard.message) is type(step.message) and heard.src not in holders
+            if counts and heard.origin is not None and changed_fields(heard.before, heard.after):
+                reason = (
+                    f"{heard.src} sends {in_short(heard.message, exact=True)} without having the "
+                    f"leader's entry {index}, and {step.node} commits it in step {step.number}"
+                )
+                yield Clue(Weight.WRONG, heard.origin, reason)
 
     def _commit_problem(self, index: int, command: Hashable) -> tuple[Weight, str] | None:
         new, holders = self.new, sorted(self.holders[index, command] | {self.step.node})

@@ -10,7 +10,7 @@ from clusterlab.core.replica import ReplicaState, split_entry
 from clusterlab.core.values import equal, freeze
 from clusterlab.replay.changes import in_short
 
-COLUMNS_MAX = 14
+COLUMNS_MAX = 10
 """The maximum number of log indexes in a diagram."""
 
 
@@ -137,7 +137,7 @@ def _indexes_to_show(replicas: list[Replica]) -> list[int]:
         return list(every)
     conflicts = [i for i in every if len({r.command(i) for r in replicas} - {None}) > 1]
     edges = [*conflicts[:3], *ends, *(r.commit_index for r in replicas), *(end + 1 for end in ends)]
-    return sorted(sorted(every, key=lambda i: min(abs(i - e) for e in edges))[:COLUMNS_MAX])
+    return sorted(sorted(every, key=lambda i: min(abs(i - e) for e in edges if e))[:COLUMNS_MAX])
 
 
 def table(rows: list[list[str]]) -> list[str]:

@@ -6,8 +6,8 @@ from itertools import chain
 from typing import Any
 
 from clusterlab.core.node import NodeId
-from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent
-from clusterlab.replay.changes import in_short, parts_of, with_and
+from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.replay.changes import in_short, parts_of
 from clusterlab.replay.clues import Clue, Weight, changed_fields
 from clusterlab.replay.replicas import replica_of
 from clusterlab.replay.steps import RecordedStep, surviving_state
@@ -77,33 +77,45 @@ class Stall:
             yield from _wrapped(values)
 
     def repeats(self) -> Iterator[str]:
-        """Describe the messages that keep arriving, with the latest example of each."""
-        for group in self.repeating:
-            step = group[-1]
-            same = "identical" if all(s.message == step.message for s in group) else "varying"
-            changed = sorted({name for s in group for name in changed_fields(s.before, s.after)})
-            effect = f"changes {with_and(changed)}" if changed else "changes nothing"
-            yield (
-                f"{step.src} -> {step.node} {in_short(step.message, exact=True, most=2 * VALUE_MAX)}: "
-                f"{len(group)} times, {same}, {effect} (step {step.number})"
+        """Describe each class of message that keeps being sent, with its latest example."""
+        sends: dict[str, list[tuple[RecordedStep, Any]]] = defaultdict(list)
+        for step in self.recent:
+            for data in step.outputs_of("send"):
+                if data["dst"] in self.last:
+                    sends[type(data["msg"]).__name__].append((step, data))
+        for _, group in sorted(sends.items()):
+            if len(group) < REPEATS_MIN:
+                continue
+            receivers: dict[NodeId, set[str]] = defaultdict(set)
+            for step, data in group:
+                receivers[step.node].add(data["dst"] + " (down)" * self.last[data["dst"]].crashes)
+            step, data = group[-1]
+            variants = len({data["msg"] for _, data in group})
+            count = f"{len(group)} times, " + (
+                f"in {variants} variants" if variants > 1 else "identical"
             )
+            yield f"{_message(data['msg'])} in step {step.number}: {count}"
+            links = (
+                f"{src} -> {', '.join(sorted(dsts))}" for src, dsts in sorted(receivers.items())
+            )
+            yield f"    {'; '.join(links)}"
 
-    def losses(self) -> list[tuple[RecordedStep, TraceEvent]]:
-        """Return the last messages between servers that never arrived and were never sent again.
-
-        Each comes with the step that sent it. There is one for each class and link.
-        """
+    def losses(self) -> list[str]:
+        """Describe the last messages between servers that were lost and never sent again."""
         arrived = {(step.src, step.node, step.message) for step in self.steps}
-        found = {}
+        servers = {name for name, step in self.last.items() if not step.crashes} - self.clients
+        found: dict[tuple[Any, ...], str] = {}
         for step in self.steps[: len(self.steps) - len(self.recent)]:
-            for event in step.outputs:
-                if event.kind != "send" or event.data["dst"] not in self.last:
+            for data in step.outputs_of("send"):
+                src, dst, message = step.node, data["dst"], data["msg"]
+                if (src, dst, message) in arrived or not {src, dst} <= servers:
                     continue
-                ends, message = (step.node, event.data["dst"]), event.data["msg"]
-                is_up = not any(self.last[name].crashes for name in ends)
-                if is_up and not self.clients & {*ends} and (*ends, message) not in arrived:
-                    found[ends, type(message)] = step, event
-        return sorted(found.values(), key=lambda pair: pair[1].seq)[-LOSSES_MAX:]
+                then, now = replica_of(step.after), replica_of(self.last[src].after)
+                if then is None or now is None or then.epoch == now.epoch:
+                    found.pop((src, dst, type(message)), None)
+                    text = f"{_message(message)} from {src} to {dst}, sent in step {step.number}"
+                    found[src, dst, type(message)] = text
+        return list(found.values())[-LOSSES_MAX:]
 
     def clues(self) -> Iterator[Clue]:
         """Yield the timers that have stopped, and the steps that repeat without progress."""
@@ -114,17 +126,20 @@ class Stall:
         repeating = self._unusual_repeats()
         timers = {(s.node, s.event.data["timer"]): s for s in self.recent if s.event.kind == "fire"}
         for group in repeating:
+            if group[-1].node in self.clients and group[-1].outputs:
+                continue
             step = group[-1]
             kind = type(step.message).__name__
-            reaction = "receives" if any(_behavior(step)[2:]) else "ignores"
+            reaction = "receives" if any(_behavior(step)[2:]) or step.outputs else "ignores"
             reason = (
                 f"{step.node} {reaction} {kind} from {step.src} {len(group)} times in the last "
                 f"{self.window_ms:.0f} ms, without progress"
             )
             yield Clue(Weight.RELATED, step, reason)
-            if group is repeating[0] and step.origin is not None and step.src not in self.clients:
+            is_likeliest = group is repeating[0]
+            if is_likeliest and step.origin is not None and step.src not in self.clients:
                 yield Clue(Weight.RELATED, step.origin, f"{step.src} keeps sending that {kind}")
-            for (name, _), fired in timers.items() if group is repeating[0] else ():
+            for (name, _), fired in timers.items() if is_likeliest else ():
                 if name == step.node and name not in self.clients:
                     reason = f"The timer of {name} keeps firing, but doesn't resolve the stall"
                     yield Clue(Weight.RELATED, fired, reason)
@@ -147,7 +162,11 @@ class Stall:
         def rank(group: list[RecordedStep]) -> tuple[bool, bool, float]:
             step = group[-1]
             is_elsewhere = not {step.node, step.src} & behind
-            return step.node in self.clients, is_elsewhere, healthy[_behavior(step)] / len(group)
+            return (
+                step.node in self.clients and bool(step.outputs),
+                is_elsewhere,
+                healthy[_behavior(step)] / len(group),
+            )
 
         return sorted((group for group in groups.values() if len(group) >= REPEATS_MIN), key=rank)
 
@@ -171,6 +190,10 @@ def _behavior(step: RecordedStep) -> tuple[Any, ...]:
     sent = frozenset(kind(data["msg"]) for data in step.outputs_of("send"))
     changed = tuple(changed_fields(step.before, step.after))
     return step.event.kind, kind(step.message), sent, changed
+
+
+def _message(message: Any) -> str:
+    return in_short(message, exact=True, most=2 * VALUE_MAX)
 
 
 def _brief(value: Any) -> str:
