@@ -7,7 +7,7 @@ from typing import Any
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.core.values import equal
-from clusterlab.replay.changes import describe_change, parts_of, with_and
+from clusterlab.replay.changes import describe_change, in_short, parts_of, with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
 from clusterlab.replay.replicas import Replica, epoch_text, fields_behind, replica_of
 from clusterlab.replay.steps import RecordedStep
