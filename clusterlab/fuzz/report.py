@@ -161,8 +161,10 @@ class FuzzReport:
             steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
 
         Raises:
-            ScenarioError: If no seed failed.
+            ScenarioError: If no property was violated.
         """
+        if self.counterexample is not None:
+            return self.counterexample.diagnose()
         if self.run is None or not self.trials:
             raise ScenarioError(
                 "This report has no failing run to diagnose. Print the report to see its result."
@@ -182,7 +184,7 @@ class FuzzReport:
         if self.ok:
             return
         text = str(self)
-        if self.run is not None:
+        if self.run is not None or self.counterexample is not None:
             try:
                 text = f"{self.diagnose(steps_max=steps_max)}\n\n{text}"
             except ScenarioError as error:
