@@ -85,6 +85,22 @@ class _NeedsOperation(Need):
         return name == "return" and isinstance(data, tuple) and data[:1] == ("ok",)
 
 
+@dataclass(frozen=True)
+class _NeedsTransaction(Need):
+    functions: tuple[str, ...]
+
+    def is_met_by_note(self, name: str, data: Any) -> bool:
+        if not AN_OPERATION.is_met_by_note(name, data) or not isinstance(data[1], (list, tuple)):
+            return False
+        return any(
+            isinstance(op, (list, tuple)) and op and op[0] in self.functions for op in data[1]
+        )
+
+
+A_READING_TRANSACTION = _NeedsTransaction("a committed transaction that reads", ("r", "read"))
+A_WRITING_TRANSACTION = _NeedsTransaction(
+    "a committed transaction that writes", ("append", "w", "write")
+)
 A_LEADER = _NeedsLeader("a node whose `role` is 'leader'")
 AN_OPERATION = _NeedsOperation("a client operation that succeeds")
 A_LEADER_NOTE = NeedsNote("a call of `self.note('leader', term)` by a new leader", "leader")

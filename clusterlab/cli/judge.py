@@ -87,7 +87,7 @@ def run(options: argparse.Namespace) -> int:
     explanation, _, evidence = verdict.explain().partition("\n")
     console.print(f"[{color}]{escape(explanation)}[/]", emoji=False)
     if evidence:
-        console.print(evidence, markup=False, emoji=False)
+        console.print(evidence, markup=False, emoji=False, soft_wrap=True)
     for note in verdict.notes:
         console.print(note, markup=False, emoji=False)
     if options.svg is not None:

@@ -73,10 +73,10 @@ def knossos(trace: Trace, key: str | None = None) -> str:
 
 
 def elle(trace: Trace) -> str:
-    """Return the history as EDN for Elle, with each operation as a transaction on registers.
+    """Return the history as EDN for Elle, with each operation as a transaction.
 
     Raises:
-        ScenarioError: The history has operations other than reads, writes and compare-and-set.
+        ScenarioError: An operation is not a read, a write, a compare-and-set or a `Txn`.
     """
     return _written(trace, _transaction)
 
@@ -104,6 +104,11 @@ def _transaction(operation: Operation) -> _Called:
             request, result = ((read, key, None),), ((read, key, operation.value),)
         case spec.CompareAndSet(expected=old, new=new):
             request = result = ((read, key, old), (write, key, new))
+        case spec.Txn(ops=ops):
+            request, result = (
+                tuple((_Keyword(f), k, v) for f, k, v in steps)
+                for steps in (ops, operation.value if operation.outcome == "ok" else ops)
+            )
         case _:
             raise _unsupported("Elle", operation)
     return "txn", request, result

@@ -21,6 +21,7 @@ PARTS = {
     "load": "requests",
     "search": "search",
     "histories": "histories",
+    "isolation": "isolation",
     "memory": "memory",
     "live": "commits",
     "death": "failover",

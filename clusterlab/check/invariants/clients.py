@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
 
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.needs import A_READING_TRANSACTION, A_WRITING_TRANSACTION, AN_OPERATION
 from clusterlab.check.properties import (
     FAULTS_STOPPED,
     Answer,
@@ -70,12 +70,14 @@ def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
     The invariant is named after the level. See `check_isolation` for the arguments.
     """
     name = level_name(level)
+    predicate = partial(_is_isolated, name, initial)
+    needs = (A_READING_TRANSACTION, A_WRITING_TRANSACTION)
+    return always(name, predicate, ghost=HISTORY, reads=(), needs=needs)
 
-    def is_isolated(world: World) -> Answer:
-        verdict = check_isolation(history(world.ghost), name, initial=initial)
-        return verdict.valid is not False or verdict.explain()
 
-    return always(name, is_isolated, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
+def _is_isolated(level: str, initial: Any, world: World) -> Answer:
+    verdict = check_isolation(history(world.ghost), level, initial=initial)
+    return verdict.valid is not False or verdict.explain()
 
 
 ALL_ANSWERED = sometimes(

@@ -210,11 +210,18 @@ def _infer(history: Transactions, model: str, initial: Any) -> Inference:
 
 def _search_write_orders(known: Inference, level: Level, anomalies: list[Anomaly]) -> bool:
     """Add an anomaly if every order of the writes has a cycle. Return whether the search ended."""
+    # An order that also respects real time satisfies the level, and is much easier to find.
+    in_real_time = Level(level.strength, Order.REALTIME)
+    is_promising = level != in_real_time and not any(
+        in_real_time.implies(a.level) for a in anomalies
+    )
+    if is_promising and WriteOrderSearch(known, in_real_time).run().exists:
+        return True
     outcome = WriteOrderSearch(known, level).run()
     if outcome.exists is False:
-        keys = list(dict.fromkeys(key_text(writes.key) for writes, _, _ in outcome.tried))
-        writers = {node for _, *pair in outcome.tried for node in pair}
-        readers = {r for w, *pair in outcome.tried for node in pair for r in w.readers[node]}
+        keys = list(dict.fromkeys(key_text(writes.key) for writes, _, _ in outcome.culprits))
+        writers = {node for _, *pair in outcome.culprits for node in pair}
+        readers = {r for w, *pair in outcome.culprits for node in pair for r in w.readers[node]}
         involved = tuple(known.transactions[node] for node in sorted(writers | readers))
         description = (
             f"The reads don't reveal the order of the writes to {', '.join(keys[:MAX_LISTED])}, "

@@ -145,6 +145,21 @@ class CycleSearch:
             walk = self._shortest_walk(start, starts[0][1], _kinds(level), pattern, len(starts) * 2)
             assert walk is not None
             self._record(walk)
+        if not self.is_exhaustive:
+            self._shorten(level, dict(starts))
+
+    def _shorten(self, level: Level, members: dict[int, set[int]]) -> None:
+        """Search from the transactions of the shortest cycle so far, which often has a shortcut."""
+        cycles = (c for key, c in self._found.items() if level == (key[0].strength, key[1]))
+        cycle = min(cycles, key=len, default=[])
+        readers = [source for source, _, kind, _ in cycle if kind & RW and source in members]
+        for start in readers[:SHORT]:
+            pattern = _NO_ADJACENT_RW if level.strength == Strength.SNAPSHOT else _ANY_CYCLE
+            walk = self._shortest_walk(
+                start, members[start], _kinds(level), pattern, len(cycle) - 1
+            )
+            if walk is not None:
+                self._record(walk)
 
     def _search_class(
         self, wanted: CycleClass, level: Level, starts: list[tuple[int, set[int]]]

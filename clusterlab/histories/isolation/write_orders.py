@@ -2,30 +2,35 @@
 
 An acyclic graph doesn't prove a level if some ww edges are unknown, because every way of adding
 them may close a cycle. Deciding this is NP-complete (Papadimitriou, "The Serializability of
-Concurrent Database Updates", 1979), so the search has a budget.
+Concurrent Database Updates", 1979), so the search has a budget. Before each decision, it orders
+every pair of writes whose opposite order would close a cycle, as Cobra does (Tan et al., 2020).
 """
 
 from collections.abc import Iterable, Iterator
 from heapq import heapify, heappop, heappush
-from itertools import pairwise
+from itertools import combinations, pairwise
+from math import comb
 from typing import NamedTuple, TypeAlias
 
-from clusterlab.histories.isolation.graph import DATA, ORDER_KINDS
+from clusterlab.histories.isolation.graph import DATA, ORDER_KINDS, Adjacency, cyclic_components
 from clusterlab.histories.isolation.inference import Inference, Unordered
 from clusterlab.histories.isolation.levels import Level, Strength
 
-MAX_VISITS = 400_000
-"""The search stops after it has sorted this many nodes in total."""
+MAX_STEPS = 1_000_000
+"""The search stops after it has visited this many nodes and pairs of writes in total."""
+MAX_TRANSACTIONS, MAX_PAIRS = 10_000, 300_000
+"""A larger history only gets one guess, because the search needs quadratic memory."""
 
 Choice: TypeAlias = tuple[Unordered, int, int]
 """A decision that one writer of a key comes before another."""
 
 
 class Outcome(NamedTuple):
-    """Whether an order exists (None if the budget ran out), and the writes that were tried."""
+    """Whether an order exists, or None if the budget ran out."""
 
     exists: bool | None
-    tried: list[Choice]
+    culprits: list[Choice]
+    """The choices that led to cycles."""
 
 
 class WriteOrderSearch:
@@ -33,7 +38,7 @@ class WriteOrderSearch:
 
     def __init__(self, known: Inference, level: Level) -> None:
         graph = known.graph
-        self._unordered = known.unordered
+        self._size, self._unordered = graph.size, known.unordered
         self._has_snapshots = level.strength == Strength.SNAPSHOT
         build = graph.event_adjacency if self._has_snapshots else graph.adjacency
         self._graph = build(range(len(graph.edges)), DATA | ORDER_KINDS[level.order])
@@ -45,30 +50,38 @@ class WriteOrderSearch:
 
     def run(self) -> Outcome:
         """Search until an order is found, all orders have failed, or the budget runs out."""
-        pending: list[list[Choice]] = [[]]
-        tried: list[Choice] = []
-        visits = 0
-        while pending:
-            if visits > MAX_VISITS:
-                return Outcome(None, tried)
-            choices = pending.pop()
-            visits += 2 * len(self._graph)
-            ranks = self._sort(choices)
+        ranks = self._sort(self._graph)
+        if ranks is None:
+            return Outcome(False, [])
+        if not self._conflicts(ranks):
+            return Outcome(True, [])
+        pair_count = sum(comb(len(writes.readers), 2) for writes in self._unordered)
+        if self._size > MAX_TRANSACTIONS or pair_count > MAX_PAIRS:
+            return Outcome(None, [])
+        pairs = [(w, a, b) for w in self._unordered for a, b in combinations(w.readers, 2)]
+        pending: list[tuple[Adjacency, list[Choice], list[Choice]]] = [(self._graph, [], pairs)]
+        culprits: list[Choice] = []
+        steps = 0
+        while pending and steps <= MAX_STEPS:
+            graph, choices, pairs = pending.pop()
+            steps += 3 * len(graph) + len(pairs)
+            graph = self._extended(graph, choices)
+            ranks = self._sort(graph)
             if ranks is None:
+                culprits += self._on_a_cycle(graph, choices)
                 continue
-            guess = [
-                (writes, earlier, later)
-                for writes in self._unordered
-                for earlier, later in pairwise(sorted(writes.readers, key=ranks.__getitem__))
-            ]
-            conflicts = (c for c in guess if any(ranks[a] > ranks[b] for a, b in self._edges(c)))
-            conflict = next(conflicts, None)
-            if conflict is None or self._sort(guess) is not None:
-                return Outcome(True, tried)
-            tried.append(conflict)
-            writes, earlier, later = conflict
-            pending += [[*choices, (writes, later, earlier)], [*choices, conflict]]
-        return Outcome(False, tried)
+            forced, pairs = self._forced(graph, ranks, pairs)
+            if forced:
+                pending.append((graph, forced, pairs))
+                continue
+            conflicts = self._conflicts(ranks)
+            if not conflicts:
+                return Outcome(True, [])
+            writes, earlier, later = conflicts[0]
+            pending += [(graph, [(writes, later, earlier)], pairs), (graph, conflicts[:1], pairs)]
+            if len(conflicts) > 1:
+                pending.append((graph, conflicts, pairs))  # a shortcut: decide them all at once
+        return Outcome(None if pending else False, culprits)
 
     def _edges(self, choice: Choice) -> Iterator[tuple[int, int]]:
         """Yield the ww edge and the rw edges that follow from a choice."""
@@ -78,14 +91,60 @@ class WriteOrderSearch:
             if reader != later:
                 yield ~reader if self._has_snapshots else reader, later
 
-    def _sort(self, choices: Iterable[Choice]) -> dict[int, int] | None:
-        """Return each node's rank in a topological order, or None if there is a cycle."""
-        graph = dict(self._graph)
+    def _conflicts(self, ranks: dict[int, int]) -> list[Choice]:
+        """Order the writes by rank. Return [] if that works, or else the choices that may not."""
+        guess = [
+            (writes, earlier, later)
+            for writes in self._unordered
+            for earlier, later in pairwise(sorted(writes.readers, key=ranks.__getitem__))
+        ]
+        conflicts = [c for c in guess if any(ranks[a] > ranks[b] for a, b in self._edges(c))]
+        return conflicts if conflicts and not self._sort(self._extended(self._graph, guess)) else []
+
+    def _forced(
+        self, graph: Adjacency, ranks: dict[int, int], pairs: list[Choice]
+    ) -> tuple[list[Choice], list[Choice]]:
+        """Return the choices whose opposite would close a cycle, and the pairs that stay open."""
+        size = self._size
+        reachable: dict[int, int] = {}  # bit `size + n` is set if there is a path to node n
+        for node in reversed(ranks):
+            bits = 1 << (size + node) if node < size else 0
+            for target in graph[node]:
+                bits |= reachable[target]
+            reachable[node] = bits
+
+        def has_path(source: int, target: int) -> bool:
+            return ranks[source] < ranks[target] and bool(reachable[source] >> (size + target) & 1)
+
+        forced, undecided = [], []
+        for writes, one, other in pairs:
+            forward, backward = (writes, one, other), (writes, other, one)
+            for choice, opposite in ((forward, backward), (backward, forward)):
+                if any(has_path(target, source) for source, target in self._edges(opposite)):
+                    if not all(has_path(*edge) for edge in self._edges(choice)):
+                        forced.append(choice)
+                    break
+            else:
+                undecided.append(forward)
+        return forced, undecided
+
+    def _on_a_cycle(self, graph: Adjacency, choices: list[Choice]) -> list[Choice]:
+        """Return the choices that have an edge in the smallest cyclic component."""
+        nodes = set(min(cyclic_components(graph), key=len))
+        return [c for c in choices if any(nodes.issuperset(edge) for edge in self._edges(c))]
+
+    def _extended(self, graph: Adjacency, choices: Iterable[Choice]) -> Adjacency:
+        """Return a copy of the graph with the edges of these choices."""
+        extended = dict(graph)
         for choice in choices:
             for source, target in self._edges(choice):
-                if graph[source] is self._graph[source]:
-                    graph[source] = list(graph[source])
-                graph[source].append(target)
+                if extended[source] is graph[source]:
+                    extended[source] = list(graph[source])
+                extended[source].append(target)
+        return extended
+
+    def _sort(self, graph: Adjacency) -> dict[int, int] | None:
+        """Return each node's rank in a topological order, or None if there is a cycle."""
         waiting = dict.fromkeys(graph, 0)
         for targets in graph.values():
             for target in targets:

@@ -12,6 +12,7 @@ from clusterlab.histories import check_isolation
 from clusterlab.histories.isolation import cycles, write_orders
 from clusterlab.histories.isolation.levels import LEVELS, Order, Strength
 from tests.effort import THOROUGH
+from tests.histories.isolation.notation import concurrent
 
 STRONG = [name for name, level in LEVELS.items() if level.strength >= Strength.SNAPSHOT]
 
@@ -133,9 +134,9 @@ def test_the_random_histories_include_valid_and_invalid_ones(write):
 
 
 def test_an_unfinished_search_for_a_write_order_is_not_reported_as_a_proof(monkeypatch):
-    monkeypatch.setattr(write_orders, "MAX_VISITS", -1)
-    ops = [[("append", "x", 1), ("r", "y", [])], [("append", "x", 2)]]
-    verdict = check_isolation([{"type": "ok", "value": v} for v in ops], "snapshot-isolation")
+    monkeypatch.setattr(write_orders, "MAX_STEPS", -1)
+    history = concurrent("r x [], append y 1, append z 1", "r y [], append x 1, append z 2")
+    verdict = check_isolation(history, "snapshot-isolation")
     assert not verdict.complete
     assert "none found" in verdict.sentence
     assert "not a proof" in verdict.sentence
