@@ -30,7 +30,7 @@ from clusterlab.core.names import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
-from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
+from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
 from clusterlab.fuzz.aimed_faults import LOOK_MS, DelayedMessages, LeaderIsolation
 from clusterlab.fuzz.guided.adversary import Adversary, Limits
 from clusterlab.fuzz.guided.run import GuidedRun
@@ -54,8 +54,11 @@ RECOVERY_PHASE_MS = 500.0
 """The minimum length of the recovery phase."""
 SLICE_MS = 20.0
 RECOVERING = "recovering"
-LIVENESS_SHARE = 0.25
-"""The share of guided runs that wait for the liveness properties, which doubles their cost."""
+LIVENESS_SHARE = 0.15
+"""The share of guided runs that always wait for the liveness properties, which doubles their cost.
+
+The other runs wait only if no client operation succeeds soon after the faults stop.
+"""
 
 Nodes: TypeAlias = Callable[[], Sequence[Node]]
 Clients: TypeAlias = Callable[[tuple[NodeId, ...], int], Sequence[Node]] | Sequence[Node]
@@ -337,6 +340,10 @@ def _without_duplicates(fault: Fault, **more: Any) -> Fault:
     return replace(fault, duplicate=0.0, **more) if isinstance(fault, Link) else fault
 
 
+def _is_success(event: TraceEvent) -> bool:
+    return event.kind == "return" and event.data["outcome"] == "ok"
+
+
 def _elections(trace: Trace) -> int:
     leading = (event for event in trace.of("state") if event.data.get("role") in LEADING)
     return len({(event.node, repr(event.data.get("epoch"))) for event in leading})
@@ -479,8 +486,11 @@ class _Run:
         for name, operation in self.trial.invoke:
             sim.submit(name, operation)
         if not checks_liveness:
-            sim.run(RECOVERY_PHASE_MS)
-            return []
+            sim.run(RECOVERY_PHASE_MS / 2)
+            first = len(sim.trace)
+            sim.run(RECOVERY_PHASE_MS / 2)
+            if any(_is_success(event) for event in sim.trace.events[first:]):
+                return []
         self.watch.hope()
         while (pending := self.watch.hopes()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
             passed = sim.now_ms - begin

@@ -55,9 +55,13 @@ class LeaderAttacks:
             (self._start_rivals, 2),
             (self._challenge, 1.5),
             (self._leave_behind, 1),
+            (self._bring_back, 2),
+            (self._leave_a_gap, 1.5),
+            (self._deafen, 1.5),
         )
         self._hurry_chance = self._random.choice((0.0, 0.7, 1.0, 1.0))
         self._comeback_chance = self._random.choice((0.0, 0.5, 0.9))
+        self._rest_ms = self._random.choice((0, 0, 0, 0, 0, 1_500))
         self._heal_chance = self._random.choice((0.0, 0.3, 0.7))
 
     def _weighted(self, *options: tuple[Tactic, float]) -> Callable[[], Tactic]:
@@ -77,12 +81,17 @@ class LeaderAttacks:
             self._last_step = None
             if self._chance(self._heal_chance):
                 self._reconnect()
-            yield from self._moments()(leader)
+            if self._rest_ms:  # some bugs need a leader that lasts
+                yield Wait(self._random.uniform(0, self._rest_ms))
+            moment = self._moments()
+            yield from moment(leader)
+            if moment == self._after_an_answer and self._last_step is None and self._clients:
+                yield from self._wait_out_a_stall()
             attacked = leader = observer.leader or leader
             attack = self._attacks()
             yield from attack(leader)
             self._deposed.append(leader)
-            if attack in (self._leave_behind, self._start_rivals):
+            if attack in (self._leave_behind, self._start_rivals, self._deafen):
                 attacked = None
 
     # --- moments ---
@@ -124,6 +133,35 @@ class LeaderAttacks:
         yield Wait(self._random.choice((20, 60, 150)))
         yield from self._isolate(leader)
 
+    def _leave_a_gap(self, leader: NodeId) -> Plan:
+        """Lose everything that the leader sends for one request, but not for the next one."""
+        self._reconnect()
+        step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
+        for message in step.sent if step is not None else ():
+            self._adversary.drop(message)
+        yield from self._after_a_request(leader)
+        yield Wait(self._random.uniform(5, 20))
+        yield from self._isolate(leader)
+
+    def _deafen(self, leader: NodeId) -> Plan:
+        """Lose the replies to this leader and maybe the next, so that clients have to retry."""
+        self._reconnect()
+        self._adversary.block((name, leader) for name in self._others(leader))
+        yield Wait(self._random.uniform(50, EVENT_MS))
+        if self._chance(0.7):
+            yield from self._isolate(leader)
+            elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+            leader = leader if elected is None else elected.node
+            self._adversary.block((name, leader) for name in self._others(leader))
+            yield Wait(self._random.uniform(50, ELECTION_MS))
+        self._reconnect()
+        if self._chance(0.6):  # the first answers get lost too
+            self._adversary.block((leader, client) for client in self._clients)
+            yield from self._after_an_answer(leader)
+            yield Wait(30)
+            self._reconnect()
+        yield Wait(self._random.uniform(50, EVENT_MS))
+
     def _crash(self, leader: NodeId) -> Plan:
         """Crash the leader, and lose some of the messages that it has just sent."""
         self._reconnect()
@@ -150,7 +188,8 @@ class LeaderAttacks:
         stranded = [message.dst for message in held]
         side = [leader, *self._some(self._others(leader), 0, self._minority - 1)]
         self._reconnect()
-        self._adversary.block(between(side, self._others(*side)) | between(stranded, self._servers))
+        self._adversary.block(between(side, [*self._others(*side), *self._clients]))
+        self._adversary.block(between(stranded, self._servers))
         yield from self._choose_successor(self._others(*side))
         yield from self._await_answers(leader)
         self._adversary.unblock(between(stranded, [leader]))
@@ -213,7 +252,60 @@ class LeaderAttacks:
         self._adversary.block(between(behind, self._others(*behind)))
         yield Wait(self._random.uniform(30, 2 * EVENT_MS))
 
+    def _bring_back(self, leader: NodeId) -> Plan:
+        """Depose and reelect the leader, and then confront it with replies from its earlier term.
+
+        Its uncommitted entries are overwritten in between, so anything that it remembers about
+        them is now wrong. It is then left one server short of a majority.
+        """
+        allies = self._some(self._others(leader), self._minority - 1, self._minority - 1)
+        witnesses = allies or self._some(self._others(leader), 1, 1)
+        self._reconnect()
+        self._adversary.block(between([leader], self._others(*witnesses)))
+        replies: list[Sent] = []
+        yield from self._collect_replies(leader, witnesses, replies, deliver=bool(allies))
+        absent = between(self._clients if self._chance(0.7) else (), self._servers)
+        side = [leader, *allies]
+        self._adversary.block_only(between(side, self._others(*side)) | absent)
+        self._adversary.start(self._urge(self._random.choice(self._others(*side) or side)))
+        elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+        self._adversary.block_only(absent)
+        yield Wait(self._random.uniform(60, 120))
+        for _ in self._servers:  # where leaders take turns, the others must go first
+            if elected is None or elected.node == leader:
+                break
+            self._adversary.block_only(between([elected.node], self._servers) | absent)
+            self._adversary.start(self._urge(leader))
+            elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
+        yield Wait(self._random.choice((0, 16, 16, 50)))
+        side = [leader, *self._some(self._others(leader, *witnesses), len(allies), len(allies))]
+        self._adversary.block_only(between(side, self._others(*side)))
+        for _ in range(self._random.randint(0, 2)):
+            yield from self._after_a_request(leader)
+        yield from self._adversary.release(replies)
+        yield from self._after_an_answer(leader)
+        yield from self._choose_successor(self._others(*side))
+
     # --- building blocks ---
+
+    def _wait_out_a_stall(self) -> Plan:
+        """Stop attacking a leader that serves nobody, since another election could hide a stall."""
+        if self._chance(0.7):
+            self._reconnect()
+            yield Wait(test=lambda step: step.answers)
+
+    def _collect_replies(
+        self, leader: NodeId, senders: Sequence[NodeId], replies: list[Sent], *, deliver: bool
+    ) -> Plan:
+        """For a while, hold the replies to the leader or, with `deliver`, copies of them."""
+        end_ms = self._adversary.sim.now_ms + self._random.uniform(80, 200)
+        while step := (
+            yield Wait(end_ms - self._adversary.sim.now_ms, lambda step: step.node in senders)
+        ):
+            for reply in (message for message in step.sent if message.dst == leader):
+                held = self._adversary.duplicate(reply) if deliver else reply
+                if held is not None and self._adversary.hold(held):
+                    replies.append(held)
 
     def _choose_successor(self, candidates: Sequence[NodeId]) -> Plan:
         """Make one server time out early. Former leaders are favored, since their logs differ."""
@@ -251,8 +343,8 @@ class LeaderAttacks:
         return [name for name in self._servers if name not in excluded]
 
     def _some(self, names: Sequence[NodeId], least: int, most: int | None = None) -> list[NodeId]:
-        most = len(names) if most is None else max(least, most)
-        return self._random.sample(names, min(len(names), self._random.randint(least, most)))
+        most = len(names) if most is None else max(0, least, most)
+        return self._random.sample(names, min(len(names), self._random.randint(max(0, least), most)))
 
     def _chance(self, probability: float) -> bool:
         return self._random.random() < probability

@@ -115,9 +115,14 @@ class Reflexes:
             return
         self._held += 1
         receiver = message.dst
-        if style < 0.3 or receiver not in self._adversary.sim.servers:
+        sim = self._adversary.sim
+        if style < 0.15 or (message.src in sim.clients and style < 0.8):
+            for _ in range(self._random.randint(1, 4)):  # until newer messages have superseded it
+                yield Wait(RARE_MS, lambda step: step.node == message.src and bool(step.sent))
+            yield Wait(self._random.uniform(0, 60))
+        elif style < 0.35 or receiver not in sim.servers:
             yield Wait(self._random.uniform(0, self._random.choice((60, RARE_MS, HELD_MS))))
-        elif style < 0.55:
+        elif style < 0.6:
             for _ in range(self._random.choice((1, 1, 2))):
                 yield Wait(HELD_MS, lambda step: step.node == receiver and step.campaigns)
         else:
