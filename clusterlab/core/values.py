@@ -168,6 +168,8 @@ def equal(one: Any, other: Any) -> bool:
     if isinstance(one, dict):  # fast path: a copy has the same objects in the same order
         if all(map(is_, one.values(), other.values())) and all(map(is_, one, other)):
             return True
+        if all(map(is_, one, other)):
+            return all(map(equal, one.values(), other.values()))
         return freeze(one) == freeze(other)
     if isinstance(one, (tuple, list)):
         return all(map(is_, one, other)) or all(map(equal, one, other))

@@ -24,6 +24,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain
 from math import inf
 from pathlib import Path
@@ -40,7 +41,7 @@ from clusterlab.core.texts import writing
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitored import Violation
 from clusterlab.fuzz.reduction import Reduction, Say
-from clusterlab.fuzz.rerun import retold
+from clusterlab.fuzz.rerun import MayCrash, retold
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrink import shrink
 from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
@@ -184,6 +185,7 @@ def minimize(
     begun = time.process_time()
     again, how = _with_fewer_faults(trial, run, wanted, begun + shrink_s / 3, steps_max / 10)
     say(how)
+    servers = [node.id for node in trial.nodes()]
     found = minimize_trace(
         min(run, again, key=lambda one: one.events).trace,
         chain(*trial.cluster(run.seed)),
@@ -193,6 +195,7 @@ def minimize(
         search_s=search_s,
         until_s=begun + shrink_s,
         steps_max=steps_max * 9 / 10,
+        may_crash=None if trial.down_max is None else partial(trial.may_crash, servers),
         say=say,
     )
     return replace(found, seed=run.seed, schedule=again.schedule, how=(how, *found.how))
@@ -284,6 +287,7 @@ def minimize_trace(
     search_s: float = SEARCH_S,
     until_s: float = inf,
     steps_max: float = inf,
+    may_crash: MayCrash | None = None,
     say: Say = lambda _: None,
 ) -> Minimal:
     """Shrink any recorded run to a short counterexample for the same property.
@@ -298,6 +302,7 @@ def minimize_trace(
         search_s: See `minimize`.
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
         steps_max: See `minimize`.
+        may_crash: A limit on crashes that the counterexample must respect. See `Trial.down_max`.
         say: See `minimize`.
 
     Returns:
@@ -307,7 +312,7 @@ def minimize_trace(
         ScenarioError: If replaying the run doesn't violate any property.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    work = Reduction(trace, nodes, properties, spec, say, until_s, steps_max)
+    work = Reduction(trace, nodes, properties, spec, say, until_s, steps_max, may_crash)
     try:
         work.bulk()
         work.bits()
@@ -336,7 +341,7 @@ def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Minimal:
         work.of,
         clocks=tuple(step.clock_ms for step in best.steps) if clock else (),
     )
-    if search_s > 0 and not clock and work.spec is None:
+    if search_s > 0 and not clock and work.spec is None and work.may_crash is None:
         found = _searched(work, found, smaller() if smaller is not None else work.nodes, search_s)
     disagreeing = replay(found.trace, found.nodes)
     if disagreeing:

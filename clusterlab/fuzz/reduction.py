@@ -18,7 +18,7 @@ from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitored import Violation
 from clusterlab.fuzz.operations import Profile
-from clusterlab.fuzz.rerun import Rehearsal, Step, guarded, steps_of
+from clusterlab.fuzz.rerun import MayCrash, Rehearsal, Step, guarded, steps_of
 from clusterlab.fuzz.shrink import shrink
 from clusterlab.histories.linearizability import check_linearizability
 
@@ -53,7 +53,9 @@ class Reduction:
         say: Say,
         until_s: float = inf,
         steps_max: float = inf,
+        may_crash: MayCrash | None = None,
     ) -> None:
+        self.may_crash = may_crash
         nodes = list(nodes)
         self.until_s = self.steps_left = inf  # the first replay always runs
         self.begin, steps = steps_of(trace, nodes)
@@ -82,6 +84,7 @@ class Reduction:
             raise TimeoutError
         self.tries += 1
         sim = Rehearsal(nodes or self.nodes, self.begin)
+        sim.may_crash = self.may_crash
         violation = guarded(sim, self.properties, lambda: deque(map(sim.do, steps), 0))
         self.steps_left -= len(sim.done) + ATTEMPT_COST
         if violation is None and self.spec is not None:

@@ -44,6 +44,9 @@ STEP_MS = 1.0
 Source: TypeAlias = "int | NodeId"
 """The origin of a message: a step number, or a node ID for that node's initial start."""
 
+MayCrash: TypeAlias = Callable[[MonitoredSimulation, NodeId], bool]
+"""A function that says whether the fault model allows a node to crash now."""
+
 
 class Letter(NamedTuple):
     """Identifies a message by the step that sent it, its receiver, its class and its position."""
@@ -214,6 +217,8 @@ class _ScriptEnv(Env):
 class Rehearsal(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
+    may_crash: MayCrash | None = None
+
     def __init__(self, nodes: Iterable[Node], begin: Beginning = AT_ZERO) -> None:
         self.flying: dict[Letter, tuple[NodeId, Message]] = {}
         self.on_link: dict[tuple[NodeId, NodeId, str], dict[Letter, None]] = defaultdict(dict)
@@ -228,6 +233,9 @@ class Rehearsal(MonitoredSimulation):
         """Run one step, or return False if it is not possible. Handler exceptions propagate."""
         host = self._hosts[step.move.node]
         if step.move.kind != "corrupt" and host.alive is (step.move.kind == "restart"):
+            return False
+        crashes = step.move.kind == "kill" or step.move.effects is not None
+        if crashes and self.may_crash is not None and not self.may_crash(self, host.id):
             return False
         actual = self._resolve(step, host)
         if actual is None:

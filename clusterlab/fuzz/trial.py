@@ -224,6 +224,14 @@ class Trial:
                 "servers that may be down or recovering at once."
             )
 
+    def may_crash(self, servers: Sequence[NodeId], sim: MonitoredSimulation, name: NodeId) -> bool:
+        """Whether crashing this node now would stay within `down_max`."""
+        if self.down_max is None or name not in servers:
+            return True
+        others = (other for other in sim.servers if other != name and other in servers)
+        down = sum(sim.is_down(other) or self.is_recovering(sim.node(other)) for other in others)
+        return down < self.down_max
+
     def is_recovering(self, node: Node) -> bool:
         """Whether a running server counts against `down_max`."""
         if self.recovering is not None:
@@ -456,17 +464,10 @@ class _Run:
 
     def _inject(self, sim: MonitoredSimulation, fault: Fault) -> bool:
         """Apply a fault unless it would exceed `down_max`. Return whether it took effect."""
-        if isinstance(fault, Kill) and not self._may_go_down(sim, fault.node):
+        if isinstance(fault, Kill) and not self.trial.may_crash(sim.servers, sim, fault.node):
             return False
         self.injected.append((sim.now_ms, fault))
         return sim.apply(fault)
-
-    def _may_go_down(self, sim: MonitoredSimulation, name: NodeId) -> bool:
-        if self.trial.down_max is None or name not in sim.servers:
-            return True
-        others = (other for other in sim.servers if other != name)
-        down = sum(sim.is_down(n) or self.trial.is_recovering(sim.node(n)) for n in others)
-        return down < self.trial.down_max
 
     def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
         """Heal the cluster, except for some spare nodes, and wait for the liveness properties."""
@@ -477,7 +478,7 @@ class _Run:
         dead = random.sample(crashable, random.randrange(min(self.trial.spare, len(crashable)) + 1))
         checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
         for node in list(dead):
-            if checks_liveness and self._may_go_down(sim, node):
+            if checks_liveness and self.trial.may_crash(sim.servers, sim, node):
                 sim.kill(node)
             else:
                 dead.remove(node)

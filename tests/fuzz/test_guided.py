@@ -23,6 +23,7 @@ from clusterlab import (
 )
 from clusterlab.cli import FAILED, USAGE
 from clusterlab.core.faults import Kill, Restart, Skew
+from clusterlab.fuzz import shortest
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
@@ -64,7 +65,7 @@ def test_the_schedule_of_a_guided_run_reproduces_it(seed):
 
 def test_a_branch_repeats_its_parent_and_then_differs():
     trial = store(Described)
-    parent, child = (trial.run(seed).schedule for seed in (-4, branched(-4, Branch(500, 1))))
+    parent, child = (trial.run(seed).schedule for seed in (-1, branched(-1, Branch(500, 1))))
     early = [fault for fault in parent if fault[0] < 500]
     assert early
     assert child[: len(early)] == early
@@ -92,11 +93,11 @@ def test_the_leader_is_inferred_if_no_server_reports_a_role():
 
 
 def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
-    trial = Trial(partial(Described.group, 3), crashable=1, without=(Link, Skew))
+    trial = Trial(partial(Described.group, 3), crashable=2, without=(Link, Skew))
     runs = [trial.run(seed) for seed in range(-1, -9, -1)]
     assert any(run.trace.of("kill") for run in runs)
     for run in runs:
-        assert len({event.node for event in run.trace.of("kill")}) <= 1
+        assert len({event.node for event in run.trace.of("kill")}) <= 2
         assert not run.trace.of("link", "skew", "hold_message", "drop_message")
 
 
@@ -218,6 +219,15 @@ def test_a_function_can_say_which_servers_are_recovering():
     trial = replace(RECOVERS, down_max=1, recovering=lambda node: node.starts > 1)
     run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b"))])
     assert "b" not in {event.node for event in run.trace.of("kill")}
+
+
+def test_shrinking_does_not_exceed_down_max():
+    once = always("OneRestart", lambda world: sum(node.starts for node in world.nodes) <= 4)
+    trial = replace(RECOVERS, properties=(once,), down_max=1)
+    run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b")), (501, Restart("b"))])
+    path = shortest(trial, run).path
+    crashed = {move.node for move in path if move.kind == "kill"}
+    assert len(crashed) == 1 or "fire" in [move.kind for move in path]  # the first one recovers
 
 
 # --- arguments ---

@@ -81,7 +81,7 @@ class Adversary:
         self._tasks: list[_Task] = []
         self._blocked: set[Pair] = set()
         self._delays: dict[Pair, Range] = {}
-        self._resumed_ms = -inf
+        self._resumed_ms = 0.0
 
     # --- running plans ---
 

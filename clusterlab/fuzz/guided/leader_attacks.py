@@ -344,7 +344,9 @@ class LeaderAttacks:
 
     def _some(self, names: Sequence[NodeId], least: int, most: int | None = None) -> list[NodeId]:
         most = len(names) if most is None else max(0, least, most)
-        return self._random.sample(names, min(len(names), self._random.randint(max(0, least), most)))
+        return self._random.sample(
+            names, min(len(names), self._random.randint(max(0, least), most))
+        )
 
     def _chance(self, probability: float) -> bool:
         return self._random.random() < probability
