@@ -74,6 +74,7 @@ def test_commands_flags_and_targets_exist(page: Path) -> None:
             needs = {
                 "run": ["x"],
                 "check": ["x"],
+                "debug": ["x", "--seed", "0"],
                 "judge": ["x"],
                 "check-history": ["x"],
                 "export": ["x", "--to", "x"],

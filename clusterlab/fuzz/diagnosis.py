@@ -102,7 +102,7 @@ def debug_command(trials: Sequence[Trial], seed: int, steps_max: float = STEPS_M
     """Return the `clusterlab debug` command for a seed, or "" if no module names these trials."""
     for name, module in sorted(sys.modules.copy().items()):
         file = getattr(module, "__dict__", {}).get("__file__")
-        if name == "__main__" or not isinstance(file, str) or not is_own(file):
+        if name.startswith("__") or not isinstance(file, str) or not is_own(file):
             continue
         for variable, value in vars(module).items():
             found = value if type(value) is tuple else (value,)

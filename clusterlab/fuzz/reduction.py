@@ -130,14 +130,9 @@ class Reduction:
         if self.spec is not None:
             self.head()
         self.tail()
-        if len(self.best.steps) <= PAIRS_UP_TO:
-            self.kinds()
-            return
-        self._take(self._profile().without_idle_steps())
-        for queued in (True, False):
-            explicit = self._profile().with_explicit_operations(queued=queued)
-            if explicit == list(self.best.steps) or self._take(explicit, len(explicit)):
-                break
+        if len(self.best.steps) > PAIRS_UP_TO:
+            self._take(self._profile().without_idle_steps())
+        self.operations()
         before = inf
         while PAIRS_UP_TO < len(self.best.steps) < before:
             before = len(self.best.steps)
@@ -147,6 +142,19 @@ class Reduction:
             self._take(self._profile().without_idle_steps())
             if len(self.best.steps) > 0.8 * before:
                 self._sweep([{step.number} for step in self.best.steps])
+        self.kinds()
+        self._sweep(self._profile().operations())
+        self._sweep([{step.number} for step in self.best.steps])
+
+    def operations(self) -> None:
+        """Turn the operations of workloads into steps of their own, so that any can be removed."""
+        profile = self._profile()
+        if len(profile.begins) <= 2:
+            return
+        for queued in (True, False):
+            explicit = profile.with_explicit_operations(queued=queued)
+            if explicit == list(self.best.steps) or self._take(explicit, len(explicit)):
+                return
 
     def head(self) -> None:
         """Cut off the events after the violation. A history is checked only when its run ends."""

@@ -6,7 +6,6 @@ from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass
 from typing import Any
 
-from clusterlab.core.node import Node
 from clusterlab.core.values import equal, sort_key
 
 WORDS_MAX = 100
@@ -46,9 +45,7 @@ def describe_change(name: str, old: Any, new: Any) -> list[str]:
 
 
 def parts_of(record: Any) -> dict[str, Any]:
-    """Return the fields of a node, a dataclass or a NamedTuple. Other values have none."""
-    if isinstance(record, Node):
-        return record.state()
+    """Return the fields of a dataclass or a NamedTuple. Other values have none."""
     if is_dataclass(record):
         return {field.name: getattr(record, field.name) for field in fields(record)}
     return dict(record._asdict()) if hasattr(record, "_asdict") else {}
@@ -79,7 +76,7 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
         dropped = next((n for n in range(1, len(old)) if _begins_with(new, old, n)), 0)
         if dropped and not kept:
             rest = new[len(old) - dropped :]
-            front = f"removes the first {_entries(dropped)} from {name}"
+            front = f"removes the first {_entries(dropped).removeprefix('1 ')} from {name}"
             return [front, *([f"appends {_items(rest)} to {name}"] if rest else [])]
         if len(old) == len(new) and (equal(old[-1], new[-1]) or kept == len(old) - 1):
             pairs = enumerate(zip(old, new, strict=True))

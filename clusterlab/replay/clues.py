@@ -155,7 +155,7 @@ def _lost_fields(
 def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set[NodeId]) -> str:
     """Rerun a step with another value in one field, and describe a different decision, if any."""
     node = step.before.copy()
-    setattr(node, name, value)
+    node.__dict__[name] = value
     with suppress(NodeError):
         actual, imagined = (
             _sends(step.run().effects, clients),

@@ -5,13 +5,12 @@ that they ran, the counterexample step by step (or the stuck state, for a stall)
 that replays a step under the debugger.
 """
 
-import bdb
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import ScenarioError, is_own
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.changes import describe_change, in_short, with_and
@@ -81,14 +80,13 @@ class Diagnosis:
             )
         return self.steps[number - 1]
 
-    def debug(self, step: int | None = None, debugger: bdb.Bdb | None = None) -> None:
+    def debug(self, step: int | None = None) -> None:
         """Replay one step under pdb, with the node in the state that it had at that point.
 
         Args:
             step: A step number from the report. The default is the first suspect step.
-            debugger: A debugger to use instead of pdb.
         """
-        self.step(step).debug(debugger)
+        self.step(step).debug()
 
     def __str__(self) -> str:
         parts = [self.summary]
@@ -228,6 +226,9 @@ def _suspect(clue: Clue) -> Suspect:
         end = max(e.calls_seen for e in marked)
         calls = list(dict.fromkeys(e.call for e in executed))[:end]
         executed = [e for e in executed if e.call in calls]
+    if any(is_own(e.line.file) for e in executed):  # hide most of the built-in base classes
+        needed = {e.call for e in marked}
+        executed = [e for e in executed if is_own(e.line.file) or e.call in needed]
     code += listing(executed, lines)
     ran = tuple(e.line for e in executed)
     return Suspect(step.number, step.node, clue.reason, tuple(lines), ran, tuple(code))

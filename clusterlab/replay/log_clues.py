@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
@@ -34,6 +34,15 @@ def _tally(value: Any) -> dict[Any, Any]:
     return value if isinstance(value, dict) else {}
 
 
+class _Commit(NamedTuple):
+    """The moment from which an entry must survive, even if no node knows that yet."""
+
+    command: Hashable
+    step: RecordedStep
+    epoch: Any
+    how: str
+
+
 class _Group:
     """Follows the replicas of one group through a run."""
 
@@ -42,7 +51,9 @@ class _Group:
         self.now: dict[NodeId, Replica] = {}
         self.holders: dict[tuple[int, Hashable], set[NodeId]] = defaultdict(set)
         """For each index and command, the nodes that have ever stored it."""
-        self.committed: dict[int, tuple[Hashable, RecordedStep]] = {}
+        self.acceptors: dict[tuple[int, Hashable, str], set[NodeId]] = defaultdict(set)
+        """For each index, command and epoch, the nodes that stored the entry during that epoch."""
+        self.committed: dict[int, _Commit] = {}
         self.elections: dict[str, tuple[NodeId, list[RecordedStep]]] = {}
         """For each epoch, its first leader and the steps that sent the votes for that leader."""
         self.heard: dict[NodeId, list[RecordedStep]] = defaultdict(list)
@@ -61,7 +72,7 @@ class _Group:
         before = old.log or {}
         self.written = [i for i, entry in (new.log or {}).items() if before.get(i) != entry]
         for index in self.written if step.number else new.log or ():
-            self.holders[index, new.command(index)].add(step.node)
+            self._hold(index)
         if old.epoch != new.epoch or step.event.kind == "restart":
             self.heard[step.node], self.history[step.node] = [], []
         self.history[step.node].append(step)
@@ -81,6 +92,16 @@ class _Group:
                 yield from self._removed() if old.log != new.log else ()
                 yield from self._stored()
                 yield from self._commit()
+
+    def _hold(self, index: int) -> None:
+        step, new, command = self.step, self.new, self.new.command(index)
+        self.holders[index, command].add(step.node)
+        if new.epoch_at(index) in (None, new.epoch) and index > new.commit_index:
+            acceptors = self.acceptors[index, command, epoch_text(new.epoch)]
+            acceptors.add(step.node)
+            if len(acceptors) >= majority(self.size):
+                how = f"a majority had stored by step {step.number}"
+                self.committed.setdefault(index, _Commit(command, step, new.epoch, how))
 
     def _clue(self, weight: Weight, reason: str, aspect: Callable[[Replica], Any]) -> Clue:
         step = self.step
@@ -128,7 +149,10 @@ class _Group:
         rival, earlier = self.elections.setdefault(epoch, (step.node, votes))
         if rival != step.node:
             supporters = {rival: "itself", **{vote.node: rival for vote in earlier}}
-            for vote in (vote for vote in votes if vote.node in supporters):
+            for vote in votes:
+                voter = replica_of(vote.after)
+                if vote.node not in supporters or voter is None or voter.epoch != new.epoch:
+                    continue
                 reason = f"{vote.node} answers {step.node} after supporting {supporters[vote.node]}"
                 yield Clue(
                     Weight.SUSPICIOUS, vote, f"{reason}, and both become leader in epoch {epoch}"
@@ -159,13 +183,11 @@ class _Group:
 
     def _incomplete_leader(self, votes: list[RecordedStep]) -> Iterator[Clue]:
         step, new = self.step, self.new
-        for index, (command, source) in self.committed.items():
-            then = replica_of(source.after)
-            if index <= new.snapshot_index or new.command(index) == command:
+        for index, (command, _, epoch, how) in self.committed.items():
+            is_stored = index <= new.snapshot_index or new.command(index) == command
+            if is_stored or is_less(new.epoch, epoch):
                 continue
-            if then is not None and is_less(new.epoch, then.epoch):
-                continue
-            entry = f"entry {index}, which {source.node} committed in step {source.number}"
+            entry = f"the entry at index {index} that {how}"
             # If votes carry logs, as in Paxos, the new leader merges them. In Raft, voters refuse.
             merges = any(
                 isinstance(v, tuple | list | dict) for v in parts_of(step.message).values()
@@ -185,15 +207,13 @@ class _Group:
         gone = [i for i in kept if old.command(i) not in (None, new.command(i))]
         leader = self._sender()
         for index in gone:
-            command, source = self.committed.get(index, (None, self.step))
+            commit = self.committed.get(index)
             if leader is not None and self._leader_has(index, old):
                 reason = f"removes entry {index}, although it matches the log of its leader"
                 yield self._clue(Weight.WRONG, reason, lambda r: r.log)
                 return
-            if command == old.command(index):
-                reason = (
-                    f"removes entry {index}, which {source.node} committed in step {source.number}"
-                )
+            if commit is not None and commit.command == old.command(index):
+                reason = f"removes entry {index}, which {commit.how}"
                 yield self._clue(Weight.SUSPICIOUS, reason, lambda r: r.log)
                 return
 
@@ -271,20 +291,23 @@ class _Group:
 
     def _commit_problem(self, index: int, command: Hashable) -> tuple[Weight, str] | None:
         new, holders = self.new, sorted(self.holders[index, command] | {self.step.node})
-        first, source = self.committed.setdefault(index, (command, self.step))
+        how = f"{self.step.node} committed in step {self.step.number}"
+        first = self.committed.setdefault(index, _Commit(command, self.step, new.epoch, how))
         if len(holders) < majority(self.size):
             who = f"{with_and(holders)} of the {self.size} servers"
             return Weight.WRONG, f"commits entry {index}, which only {who} ever stored"
-        if first != command:
-            other = f"{source.node} committed another entry there in step {source.number}"
-            return Weight.SUSPICIOUS, f"commits entry {index}, but {other}"
-        decides = source is self.step and index == new.commit_index and new.leads
+        if first.command != command:
+            return (
+                Weight.SUSPICIOUS,
+                f"commits entry {index}, which is not the one that {first.how}",
+            )
+        decides = first.step is self.step and index == new.commit_index and new.leads
         if decides and is_less(new.epoch_at(index), new.epoch):
             return Weight.SUSPICIOUS, (
                 f"is the leader of epoch {epoch_text(new.epoch)}, and commits entry {index} from "
                 f"epoch {epoch_text(new.epoch_at(index))} without an entry of its own epoch"
             )
-        twins = [i for i, (other, _) in self.committed.items() if other == command and i < index]
+        twins = [i for i, other in self.committed.items() if other.command == command and i < index]
         if twins and command != (None,):
             return Weight.RELATED, f"commits entry {index}, whose command is also entry {twins[0]}"
         return None

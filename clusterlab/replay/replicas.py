@@ -74,7 +74,7 @@ def fields_behind(old: Node, new: Node, aspect: Callable[[Replica], Any]) -> fro
     for name, value in old.state().items():
         if now is not None and not equal(value, getattr(new, name)):
             reverted = new.copy()
-            setattr(reverted, name, value)
+            reverted.__dict__[name] = value
             then = replica_of(reverted)
             if then is None or aspect(then) != aspect(now):
                 found.add(name)

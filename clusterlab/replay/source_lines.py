@@ -80,7 +80,7 @@ def executed_lines(
     """
     if recorded.input is None:
         return []
-    tracer, previous = _Tracer(_files_of(recorded.before), focus), sys.gettrace()
+    tracer, previous = _Tracer(_files_of(type(recorded.before)), focus), sys.gettrace()
     sys.settrace(tracer.on_call)
     try:
         recorded.run()
@@ -195,11 +195,11 @@ def _indent(text: str) -> int:
     return len(text) - len(text.lstrip())
 
 
-def _files_of(node: Node) -> frozenset[str]:
-    """The files that define the methods of a node and of the nodes that it contains."""
-    functions = (value for cls in type(node).__mro__ for value in vars(cls).values())
+def _files_of(kind: type[Node]) -> frozenset[str]:
+    """The files that define the methods of a node class and of its components."""
+    functions = (value for cls in kind.__mro__ for value in vars(cls).values())
     files = {value.__code__.co_filename for value in functions if inspect.isfunction(value)}
-    files.update(*(_files_of(part) for part in vars(node).values() if isinstance(part, Node)))
+    files.update(*(_files_of(getattr(kind, name).node_class) for name in kind._components))
     return frozenset(file for file in files if not file.startswith((_CORE, "<string>")))
 
 
@@ -249,7 +249,11 @@ def _values(source: str, frame: FrameType) -> str:
 
 def declaration_of(node: Node, name: str) -> SourceLine | None:
     """Return the line that declares a field, if its source is available."""
-    for cls in type(node).__mro__:
+    kind = type(node)
+    *components, name = name.split(".")
+    for component in components:
+        kind = getattr(kind, component).node_class
+    for cls in kind.__mro__:
         with suppress(OSError, TypeError):
             lines, first = inspect.getsourcelines(cls)
             for number, text in enumerate(lines, first):
@@ -270,5 +274,6 @@ def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) ->
             mark = ">" if executed.line in marked else " "
             for number in range(executed.line.number, executed.last + 1):
                 text = executed.line._replace(number=number).text[indent + 2 :]
-                comment = f"  # {remark}" if remark and number == executed.last else ""
-                yield f"  {mark} {number:>4}{text}{comment}"
+                if remark and number == executed.last:
+                    text = f"{text.partition('  # ')[0]}  # {remark}"
+                yield f"  {mark} {number:>4}{text}"

@@ -6,9 +6,11 @@ the steps before it.
 
 import bdb
 import pdb  # noqa: T100 - starting the debugger is this module's job
+import sys
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from types import FrameType
 from typing import Any
 
 from clusterlab.core.errors import NodeError, ScenarioError
@@ -18,7 +20,7 @@ from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.follow import Walk
 from clusterlab.replay.replay import replay
 
-FRAMEWORK_MODULES = ("clusterlab.core.*", "clusterlab.replay.*", "contextlib", "copy", "enum")
+FRAMEWORK_MODULES = ("clusterlab.core.*", "clusterlab.replay.*", *sys.stdlib_module_names)
 """The modules that the debugger steps over."""
 
 
@@ -87,12 +89,18 @@ class RecordedStep:
             )
         return step(node or self.before, event, _ForgivingEnv(self.now_ms, self.choices))
 
-    def debug(self, debugger: bdb.Bdb | None = None) -> None:
-        """Rerun the step under pdb (or another `debugger`), stopping as its handler is called."""
+    def debug(self) -> None:
+        """Rerun the step under pdb, which stops as the handler is called."""
         if self.input is None:
             self.run()  # raises an error that explains why there is nothing to debug
+
+        class Debugger(pdb.Pdb):  # defined late, because Jupyter and pytest replace pdb.Pdb
+            def stop_here(self, frame: FrameType) -> bool:
+                is_generated = frame.f_code.co_filename == "<string>"  # as by a dataclass
+                return not is_generated and super().stop_here(frame)
+
         try:
-            (debugger or pdb.Pdb(skip=FRAMEWORK_MODULES)).runcall(self.run)
+            Debugger(skip=FRAMEWORK_MODULES, nosigint=True).runcall(self.run)
         except NodeError as error:
             if not isinstance(error.__cause__, bdb.BdbQuit):
                 raise

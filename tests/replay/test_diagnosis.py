@@ -1,0 +1,193 @@
+"""A diagnosis leads to the faulty line, and replays its step under the debugger."""
+
+import io
+import pdb  # noqa: T100
+import re
+import sys
+from functools import cache
+
+import pytest
+
+from clusterlab import (
+    Client,
+    Get,
+    KeyValue,
+    Node,
+    Put,
+    Trial,
+    cli,
+    component,
+    durable,
+    explore,
+    fuzz_trial,
+)
+from clusterlab.core.errors import ScenarioError
+from clusterlab.fuzz import diagnose, play_scenario
+from clusterlab.protocols.client import Reply
+from clusterlab.replay.diagnosis import diagnose_trace
+from clusterlab.replay.story import tell
+from tests.replay import faulty_log as log
+
+A_LEADS = "fire a Alarm; deliver a b; deliver b a; "
+A_COMMITS = A_LEADS + "deliver a b Copy; deliver b a; "
+SCRIPTS = {
+    log.CountsOldVotes: "fire a Alarm; deliver a b; fire a Alarm; deliver b a",
+    log.ForgetsItsTerm: A_LEADS + "kill b; restart b; fire c Alarm; deliver c b; deliver b c",
+    log.VotesForAnyLog: A_COMMITS
+    + "fire c Alarm; fire c Alarm; deliver c b Canvass 2; deliver b c",
+    log.NeedsNoVotes: "fire a Alarm; fire b Alarm",
+    log.AcknowledgesWithoutStoring: A_COMMITS,
+    log.KeepsOldVotes: A_LEADS + "fire a Alarm; deliver a c Canvass 2; deliver c a",
+    log.Raises: "fire a Alarm",
+}
+
+
+def diagnosis_of(kind, script=None):
+    text = f"nodes a b c; {script or SCRIPTS[kind]}".replace("; ", "\n")
+    return diagnose_trace(play_scenario(text, kind.group()).trace, kind.group(), "It failed.")
+
+
+def shows_the_mistake(suspect):
+    return any("the mistake" in line.text for line in (*suspect.lines, *suspect.executed))
+
+
+@cache
+def fuzzed():
+    return fuzz_trial(log.OLD_VOTES, range(100), until_violation=True, hygiene=False)
+
+
+@pytest.mark.parametrize("kind", SCRIPTS, ids=lambda kind: kind.__name__)
+def test_the_first_suspect_shows_the_faulty_line(kind):
+    assert shows_the_mistake(diagnosis_of(kind).suspects[0])
+
+
+def test_a_correct_run_has_no_clue_except_its_last_steps():
+    suspects = diagnosis_of(log.Server, A_COMMITS).suspects
+    assert [suspect.step for suspect in suspects] == [5, 4]
+
+
+def test_a_change_is_attributed_to_the_line_that_made_it():
+    suspect = diagnosis_of(log.CountsOldVotes).suspects[0]
+    assert [line.text.strip() for line in suspect.lines] == [
+        'self.role = "leader"',
+        "self.entries.append((self.term, self.id))",
+    ]
+    assert "# true; self.role='candidate'" in "\n".join(suspect.code)
+
+
+def test_the_declaration_of_a_lost_field_is_found_inside_a_component():
+    class Holder(Node):
+        inner: log.ForgetsItsTerm = component(log.ForgetsItsTerm)
+
+        @classmethod
+        def group(cls):
+            return [cls(name) for name in "abc"]
+
+    suspect = diagnosis_of(Holder, SCRIPTS[log.ForgetsItsTerm].replace("deliver b a; ", ""))
+    assert "the mistake" in suspect.suspects[0].lines[0].text
+
+
+def test_logs_are_drawn_with_committed_entries_in_brackets():
+    text = diagnosis_of(log.VotesForAnyLog).counterexample
+    assert re.search(
+        r"a +leader +epoch 1 +\[1:A\]\n.*b +follower +epoch 2 +1:A\n.*epoch 2 +2:B", text
+    )
+
+
+def test_no_step_of_a_long_run_is_omitted():
+    found = diagnosis_of(log.Server, "; ".join(["fire a Alarm"] * 40))
+    assert found.counterexample.count("Alarm fires at a") == 40
+    assert str(tell(found.trace)).count("Alarm fires at a") == 40
+
+
+def test_a_stall_shows_the_states_the_repeating_messages_and_their_code():
+    found = diagnose(log.STALLS, log.STALLS.run(1))
+    assert shows_the_mistake(found.suspects[0])
+    assert "a is up (pending timers: Alarm)" in found.counterexample
+    assert "a -> b, c; b -> a, c; c -> a, b" in found.counterexample
+
+
+@pytest.fixture
+def type_into_pdb(monkeypatch):
+    plain = next(kind for kind in pdb.Pdb.__mro__ if kind.__module__ == "pdb")
+    monkeypatch.setattr(pdb, "Pdb", plain)
+    return lambda text: monkeypatch.setattr(sys, "stdin", io.StringIO(text))
+
+
+def test_the_debugger_stops_in_the_handler_with_the_state_of_that_step(type_into_pdb, capsys):
+    type_into_pdb("p self.term, m\nq\n")
+    diagnosis_of(log.CountsOldVotes).debug(4)
+    output = capsys.readouterr().out
+    assert "on_ballot()" in output
+    assert "(2, Ballot(term=1))" in output
+
+
+@pytest.mark.parametrize(
+    ("step", "error"), [(4, "No handler runs"), (99, "no step 99"), (0, "no step 0")]
+)
+def test_a_step_that_cannot_be_debugged_gets_a_clear_error(step, error):
+    with pytest.raises(ScenarioError, match=error):
+        diagnosis_of(log.ForgetsItsTerm).debug(step)
+
+
+def test_require_raises_with_the_whole_diagnosis():
+    with pytest.raises(
+        AssertionError, match=r"(?s)^OneLeaderPerEpoch is violated.*faulty_log.py:.*debugger"
+    ):
+        fuzzed().require(steps_max=3000)
+    with pytest.raises(
+        AssertionError, match=r"(?s)^OneLeaderPerEpoch is violated.*faulty_log.py:.*debugger"
+    ):
+        explore(log.NeedsNoVotes.group(), timers=2).require()
+
+
+def test_require_passes_only_if_the_report_is_ok():
+    report = explore(log.Server.group(), timers=1)
+    report.require()
+    with pytest.raises(ScenarioError, match="no counterexample"):
+        report.diagnose()
+    with pytest.raises(AssertionError, match="NOT FINISHED"):
+        explore(log.Server.group(), timers=1, states_max=3).require()
+
+
+def test_the_command_in_a_report_prints_that_report_and_debugs_its_step(capsys, type_into_pdb):
+    found = fuzzed().diagnose(steps_max=3000)
+    words = found.command.split()[1:]
+    assert cli.main(words) == cli.FAILED
+    assert capsys.readouterr().out == f"{found}\n"
+    type_into_pdb("p type(m).__name__\nq\n")
+    assert cli.main([*words, "--step", str(found.step().number)]) == cli.FAILED
+    assert "'Ballot'" in capsys.readouterr().out
+
+
+class LosesSeventeen(Node):
+    value: object = durable(None)
+
+    def on_request(self, src, m):
+        if isinstance(m.operation, Put) and m.operation.value != 17:  # the mistake
+            self.value = m.operation.value
+        self.send(src, Reply(m.serial, self.value if isinstance(m.operation, Get) else None))
+
+
+def long_workload(every_ms):
+    def workload(serial):
+        return Put("x", serial) if serial % 2 else Get("x")
+
+    client = Client("c1", servers=("s",), workload=workload, every_ms=every_ms, operations=60)
+    return Trial(lambda: [LosesSeventeen("s")], [client], spec=KeyValue())
+
+
+@pytest.mark.parametrize("every_ms", [0, 5])
+def test_early_operations_of_a_workload_are_removed(every_ms):
+    trial = long_workload(every_ms)
+    found = diagnose(trial, trial.run(0, []))
+    assert len(found.steps) <= 7
+    assert "c1 received None for Get(key='x')" in found.summary
+    assert any(map(shows_the_mistake, found.suspects))
+
+
+def test_a_limit_in_steps_is_reported_and_gives_the_same_result_every_time():
+    trial = long_workload(5)
+    first, second = (str(diagnose(trial, trial.run(0, []), steps_max=300)) for _ in range(2))
+    assert first == second
+    assert "until the limit was reached" in first
