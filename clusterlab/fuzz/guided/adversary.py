@@ -76,7 +76,7 @@ class Adversary:
         self.on_step: Callable[[Step], None] = lambda _: None
         self._inject = inject
         self._limits = limits
-        self._may_block = limits.allows(Link, Partition, Isolate)
+        self.may_block = limits.allows(Link, Partition, Isolate)
         self._may_hold = limits.allows(Link, HoldMessage, ReleaseMessage)
         self._tasks: list[_Task] = []
         self._blocked: set[Pair] = set()
@@ -155,7 +155,7 @@ class Adversary:
 
     def block_only(self, links: Iterable[Pair]) -> None:
         """Block these one-way links, and unblock all others."""
-        if self._may_block:
+        if self.may_block:
             before, self._blocked = self._blocked, set(links)
             for link in sorted(before ^ self._blocked):
                 self._set_link(link)
@@ -180,7 +180,7 @@ class Adversary:
 
     def drop(self, message: Sent) -> None:
         """Lose a message."""
-        if self._may_block:
+        if self.may_block:
             self.inject(DropMessage(message.seq))
 
     def hold(self, message: Sent) -> bool:

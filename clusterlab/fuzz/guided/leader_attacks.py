@@ -34,30 +34,33 @@ class LeaderAttacks:
         self._minority = (len(self._servers) - 1) // 2
         self._deposed: list[NodeId] = []
         self._last_step: Step | None = None
+        self._election: Step | None = None
         self.draw_preferences()
 
     def draw_preferences(self) -> None:
         """Choose how often each moment and each attack is used from now on."""
+        has_clients, may_block = bool(self._clients), self._adversary.may_block
         self._moments = self._weighted(
             (self._at_once, 3),
             (self._after_a_few_steps, 2),
-            (self._after_a_request, 2),
-            (self._after_an_answer, 3),
+            (self._after_a_request, 2 * has_clients),
+            (self._after_an_answer, 3 * has_clients),
             (self._after_a_while, 2),
         )
         self._attacks = self._weighted(
-            (self._isolate, 5),
-            (self._narrow, 3),
             (self._crash, 2),
             (self._reboot, 1),
-            (self._strand_a_client, 1.5),
             (self._pause, 0.5),
             (self._start_rivals, 2),
-            (self._challenge, 1.5),
-            (self._leave_behind, 1),
-            (self._bring_back, 2),
-            (self._leave_a_gap, 1.5),
-            (self._deafen, 1.5),
+            (self._isolate, 4 * may_block),
+            (self._narrow, 3 * may_block),
+            (self._challenge, 1.5 * may_block),
+            (self._leave_behind, 1.5 * may_block),
+            (self._bring_back, 2 * may_block),
+            (self._echo, 2 * may_block),
+            (self._strand_a_client, 1.5 * may_block * has_clients),
+            (self._leave_a_gap, 1.5 * may_block * has_clients),
+            (self._deafen, 1.5 * may_block * has_clients),
         )
         self._hurry_chance = self._random.choice((0.0, 0.7, 1.0, 1.0))
         self._comeback_chance = self._random.choice((0.0, 0.5, 0.9))
@@ -73,19 +76,21 @@ class LeaderAttacks:
         """Attack until the fault phase ends."""
         observer, attacked = self._adversary.observer, None
         while True:
+            elected = None
             if observer.leader in (None, attacked):
                 elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
                 if elected is None:
                     self._reconnect()
             leader = observer.leader or self._random.choice(self._servers)
             self._last_step = None
+            self._election = elected
             if self._chance(self._heal_chance):
                 self._reconnect()
             if self._rest_ms:  # some bugs need a leader that lasts
                 yield Wait(self._random.uniform(0, self._rest_ms))
             moment = self._moments()
             yield from moment(leader)
-            if moment == self._after_an_answer and self._last_step is None and self._clients:
+            if moment == self._after_an_answer and self._last_step is None:
                 yield from self._wait_out_a_stall()
             attacked = leader = observer.leader or leader
             attack = self._attacks()
@@ -111,7 +116,8 @@ class LeaderAttacks:
 
     def _after_a_while(self, leader: NodeId) -> Plan:
         yield Wait(self._random.uniform(30, EVENT_MS))
-        yield from self._random.choice((self._after_a_request, self._after_an_answer))(leader)
+        if self._clients:
+            yield from self._random.choice((self._after_a_request, self._after_an_answer))(leader)
 
     # --- attacks ---
 
@@ -216,6 +222,7 @@ class LeaderAttacks:
         loyal = self._random.choice((0, (len(voters) - 1) // 2))
         blocked = between([first, *voters[:loyal]], [second, *voters[loyal : 2 * loyal]])
         self._adversary.block(blocked)
+        repeats = self._chance(0.3)
         requests: dict[NodeId, list[Sent]] = {}
         for name in (first, second):
             self._adversary.start(self._adversary.hurry(name))
@@ -226,6 +233,8 @@ class LeaderAttacks:
             if step is None:
                 break
             sent = [message for message in step.sent if message.dst in voters]
+            if repeats:
+                sent += filter(None, [self._adversary.duplicate(message) for message in sent])
             requests[step.node] = [message for message in sent if self._adversary.hold(message)]
         yield Wait(20)
         reboots = self._chance(0.6)
@@ -251,6 +260,24 @@ class LeaderAttacks:
         self._reconnect()
         self._adversary.block(between(behind, self._others(*behind)))
         yield Wait(self._random.uniform(30, 2 * EVENT_MS))
+        self._deposed += behind[:1]
+
+    def _echo(self, leader: NodeId) -> Plan:
+        """Isolate the leader, and let copies of its older messages arrive after the newer ones."""
+        self._reconnect()
+        peers, copies = self._others(leader), []
+        step = self._election
+        for _ in range(self._random.randint(1, 6)):
+            for message in step.sent if step is not None else ():
+                copy = self._adversary.duplicate(message) if message.dst in peers else None
+                if copy is not None and self._adversary.hold(copy):
+                    copies.append(copy)
+            step = yield Wait(EVENT_MS, lambda step: step.node == leader and bool(step.sent))
+        for _ in range(self._random.randint(1, 3) if self._clients else 0):
+            yield from self._after_an_answer(leader)
+        self._partition([leader])
+        yield from self._adversary.release(reversed(copies))
+        yield from self._choose_successor(peers)
 
     def _bring_back(self, leader: NodeId) -> Plan:
         """Depose and reelect the leader, and then confront it with replies from its earlier term.

@@ -50,6 +50,7 @@ class Reflexes:
         }
         for response in self._responses:
             self._responses[response] *= self._random.random() ** 2
+        self._for_all_shapes = self._draw_reflex() if self._random.random() < 0.6 else None
 
     def plan(self) -> Plan:
         """Respond to steps until the fault phase ends."""
@@ -62,7 +63,7 @@ class Reflexes:
         if not (step.sent and self._share):
             return False
         if step.shape not in self._reflexes:
-            self._reflexes[step.shape] = self._draw_reflex()
+            self._reflexes[step.shape] = self._for_all_shapes or self._draw_reflex()
         reflex = self._reflexes[step.shape]
         if reflex is None:
             return False

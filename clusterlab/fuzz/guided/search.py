@@ -17,7 +17,7 @@ from clusterlab.fuzz.trial import SeedVerdict, Trial
 
 LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
-SCHEDULE = "gbggrbgb"
+SCHEDULE = "gggbrggb"
 """The rotation of runs: guided (g), branched from an earlier run (b), and random faults (r)."""
 LATEST = POSITIONS * 4 // 5
 """The latest position at which a branch still has enough time to do something."""
