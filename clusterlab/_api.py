@@ -18,6 +18,7 @@ PUBLIC_MODULES = (
     "clusterlab.views",
     "clusterlab.views.charts",
     "clusterlab.real",
+    "clusterlab.maelstrom",
     "clusterlab.sim",
     "clusterlab.exports",
     "clusterlab.experiments",

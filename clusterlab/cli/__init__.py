@@ -34,6 +34,7 @@ _NAMES = (
     "check",
     "debug",
     "judge",
+    "maelstrom",
     "interview",
     "incident",
     "grade",

@@ -1,0 +1,151 @@
+"""The clients of a test. Each sends one request at a time to its node, and records the outcome."""
+
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from itertools import count
+from typing import Any
+
+from clusterlab.histories.recorded.edn import MAX_DEPTH
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.nodes import Nodes
+from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.wire import DEFINITE, ERRORS, Body, Shape, is_integer, reply_problem
+
+TIMEOUT, INVALID_REPLY = "net-timeout", "invalid-reply"
+MAX_WARNINGS = 2
+"""How many missing or invalid replies to one type of request are reported while a test runs."""
+
+
+class RequestError(Exception):
+    """A request didn't succeed. If `is_definite` is true, the request had no effect."""
+
+    def __init__(self, name: str, text: Any, *, is_definite: bool = False) -> None:
+        super().__init__(name, text)
+        self.is_definite = is_definite
+
+
+class Recorder:
+    """The history of a test, which all of its clients append to."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.ops: list[Op] = []
+        self.warnings: Counter[tuple[str, str]] = Counter()
+        self._router = nodes.router
+        self._indexes = count()
+
+    def begin(self, process: int, f: str, value: Any) -> Op:
+        """Record an invocation. The nemesis uses a negative `process`."""
+        op = Op(process, f, value, self._router.now_ms, next(self._indexes), result=value)
+        self.ops.append(op)
+        return op
+
+    def end(self, op: Op) -> None:
+        """Record the completion of an operation."""
+        op.returned_ms, op.return_index = self._router.now_ms, next(self._indexes)
+
+
+class Client:
+    """A client. After an unknown outcome it continues under a new process number, as in Jepsen."""
+
+    def __init__(self, number: int, nodes: Nodes, recorder: Recorder, options: Options) -> None:
+        self.number = self.process = number
+        self.name, self.node = f"c{number}", nodes.names[number % len(nodes.names)]
+        self.flags: dict[str, Any] = {}
+        """Extra keys for the history entries of the next operations, such as `final?`."""
+        self._nodes, self._recorder = nodes, recorder
+        self._client_count, self._timeout_s = options.client_count, options.timeout_s
+        nodes.router.join(self.name)
+
+    async def perform(
+        self, f: str, value: Any, action: Callable[[Op], Awaitable[Any]], *, is_read: bool = False
+    ) -> Op:
+        """Run one operation and record it.
+
+        Args:
+            f: The type of the operation.
+            value: The value of its invocation.
+            action: Sends the requests, and returns the value of the completion.
+            is_read: Whether a timeout or an indefinite error counts as a failure.
+        """
+        router = self._nodes.router
+        op = self._recorder.begin(self.process, f, value)
+        op.client, op.node, op.extra = self.name, self.node, dict(self.flags)
+        call = router.records.of({"type": f} if value is None else {"type": f, "value": value})
+        op.events.append(router.record(self.name, "invoke", {"operation": call}))
+        try:
+            op.result, op.outcome = await action(op), "ok"
+        except RequestError as error:
+            op.error = error.args
+            if error.is_definite or (is_read and error.args[0] != INVALID_REPLY):
+                op.outcome = "fail"
+            else:
+                self.process += self._client_count
+        self._recorder.end(op)
+        shown = op.error[0] if op.error else op.result
+        op.events.append(
+            router.record(self.name, "return", {"outcome": op.outcome, "value": shown})
+        )
+        return op
+
+    async def request(self, body: Body, shape: Shape) -> Body:
+        """Send a request to this client's node, and return the body of the reply.
+
+        Raises:
+            RequestError: The reply is an error, is invalid or didn't arrive in time.
+        """
+        kind = body["type"]
+        request, future = self._nodes.router.request(self.name, self.node, body, self._timeout_s)
+        packet = await future
+        if packet is None:
+            problem = f"didn't reply to {kind} within {self._timeout_s:g} s"
+            if self._nodes.members[self.node].health == "up":
+                hint = self._nodes.missing_reply_hint(request)
+                self._warn(TIMEOUT, kind, f"{problem}. {hint}" if hint else problem, request.line)
+            raise RequestError(TIMEOUT, f"{self.node} {problem}")
+        reply: Body = packet.body
+        if packet.line.count(b"[") + packet.line.count(b"{") > MAX_DEPTH and _is_deep(reply):
+            flaw: str | None = f"it is nested more than {MAX_DEPTH} levels deep"
+        elif reply.get("type") == "error":
+            code = reply["code"] if is_integer(reply.get("code")) else None
+            name = ERRORS.get(code, "unknown") if code is not None else "unknown"
+            raise RequestError(name, reply.get("text"), is_definite=code in DEFINITE)
+        else:
+            flaw = reply_problem(kind, reply, shape)
+        if flaw:
+            problem = f"sent an invalid reply to {kind}: {flaw}"
+            self._warn(INVALID_REPLY, kind, problem, packet.line)
+            raise RequestError(INVALID_REPLY, f"{self.node} {problem}")
+        return reply
+
+    async def call(
+        self,
+        f: str,
+        value: Any,
+        fields: Body,
+        shape: Shape | None = None,
+        *,
+        is_read: bool = False,
+    ) -> Op:
+        """Perform an operation that is one request. If `shape` has a key, that is the result."""
+
+        async def action(_: Op) -> Any:
+            reply = await self.request({"type": f, **fields}, shape or {})
+            return reply[next(iter(shape))] if shape else value
+
+        return await self.perform(f, value, action, is_read=is_read)
+
+    def _warn(self, error: str, kind: str, problem: str, line: bytes) -> None:
+        self._recorder.warnings[error, kind] += 1
+        process = self._nodes.members[self.node].process
+        if self._recorder.warnings[error, kind] <= MAX_WARNINGS and process is not None:
+            self._nodes.setup.warn(process.describe(problem, line))
+
+
+def _is_deep(value: Any) -> bool:
+    level = [value]
+    for _ in range(MAX_DEPTH - 2):
+        groups = (one.values() if type(one) is dict else one for one in level)
+        level = [item for group in groups for item in group if type(item) in (dict, list)]
+        if not level:
+            return False
+    return True

@@ -1,0 +1,212 @@
+"""The two verdicts on a test, and its statistics."""
+
+import textwrap
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from random import Random
+
+from clusterlab.core.errors import TraceError
+from clusterlab.histories.verdict import count_of
+from clusterlab.maelstrom.history import Op, read_history
+from clusterlab.maelstrom.options import TARGETS, Options
+from clusterlab.maelstrom.process import ProgramError
+from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.workloads import create_workload
+from clusterlab.maelstrom.workloads.base import Findings, Problem
+
+VALID, INVALID, UNKNOWN, CRASHED = 0, 1, 2, 255
+"""Maelstrom's exit codes."""
+KINDS_SHOWN = 3
+WIDTH = 100
+
+_WORDS = {True: "valid", False: "INVALID", None: "unknown"}
+
+
+@dataclass
+class Report:
+    """The result of a test. Print it to see both verdicts and their explanations."""
+
+    options: Options
+    ops: list[Op] = field(repr=False)
+    """The clients' operations, without the extra reads of the strict check."""
+    findings: Findings = field(repr=False)
+    messages: Mapping[str, int] = field(default_factory=dict)
+    """The number of messages with `clients`, and among `servers` and services."""
+    failure: ProgramError | None = None
+    """The crash or protocol violation that ended the test early."""
+    evidence: dict[str, list[str]] = field(default_factory=dict, repr=False)
+    """For the first problem of each kind, the lines that describe the relevant messages."""
+    folder: Path | None = None
+    """The directory that contains the test's files."""
+
+    @property
+    def valid(self) -> bool | None:
+        """The verdict that Maelstrom would give. None means unknown."""
+        if self.failure or self.findings.problems:
+            return False
+        return None if self.findings.unknown else True
+
+    @property
+    def strictly_valid(self) -> bool | None:
+        """The strict verdict. None means unknown."""
+        if self.findings.strict:
+            return False
+        return None if self.valid and self.findings.strict_unknown else self.valid
+
+    def exit_code(self, *, strict: bool = False) -> int:
+        """Return Maelstrom's exit code for one of the two verdicts."""
+        if self.failure and (self.failure.exited or not self.ops):
+            return CRASHED
+        return {True: VALID, False: INVALID, None: UNKNOWN}[
+            self.strictly_valid if strict else self.valid
+        ]
+
+    @property
+    def messages_per_op(self) -> float | None:
+        """The number of messages among servers and services, per client operation."""
+        return (
+            self.messages.get("servers", 0) / len(self.ops) if self.messages and self.ops else None
+        )
+
+    def shown_problems(self) -> list[tuple[Problem, int]]:
+        """Return the first problem of each of the first few kinds, and how often it occurred."""
+        shown: dict[str, Problem] = {}
+        for problems in (self.findings.problems, self.findings.strict):
+            firsts = {one.kind: one for one in reversed(problems)}
+            for kind in list(dict.fromkeys(one.kind for one in problems))[:KINDS_SHOWN]:
+                shown.setdefault(kind, firsts[kind])
+        counts = Counter(one.kind for one in (*self.findings.problems, *self.findings.strict))
+        return [(problem, counts[kind]) for kind, problem in shown.items()]
+
+    def missed_targets(self, challenge: str) -> list[str]:
+        """List the efficiency targets of a Gossip Glomers challenge that the test missed."""
+        latencies = self.findings.stable_latencies_ms
+        measured = (self.messages_per_op, latencies.get(0.5), latencies.get(1))
+        names = ("messages per operation", "ms median latency", "ms maximum latency")
+        return [
+            f"{round(value, 1):,} {name} (must be under {limit:,})"
+            for value, name, limit in zip(measured, names, TARGETS[challenge], strict=True)
+            if value is not None and value >= limit
+        ]
+
+    def _statistics(self) -> Iterator[str]:
+        outcomes = Counter(op.outcome for op in self.ops)
+        yield (
+            f"Operations      {len(self.ops):,}: {outcomes['ok']:,} ok, {outcomes['fail']:,} "
+            f"failed, {outcomes['info']:,} unknown"
+        )
+        if self.messages_per_op is not None:
+            total = sum(self.messages.values()) / len(self.ops)
+            yield (
+                f"Messages        {self.messages_per_op:.2f} per operation between servers, "
+                f"{total:.2f} with clients included"
+            )
+        if latency := self.findings.stable_latencies_ms:
+            yield (
+                f"Stable latency  median {latency[0.5]:,} ms, p95 {latency[0.95]:,} ms, "
+                f"p99 {latency[0.99]:,} ms, maximum {latency[1]:,} ms"
+            )
+            options = self.options
+            settings = (options.workload, len(options.node_ids), options.latency, options.rate)
+            if settings == ("broadcast", 25, 100, 100) and not options.nemesis and self.valid:
+                for challenge in TARGETS:
+                    missed = "; ".join(self.missed_targets(challenge))
+                    yield f"Challenge {challenge}    {f'missed: {missed}' if missed else 'met'}"
+
+    def _verdicts(self) -> Iterator[str]:
+        found = self.findings
+
+        def kinds(problems: Sequence[Problem]) -> str:
+            return f"Found: {', '.join(dict.fromkeys(one.kind for one in problems))}."
+
+        reason = kinds(found.problems) if found.problems else found.unknown or found.summary
+        strict_reason = found.strict_unknown or ("No further problems." if self.valid else "")
+        if found.strict:
+            strict_reason = kinds([*found.problems, *found.strict])
+        yield f"Maelstrom's verdict: {_WORDS[self.valid]}. {reason}"
+        yield f"Strict verdict:      {_WORDS[self.strictly_valid]}. {strict_reason}".rstrip()
+
+    def __str__(self) -> str:
+        if self.failure:
+            return f"{self.failure}\n\nThe test was stopped, because {self.failure.node} failed."
+        lines = [*self._statistics(), ""]
+        for problem, times in self.shown_problems():
+            repeats = f" ({times:,} times)" if times > 1 else ""
+            lines += textwrap.wrap(f"{problem.kind}{repeats}: {problem.sentence}", WIDTH)
+            lines += self.evidence.get(problem.kind) or [
+                timed(op.invoked_ms, str(op)) for op in problem.ops
+            ]
+            lines.append("")
+        return "\n".join([*lines, *self._verdicts()])
+
+    def _repr_pretty_(self, printer: object, _: bool) -> None:
+        printer.text(str(self))  # type: ignore[attr-defined]
+
+
+def timed(at_ms: float, text: str) -> str:
+    """Format one line of an explanation."""
+    return f"{at_ms / 1000:9.3f} s  {text}"
+
+
+def check_ops(ops: Sequence[Op], options: Options, messages: Mapping[str, int]) -> Report:
+    """Check the clients' operations with the workload's checks and the checks for all workloads."""
+    findings = create_workload(options, Random()).check(ops)
+    report = Report(options, [op for op in ops if not op.is_probe], findings, messages)
+    findings.problems[:0] = _unavailable(report.ops, options.availability)
+    if not ops:
+        findings.strict_unknown = "No operation was performed."
+    findings.strict += [
+        Problem("invalid reply", f"{op.error[1]}.", (op,))
+        for op in ops
+        if op.error and op.error[0] == "invalid-reply"
+    ]
+    if options.targets and (missed := report.missed_targets(options.targets)):
+        sentence = f"Challenge {options.targets} is not met: {'; '.join(missed)}."
+        findings.strict.append(Problem("missed target", sentence))
+    return report
+
+
+def _unavailable(ops: Sequence[Op], availability: float | None) -> Iterator[Problem]:
+    """Every type of operation must succeed at least once, and enough operations must succeed."""
+    failed = [op for op in ops if not op.is_ok]
+    for f in sorted({op.f for op in failed} - {op.f for op in ops if op.is_ok} - {"crash"}):
+        tries = [op for op in failed if op.f == f]
+        sentence = f"No {f} succeeded in {count_of(len(tries), 'attempt')}.{_reason(tries[0])}"
+        yield Problem(f"no successful {f}", sentence, (tries[0],))
+    if availability is not None and failed and 1 - len(failed) / len(ops) < availability:
+        sentence = (
+            f"{len(failed):,} of {len(ops):,} operations didn't succeed, but --availability "
+            f"requires that {availability * 100:g}% do.{_reason(failed[0])}"
+        )
+        yield Problem("unavailable", sentence, (failed[0],))
+
+
+def _reason(op: Op) -> str:
+    return f" The first error was {show(op.error[1], 160)}." if op.error and op.error[1] else ""
+
+
+def check_history(path: str | Path, workload: str, **settings: object) -> Report:
+    """Check a `history.edn` file that Maelstrom or clusterlab recorded.
+
+    Args:
+        path: The file, which may be compressed with gzip.
+        workload: The workload that produced the history, such as `"broadcast"`.
+        settings: Other fields of `Options`, such as `availability` or `consistency_models`.
+
+    Raises:
+        TraceError: The file can't be read, or is not a history of this workload.
+    """
+    options = Options(workload, **settings)  # type: ignore[arg-type]
+    ops = read_history(path)
+    expected = create_workload(options, Random()).operations
+    advice = "Check that -w names the workload that produced it."
+    if others := {op.f for op in ops} - set(expected):
+        raise TraceError(f"{path} has {show(min(others))} operations, unlike {workload}. {advice}")
+    if not ops:
+        raise TraceError(f"{path} has no operations. Choose the history.edn of a finished test.")
+    try:
+        return check_ops(ops, options, {})
+    except (TypeError, ValueError, LookupError, AttributeError) as error:
+        raise TraceError(f"The values in {path} don't fit {workload} ({error}). {advice}") from None

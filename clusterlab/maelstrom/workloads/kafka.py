@@ -1,0 +1,146 @@
+"""The `kafka` workload: clients append to logs, poll them and commit their offsets."""
+
+import asyncio
+import time
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from random import Random
+from typing import Any
+
+from clusterlab.maelstrom.client import Client, RequestError
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.wire import is_integer
+from clusterlab.maelstrom.workloads.base import INTEGER, Findings, Keys, Workload
+from clusterlab.maelstrom.workloads.kafka_checks import check_logs
+
+ASSIGN_SHARE = 1 / 64
+CRASH_INTERVAL_S = 30
+"""The average time between two crashes of one client."""
+FINAL_POLLS_S, FINAL_POLL_INTERVAL_S = 10, 0.2
+
+
+def _is_map_of(fits: Callable[[Any], bool]) -> Callable[[Any], bool]:
+    return lambda value: type(value) is dict and all(map(fits, value.values()))
+
+
+def _is_log(pairs: Any) -> bool:
+    return pairs is None or (
+        type(pairs) is list
+        and all(type(pair) is list and len(pair) == 2 and is_integer(pair[0]) for pair in pairs)
+    )
+
+
+_POLLED = {"msgs": ("an object that maps keys to lists of [offset, message]", _is_map_of(_is_log))}
+_LISTED = {"offsets": ("an object that maps keys to integers", _is_map_of(is_integer))}
+
+
+class Kafka(Workload):
+    """Each client polls the keys that are assigned to it, and commits after each nonempty poll."""
+
+    operations = ("send", "poll", "assign", "crash")
+    has_final_phase = has_probes = True
+
+    def __init__(self, options: Options, random: Random) -> None:
+        super().__init__(options, random)
+        self._keys = Keys(options, random)
+        self._positions: dict[int, dict[str, int]] = defaultdict(dict)
+        """For each process, the next offset to poll for each assigned key."""
+        self._sent: dict[str, int] = {}
+        self._polled: dict[str, int] = {}
+        self._committed: set[str] = set()
+
+    async def step(self, client: Client) -> None:
+        """Send or poll. Occasionally assign other keys, or crash the client."""
+        draw = self.random.random
+        if draw() < self.options.client_count / (self.options.rate * CRASH_INTERVAL_S):
+            await self._crash(client)
+        elif draw() < ASSIGN_SHARE:
+            keys = {str(self._keys.to_read())}
+            if draw() < 1 / 3:
+                keys |= {k for k, end in self._sent.items() if self._polled.get(k, -1) < end}
+            await self._assign(client, sorted(keys))
+        elif draw() < 0.5:
+            await self._send(client)
+        else:
+            await self._poll(client)
+
+    async def finish(self, client: Client) -> None:
+        """Start over as a new client, and poll every key from its beginning to its end."""
+        ends = {k: max(end, self._polled.get(k, end)) for k, end in self._sent.items()}
+        await self._crash(client)
+        await self._assign(client, list(ends), from_start=True)
+        deadline = time.monotonic() + FINAL_POLLS_S
+        seen: dict[str, int] = {}
+        while ends and time.monotonic() < deadline:
+            if not self._positions[client.process]:  # an unknown outcome started a new process
+                await self._assign(client, list(ends), from_start=True)
+            before = dict(seen)
+            await self._poll(client)
+            for key, position in self._positions[client.process].items():
+                seen[key] = max(position, seen.get(key, position))
+            if all(seen.get(key, 0) > end for key, end in ends.items()):
+                return
+            if seen == before:
+                await asyncio.sleep(FINAL_POLL_INTERVAL_S)
+
+    async def probe(self, client: Client) -> bool:
+        """List the committed offsets of all keys that have an acknowledged commit."""
+        if not self._committed:
+            return True
+        op = await self._assign(client, sorted(self._committed))
+        return op.is_ok and self._committed <= op.extra["committed"].keys()
+
+    async def _crash(self, client: Client) -> None:
+        async def action(_: Op) -> None:
+            raise RequestError("client-crash", "the test restarted this client")
+
+        await client.perform("crash", None, action)
+
+    async def _assign(self, client: Client, keys: list[str], *, from_start: bool = False) -> Op:
+        async def action(op: Op) -> list[str]:
+            positions = self._positions[op.process]
+            if from_start:
+                op.extra["seek-to-beginning?"] = True
+                positions.clear()
+            else:
+                request = {"type": "list_committed_offsets", "keys": keys}
+                op.extra["committed"] = (await client.request(request, _LISTED))["offsets"]
+            # Maelstrom's client starts a new key at 0, whatever offset the node has listed.
+            self._positions[op.process] = {key: positions.get(key, 0) for key in keys}
+            return keys
+
+        return await client.perform("assign", keys, action, is_read=True)
+
+    async def _send(self, client: Client) -> None:
+        number, message = self._keys.to_write()
+        key = str(number)
+
+        async def action(_: Op) -> list[Any]:
+            request = {"type": "send", "key": key, "msg": message}
+            offset = (await client.request(request, {"offset": INTEGER}))["offset"]
+            self._sent[key] = max(offset, self._sent.get(key, offset))
+            return [["send", key, [offset, message]]]
+
+        await client.perform("send", [["send", key, message]], action)
+
+    async def _poll(self, client: Client) -> None:
+        async def action(op: Op) -> list[Any]:
+            positions = self._positions[op.process]
+            op.extra["offsets"] = offsets = dict(positions)
+            logs = (await client.request({"type": "poll", "offsets": offsets}, _POLLED))["msgs"]
+            last = {key: max(pair[0] for pair in pairs) for key, pairs in logs.items() if pairs}
+            for key, offset in last.items():
+                positions[key] = max(offset + 1, positions.get(key, 0))
+                self._polled[key] = max(offset, self._polled.get(key, offset))
+            if last:
+                op.extra["commit"] = last
+                await client.request({"type": "commit_offsets", "offsets": last}, {})
+                self._committed.update(last)
+            return [["poll", logs]]
+
+        await client.perform("poll", [["poll"]], action)
+
+    def check(self, ops: Sequence[Op]) -> Findings:
+        """Check the logs and the committed offsets."""
+        return check_logs(ops)

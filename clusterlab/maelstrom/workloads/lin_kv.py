@@ -1,0 +1,114 @@
+"""The `lin-kv` workload: reads, writes and compare-and-sets on each key must be linearizable."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import count
+from random import Random
+from typing import Any
+
+from clusterlab.core.history import Operation
+from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put
+from clusterlab.histories.linearizability import check_linearizability
+from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.maelstrom.client import Client
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, show
+from clusterlab.maelstrom.workloads.base import ANY, Findings, Problem, Workload
+
+PROCESSES_PER_KEY = 20
+"""Unknown outcomes make the check expensive, so a key is retired after this many processes."""
+
+
+class LinKv(Workload):
+    """Each key has two clients per node. One of them reads, and the other writes."""
+
+    operations = ("read", "write", "cas")
+
+    def __init__(self, options: Options, random: Random) -> None:
+        super().__init__(options, random)
+        self._fresh = count()
+        self._keys: dict[int, tuple[int, set[int]]] = {}
+        """The current key of each group of clients, and the processes that have used it."""
+
+    async def step(self, client: Client) -> None:
+        """Read, write or compare-and-set the key of the client's group."""
+        size = len(self.options.node_ids)
+        group, place = divmod(client.number, 2 * size)
+        most = max(PROCESSES_PER_KEY, 2 * size)
+        if group not in self._keys or len(self._keys[group][1] | {client.process}) > most:
+            self._keys[group] = (next(self._fresh), set())
+        key, processes = self._keys[group]
+        processes.add(client.process)
+        old, new = self.random.randrange(5), self.random.randrange(5)
+
+        async def read(_: Op) -> list[Any]:
+            reply = await client.request({"type": "read", "key": key}, {"value": ANY})
+            return [key, reply["value"]]
+
+        if place < size:
+            await client.perform("read", [key, None], read, is_read=True)
+        elif self.random.random() < 1 / 3:
+            await client.call("write", [key, new], {"key": key, "value": new})
+        else:
+            await client.call("cas", [key, [old, new]], {"key": key, "from": old, "to": new})
+
+    def check(self, ops: Sequence[Op]) -> Findings:
+        """Check linearizability.
+
+        Maelstrom ignores reads that return null, and the errors "key does not exist" and
+        "precondition failed". The strict check requires these results to be true as well.
+        """
+        strict = check_linearizability(map(_with_errors_as_results, ops), KeyValue())
+        verdict = strict
+        if not strict.valid:
+            kept = (op for op in ops if op.f != "read" or op.result[1] is not None)
+            verdict = check_linearizability(map(_as_operation, kept), KeyValue())
+        keys = count_of(len({op.value[0] for op in ops}), "key")
+        findings = Findings(f"The operations on {keys} are linearizable.")
+        if verdict.valid is False:
+            findings.problems.append(_problem(verdict, ops))
+        elif strict.valid is False:
+            findings.strict.append(_problem(strict, ops))
+        findings.unknown = verdict.sentence if verdict.valid is None else ""
+        findings.strict_unknown = strict.sentence if strict.valid is None else ""
+        return findings
+
+
+def _as_operation(op: Op) -> Operation:
+    key, argument = str(op.value[0]), op.value[1]
+    if op.f == "read":
+        value = op.result[1]
+        return op.as_operation(Get(key), show(value) if type(value) in (list, dict) else value)
+    if op.f == "write":
+        return op.as_operation(Put(key, argument))
+    return op.as_operation(CompareAndSet(key, *argument), value=True)
+
+
+def _with_errors_as_results(op: Op) -> Operation:
+    error = op.error[0] if op.error else None
+    if op.f == "read" and error == ERRORS[NO_SUCH_KEY]:
+        return replace(_as_operation(op), outcome="ok", value=None)
+    if op.f == "cas" and error in (ERRORS[NO_SUCH_KEY], ERRORS[MISMATCH]):
+        return replace(_as_operation(op), outcome="ok", value=False)
+    return _as_operation(op)
+
+
+def _problem(verdict: Verdict, ops: Sequence[Op]) -> Problem:
+    assert verdict.misfit is not None
+    by_index = {op.index: op for op in ops}
+    misfit = by_index[verdict.misfit.invoke_seq]
+    changes = [
+        by_index[one.invoke_seq]
+        for one in verdict.order
+        if not isinstance(one.call, Get) and one.value is not False
+    ]
+    state = "didn't exist"
+    if changes:
+        last = changes[-1]
+        state = f"was {show(last.value[1] if last.f == 'write' else last.value[1][1])}"
+    sentence = (
+        f"No order of the operations on key {misfit.value[0]} explains the result of a {misfit.f} "
+        f"by {misfit.who}. At the end of the longest valid order, the key {state}."
+    )
+    return Problem("not linearizable", sentence, (*changes[-2:], misfit))

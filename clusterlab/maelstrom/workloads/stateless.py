@@ -1,0 +1,60 @@
+"""The `echo` and `unique-ids` workloads, in which nodes don't need to communicate."""
+
+import json
+from collections.abc import Sequence
+
+from clusterlab.histories.verdict import count_of
+from clusterlab.maelstrom.client import Client
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.wire import Body, show
+from clusterlab.maelstrom.workloads.base import ANY, Findings, Problem, Workload
+
+
+class Echo(Workload):
+    """Every request must get a reply with the same value."""
+
+    operations = ("echo",)
+
+    async def step(self, client: Client) -> None:
+        """Send a string."""
+        text = f"Echo test {self.random.randrange(1000)}"
+
+        async def action(_: Op) -> Body:
+            return await client.request({"type": "echo", "echo": text}, {"echo": ANY})
+
+        await client.perform("echo", text, action)
+
+    def check(self, ops: Sequence[Op]) -> Findings:
+        """Compare each reply with its request."""
+        findings = Findings(f"{count_of(len(ops), 'request')} came back unchanged.")
+        for op in ops:
+            if not op.is_ok:
+                sentence = f"{op.who} got no valid reply to {show(op.value)}."
+                findings.problems.append(Problem("no echo", sentence, (op,)))
+            elif op.result.get("echo") != op.value:
+                sentence = f"{op.who} sent {show(op.value)} but got {show(op.result.get('echo'))}."
+                findings.problems.append(Problem("wrong echo", sentence, (op,)))
+        return findings
+
+
+class UniqueIds(Workload):
+    """No two requests may get the same ID."""
+
+    operations = ("generate",)
+
+    async def step(self, client: Client) -> None:
+        """Ask for an ID."""
+        await client.call("generate", None, {}, {"id": ANY})
+
+    def check(self, ops: Sequence[Op]) -> Findings:
+        """Look for duplicates. Unlike in `check_ids`, null counts as an ID."""
+        first: dict[str, Op] = {}
+        findings = Findings()
+        for op in ops:
+            if op.is_ok:
+                earlier = first.setdefault(json.dumps(op.result, sort_keys=True), op)
+                if earlier is not op:
+                    sentence = f"{earlier.who} and {op.who} both got the ID {show(op.result)}."
+                    findings.problems.append(Problem("duplicate ID", sentence, (earlier, op)))
+        findings.summary = f"{count_of(len(first), 'ID')}, all different."
+        return findings
