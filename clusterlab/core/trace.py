@@ -297,7 +297,7 @@ class Trace:
         known = {
             "Splice": Splice,
             "Packed": Packed,
-            **(_vocabulary() if vocabulary is None else vocabulary),
+            **(known_classes() if vocabulary is None else vocabulary),
         }
         trace = cls()
         is_first = True
@@ -332,7 +332,7 @@ class Trace:
         return trace
 
 
-def _vocabulary() -> Vocabulary:
+def known_classes() -> Vocabulary:
     """Map names to all message classes, and to the NamedTuples and enums in the same modules.
 
     For each name the newest class comes first, because a notebook cell may have redefined the

@@ -263,7 +263,7 @@ class ProgramCluster(BaseCluster):
             ProgramError: The node crashed or broke the protocol.
         """
         check_name(node, self.servers)
-        if not isinstance(body, dict) or not isinstance(body.get("type"), str):
+        if not _is_request(body):
             raise ScenarioError('A request is a dict with a type, such as {"type": "read"}.')
         reply = self._wait(self._exchange(self._nodes.members[node].client, node, body, limit_ms))
         if reply is None:
@@ -380,6 +380,10 @@ class ProgramCluster(BaseCluster):
             report.evidence[problem.kind] = explainer.lines(clues)
             self.clues = self.clues or clues
         return report
+
+
+def _is_request(body: object) -> bool:
+    return isinstance(body, dict) and isinstance(body.get("type"), str)
 
 
 def _is_definite(reply: Body) -> bool:

@@ -1,6 +1,7 @@
 """The operations of a test, and Maelstrom's `history.edn` file."""
 
 import json
+import math
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -73,7 +74,8 @@ class Op:
         else:
             end = "failed" if self.outcome == "fail" else "has an unknown outcome"
             end += f" ({show(self.error[0])[1:-1]})" if self.error else ""
-        return f"{self.who}: {'final ' * self.is_final}{asked} {end}"
+        name = f"T{self.index} by " if self.f == "txn" else ""
+        return f"{name}{self.who}: {'final ' * self.is_final}{asked} {end}"
 
 
 def to_edn(value: Any) -> str:
@@ -91,7 +93,9 @@ def to_edn(value: Any) -> str:
         return f"[{' '.join(items)}]"
     if isinstance(value, Mapping):
         return "{" + ", ".join(f"{to_edn(k)} {to_edn(v)}" for k, v in value.items()) + "}"
-    return json.dumps(value).replace("Infinity", "##Inf" if type(value) is float else "Infinity")
+    if value in (math.inf, -math.inf):  # a JSON number such as 1e999
+        return "##Inf" if value > 0 else "##-Inf"
+    return json.dumps(value)
 
 
 def keywords(entries: Mapping[str, Any]) -> dict[Keyword, Any]:
@@ -148,12 +152,10 @@ def read_history(path: str | Path) -> list[Op]:
             op = pending.pop(process)
             op.outcome, op.result = entry["type"], _as_json(entry.get("value"))
             op.returned_ms, op.return_index = at_ms, index
-            if error := entry.get("error"):
-                op.error = (str(error[0]), error[-1]) if type(error) is tuple else (str(error), "")
+            if why := entry.get("error"):
+                op.error = (str(why[0]), why[-1]) if type(why) is tuple else (str(why), "")
         else:
-            raise TraceError(
-                f"Entry {index + 1} of {path} completes an operation that was never invoked. {advice}"
-            )
+            raise TraceError(f"Entry {index + 1} of {path} has no matching invocation. {advice}")
         op.extra |= {str(k): _as_json(v) for k, v in entry.items() if k not in _STANDARD_KEYS}
     return ops
 

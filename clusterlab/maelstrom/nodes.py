@@ -214,9 +214,9 @@ class Nodes:
         else:
             member.process.send_signal(signal.SIGSTOP if fault.kind == "pause" else signal.SIGCONT)
             member.health = "paused" if fault.kind == "pause" else "up"
-        self.router.record(name, fault.kind, fault.data())
+        seq = self.router.record(name, fault.kind, fault.data())
         if isinstance(fault, Restart):
-            self.router.record(name, "start", {})
+            self.router.record(name, "start", {}, seq)
         self._drain(name)
         return True
 

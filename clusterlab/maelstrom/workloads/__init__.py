@@ -9,6 +9,7 @@ from clusterlab.maelstrom.workloads.kafka import Kafka
 from clusterlab.maelstrom.workloads.lin_kv import LinKv
 from clusterlab.maelstrom.workloads.sets import Broadcast, GrowOnlySet
 from clusterlab.maelstrom.workloads.stateless import Echo, UniqueIds
+from clusterlab.maelstrom.workloads.transactions import Transactions
 
 _CLASSES: dict[str, type[Workload]] = {
     "echo": Echo,
@@ -19,6 +20,8 @@ _CLASSES: dict[str, type[Workload]] = {
     "pn-counter": Counter,
     "lin-kv": LinKv,
     "kafka": Kafka,
+    "txn-list-append": Transactions,
+    "txn-rw-register": Transactions,
 }
 
 
