@@ -30,6 +30,7 @@ SECTIONS = {
         "pictures",
         "charts",
         "machines",
+        "maelstrom",
         "interviews",
     ),
     "Teaching": ("teach", "lesson-plans", "write-a-lab"),

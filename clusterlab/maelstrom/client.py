@@ -1,6 +1,5 @@
 """The clients of a test. Each sends one request at a time to its node, and records the outcome."""
 
-from collections import Counter
 from collections.abc import Awaitable, Callable
 from itertools import count
 from typing import Any
@@ -12,8 +11,6 @@ from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.wire import DEFINITE, ERRORS, Body, Shape, is_integer, reply_problem
 
 TIMEOUT, INVALID_REPLY = "net-timeout", "invalid-reply"
-MAX_WARNINGS = 2
-"""How many missing or invalid replies to one type of request are reported while a test runs."""
 
 
 class RequestError(Exception):
@@ -29,7 +26,8 @@ class Recorder:
 
     def __init__(self, nodes: Nodes) -> None:
         self.ops: list[Op] = []
-        self.warnings: Counter[tuple[str, str]] = Counter()
+        self.warned: set[tuple[str, str]] = set()
+        """The errors and request types that have been reported. Each is reported only once."""
         self._router = nodes.router
         self._indexes = count()
 
@@ -135,9 +133,9 @@ class Client:
         return await self.perform(f, value, action, is_read=is_read)
 
     def _warn(self, error: str, kind: str, problem: str, line: bytes) -> None:
-        self._recorder.warnings[error, kind] += 1
         process = self._nodes.members[self.node].process
-        if self._recorder.warnings[error, kind] <= MAX_WARNINGS and process is not None:
+        if (error, kind) not in self._recorder.warned and process is not None:
+            self._recorder.warned.add((error, kind))
             self._nodes.setup.warn(process.describe(problem, line))
 
 

@@ -104,7 +104,7 @@ class ProgramCluster(BaseCluster):
         init_timeout: How long a node may take to reply to `init`, in seconds.
         limits: The limits on each node's output.
         logs: A directory for each node's standard error. By default, logs are deleted at the end.
-        warn: Called with a description of each crash, and of the first few bad or missing replies.
+        warn: Called with a description of each crash, and of the first bad or missing replies.
 
     Raises:
         ScenarioError: The program doesn't exist, or an argument is invalid.

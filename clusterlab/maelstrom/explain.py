@@ -86,6 +86,8 @@ class Explainer:
                 elif op.node in ends and ends.isdisjoint(self._clients):
                     others.append(event)
         yield from map(self._message, (*own[:4], *others[:MESSAGES_SHOWN]))
+        if any(event.data["src"] == "seq-kv" for event in others):
+            yield Clue(None, "A read from seq-kv can be stale, unless the node has just written.")
         if len(others) > MESSAGES_SHOWN:
             more = count_of(len(others) - MESSAGES_SHOWN, "more message")
             yield Clue(None, f"{op.node} exchanged {more} during the last operation.")

@@ -123,7 +123,7 @@ class Report:
 
         reason = kinds(found.problems) if found.problems else found.unknown or found.summary
         strict_reason = found.strict_unknown or ("No further problems." if self.valid else "")
-        if found.strict:
+        if found.strict or found.problems:
             strict_reason = kinds([*found.problems, *found.strict])
         yield f"Maelstrom's verdict: {_WORDS[self.valid]}. {reason}"
         yield f"Strict verdict:      {_WORDS[self.strictly_valid]}. {strict_reason}".rstrip()

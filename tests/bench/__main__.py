@@ -25,6 +25,7 @@ PARTS = {
     "memory": "memory",
     "live": "commits",
     "death": "failover",
+    "maelstrom": "maelstrom",
     "lab": "lab",
     "pictures": "pictures",
     "sliders": "explorables",
