@@ -146,9 +146,9 @@ class _Group:
             others = with_and([vote.node for vote in votes]) or "no other server"
             reason = f"{leads} after hearing from {others}, which is no majority of {self.size}"
             yield self._clue(Weight.WRONG, reason, lambda r: r.role)
-        rival, earlier = self.elections.setdefault(epoch, (step.node, votes))
+        rival, earlier = self.elections.setdefault(epoch, (step.node, [step, *votes]))
         if rival != step.node:
-            supporters = {rival: "itself", **{vote.node: rival for vote in earlier}}
+            supporters = {vote.node: rival for vote in earlier} | {rival: "itself"}
             for vote in votes:
                 voter = replica_of(vote.after)
                 if vote.node not in supporters or voter is None or voter.epoch != new.epoch:
@@ -160,8 +160,24 @@ class _Group:
             yield self._clue(
                 Weight.SUSPICIOUS, f"{leads}, which {rival} already led", lambda r: r.role
             )
+            yield from self._undone_votes(earlier, [step, *votes])
         yield from self._incomplete_leader(votes)
         yield from self._leftovers(self.history[step.node][0])
+
+    def _undone_votes(self, one: list[RecordedStep], other: list[RecordedStep]) -> Iterator[Clue]:
+        """Report a step between a node's two votes that erases the record of the first."""
+        for name in sorted({vote.node for vote in one} & {vote.node for vote in other}):
+            last = max(vote.number for vote in (*one, *other) if vote.node == name)
+            for step in (s for s in self.history[name][1:] if s.number < last):
+                for field in changed_fields(step.before, step.after):
+                    old = getattr(step.before, field)
+                    names_a_server = isinstance(old, str) and old in self.now
+                    if names_a_server and field in step.before._durable:
+                        reason = (
+                            f"{name} overwrites {field} = {old!r} without entering a new epoch, "
+                            "and then supports a second leader"
+                        )
+                        yield Clue(Weight.WRONG, step, reason, frozenset([field]))
 
     def _leftovers(self, blamed: RecordedStep) -> Iterator[Clue]:
         """Report a tally of votes or acknowledgments that wasn't reset for the current epoch."""

@@ -119,8 +119,11 @@ class Stall:
 
     def clues(self) -> Iterator[Clue]:
         """Yield the timers that have stopped, and the steps that repeat without progress."""
+        stopped = set()
         for name, (step, timer) in self.ended_timer.items():
-            if not (self.timers[name] or self.last[name].crashes or name in self.clients):
+            is_idle = not (self.timers[name] or self.last[name].crashes or name in self.clients)
+            if is_idle and type(timer) not in stopped:
+                stopped.add(type(timer))
                 reason = f"{name} has had no pending timer since {in_short(timer)} ended here"
                 yield Clue(Weight.SUSPICIOUS, step, reason)
         repeating = self._unusual_repeats()

@@ -121,6 +121,18 @@ class KeepsOldVotes(Server):
             self.lead()
 
 
+class FreesItsVote(Server):
+    choice: str | None = durable(None)
+
+    def on_canvass(self, src, m):
+        if m.term > self.term or (m.term == self.term and self.choice is None):
+            self.term, self.choice = m.term, src
+            self.send(src, Ballot(m.term))
+
+    def on_copy(self, src, m):
+        self.choice = None  # the mistake
+
+
 class Raises(Server):
     def last_term(self):
         return self.entries[-1][0]  # the mistake

@@ -35,6 +35,7 @@ SCRIPTS = {
     log.ForgetsItsTerm: A_LEADS + "kill b; restart b; fire c Alarm; deliver c b; deliver b c",
     log.VotesForAnyLog: A_COMMITS
     + "fire c Alarm; fire c Alarm; deliver c b Canvass 2; deliver b c",
+    log.FreesItsVote: A_LEADS + "deliver a b Copy; fire c Alarm; deliver c b; deliver b c",
     log.NeedsNoVotes: "fire a Alarm; fire b Alarm",
     log.AcknowledgesWithoutStoring: A_COMMITS,
     log.KeepsOldVotes: A_LEADS + "fire a Alarm; deliver a c Canvass 2; deliver c a",
