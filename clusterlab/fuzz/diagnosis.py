@@ -14,6 +14,7 @@ from clusterlab.core.faults import Schedule
 from clusterlab.core.history import History
 from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, Minimal, shortest
 from clusterlab.fuzz.reduction import Say
+from clusterlab.fuzz.rerun import retold
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import count_of
@@ -51,6 +52,9 @@ def diagnose(
     Raises:
         ScenarioError: If the run didn't fail.
     """
+    if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
+        nodes, (name, explanation, _) = list(chain(*trial.cluster(run.seed))), run.violations[0]
+        return diagnose_trace(retold(nodes, []), nodes, summary_of(name, explanation))
     small = shortest(trial, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
     return diagnose_shrunk(trial, run, small, command)
 

@@ -83,15 +83,17 @@ def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         changed = changed_fields(step.before, step.after)
         if changed:
             yield from _stale_message(step, changed)
-        what = f"{step.node} changes {with_and(changed)} because of a {type(step.message).__name__}"
+        kind = type(step.message).__name__
+        what = f"{step.node} changes {with_and(changed)} because of this {kind},"
         if changed and first is not step:
-            reason = f"{what} that it already received in step {first.number}"
-            is_duplicate = first.origin is step.origin
-            yield Clue(Weight.RELATED if is_duplicate else Weight.UNUSUAL, step, reason)
+            reason = f"{what} which it already received in step {first.number}"
+            is_repeat = first.origin is step.origin or step.src in clients
+            acts_twice = is_repeat and bool(changed_fields(first.before, first.after))
+            yield Clue(Weight.SUSPICIOUS if acts_twice else Weight.UNUSUAL, step, reason)
         elif previous.origin is None or previous.origin.number <= step.origin.number:
             newest[link] = step
         elif changed:
-            reason = f"{what} that is older than the one it received in step {previous.number}"
+            reason = f"{what} which is older than the one it received in step {previous.number}"
             yield Clue(Weight.RELATED, step, reason)
 
 
@@ -104,8 +106,8 @@ def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
             own = replica.epoch if replica is not None else getattr(step.before, name, None)
             if is_less(value, own):
                 reason = (
-                    f"{step.node} is already in {name} {epoch_text(own)}, but it acts on a {kind} "
-                    f"from {name} {epoch_text(value)} and {effect}"
+                    f"{step.node} is already in {name} {epoch_text(own)}, but it acts on this "
+                    f"{kind} from {name} {epoch_text(value)} and {effect}"
                 )
                 yield Clue(Weight.WRONG, step, reason, frozenset(changed))
                 return

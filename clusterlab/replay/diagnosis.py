@@ -28,6 +28,7 @@ from clusterlab.replay.source_lines import (
     SourceLine,
     declaration_of,
     executed_lines,
+    is_plumbing,
     listing,
 )
 from clusterlab.replay.stalls import Stall, until_stuck
@@ -139,7 +140,7 @@ def diagnose_trace(
     clues = [*general_clues(steps), *log_clues(steps, nodes)]
     if wrong_return is not None:
         clues += wrong_result_clues(steps, wrong_return)
-    elif steps:
+    elif steps and steps[-1].number:
         clues += _violation_clues(steps)
     suspects = _suspects(sorted(clues, key=lambda clue: (clue.weight, clue.step.number)))
     text = "\n".join([f"{title}:", *_walkthrough(steps, nodes, {s.step for s in suspects})])
@@ -256,6 +257,8 @@ def _walkthrough(
         yield from (f"         {line}" for line in _consequences(step, delivered))
         if step.number in suspects or step is steps[-1]:
             yield from _logs(diagrams, nodes, latest.values(), f"Logs after step {step.number}:")
+    if not any(step.number for step in steps):
+        yield "The violation occurs as the nodes start."
     yield from diagrams.legend()
 
 
@@ -288,6 +291,8 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
         by_place: dict[str, list[str]] = defaultdict(list)
         order = {name: at for at, e in enumerate(executed) for name in e.changed}
         for name in sorted(changed_fields(old, step.after), key=lambda name: order.get(name, 0)):
+            if is_plumbing(old, name):
+                continue
             words = describe_change(name, getattr(old, name), getattr(step.after, name))
             by_place[_place(e for e in executed if name in e.changed)] += words
         yield from (f"{with_and(words)}{place}" for place, words in by_place.items())

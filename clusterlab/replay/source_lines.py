@@ -17,7 +17,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
-from clusterlab.core.errors import PACKAGE, NodeError, is_own
+from clusterlab.core.errors import PACKAGE, PROTOCOLS, NodeError, is_own
 from clusterlab.core.node import Node, Send
 from clusterlab.core.values import copy_value, equal
 from clusterlab.replay.changes import in_short
@@ -29,6 +29,8 @@ VALUE_MAX, VALUES_MAX = 32, 6
 """The maximum length of a value that is shown beside a line, and the maximum number of values."""
 
 _CORE = str(Path(PACKAGE, "core"))
+_PLUMBING = (_CORE, *(str(Path(PROTOCOLS, name)) for name in ("calls.py", "client.py")))
+"""The framework and the base classes for clients and procedures, whose lines aren't shown."""
 _NAME = re.compile(r"""(?<![\w.'"])(len\()?([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(?![\w.(=]|\s=\s)""")
 
 
@@ -200,7 +202,7 @@ def _files_of(kind: type[Node]) -> frozenset[str]:
     functions = (value for cls in kind.__mro__ for value in vars(cls).values())
     files = {value.__code__.co_filename for value in functions if inspect.isfunction(value)}
     files.update(*(_files_of(getattr(kind, name).node_class) for name in kind._components))
-    return frozenset(file for file in files if not file.startswith((_CORE, "<string>")))
+    return frozenset(file for file in files if not file.startswith((*_PLUMBING, "<string>")))
 
 
 def _statements(file: str) -> dict[int, tuple[int, int]]:
@@ -245,6 +247,19 @@ def _values(source: str, frame: FrameType) -> str:
             if len(text) <= VALUE_MAX and not callable(value) and not isinstance(value, Node):
                 found[f"len({name})" if length else name] = text
     return ", ".join(f"{name}={text}" for name, text in list(found.items())[:VALUES_MAX])
+
+
+def _declares(cls: type, name: str) -> bool:
+    own = vars(cls).get("__dataclass_fields__", {}).get(name)
+    inherited = (getattr(base, "__dataclass_fields__", {}).get(name) for base in cls.__bases__)
+    return own is not None and all(own is not field for field in inherited)
+
+
+def is_plumbing(node: Node, name: str) -> bool:
+    """Whether a field is bookkeeping of the base class for clients or procedures."""
+    owner = next((cls for cls in type(node).__mro__ if _declares(cls, name)), None)
+    file = getattr(sys.modules.get(owner.__module__), "__file__", None) if owner else None
+    return isinstance(file, str) and file.startswith(_PLUMBING)
 
 
 def declaration_of(node: Node, name: str) -> SourceLine | None:

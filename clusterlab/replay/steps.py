@@ -20,7 +20,12 @@ from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.follow import Walk
 from clusterlab.replay.replay import replay
 
-FRAMEWORK_MODULES = ("clusterlab.core.*", "clusterlab.replay.*", *sys.stdlib_module_names)
+FRAMEWORK_MODULES = (
+    "clusterlab.core.*",
+    "clusterlab.replay.*",
+    "clusterlab.protocols.calls",
+    *sys.stdlib_module_names,
+)
 """The modules that the debugger steps over."""
 
 

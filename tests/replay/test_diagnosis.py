@@ -161,6 +161,15 @@ def test_the_command_in_a_report_prints_that_report_and_debugs_its_step(capsys, 
     assert "'Ballot'" in capsys.readouterr().out
 
 
+def test_an_exception_at_startup_is_traced_to_its_line():
+    class Broken(log.Raises):
+        def on_start(self):
+            self.last_term()
+
+    trial = Trial(Broken.group)
+    assert "the mistake" in diagnose(trial, trial.run(0)).suspects[0].lines[0].text
+
+
 class LosesSeventeen(Node):
     value: object = durable(None)
 
@@ -185,6 +194,7 @@ def test_early_operations_of_a_workload_are_removed(every_ms):
     assert len(found.steps) <= 7
     assert "c1 received None for Get(key='x')" in found.summary
     assert any(map(shows_the_mistake, found.suspects))
+    assert "client.py" not in str(found)
 
 
 def test_a_limit_in_steps_is_reported_and_gives_the_same_result_every_time():
