@@ -30,7 +30,7 @@ Event: TypeAlias = Start | Deliver | Fire
 
 
 class Save(NamedTuple):
-    """An effect: write durable fields to disk. Each field maps to its new value or a Splice."""
+    """An effect: write durable fields to disk. Each maps to its new value, a Splice or a Patch."""
 
     values: Mapping[str, Any]
 

@@ -13,7 +13,7 @@ from zlib import crc32
 from clusterlab.core.autoreload import support_autoreload
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.frozen import freeze_fields
-from clusterlab.core.values import equal_fields, show, sort_key
+from clusterlab.core.values import PLAIN, equal_fields, show, sort_key
 
 NodeId: TypeAlias = str
 
@@ -133,12 +133,13 @@ def pack(value: Any) -> Any:
     >>> pack({"b": {1}, "a": 2})
     Packed(kind='dict', items=(('a', 2), ('b', Packed(kind='set', items=(1,)))))
     """
-    if type(value) is dict:
+    kind = PLAIN.get(type(value), type(value))
+    if kind is dict:
         keys = sorted(value, key=sort_key)
         return Packed("dict", tuple((key, pack(value[key])) for key in keys))
-    if type(value) is list:
+    if kind is list:
         return Packed("list", tuple(map(pack, value)))
-    if type(value) is set:
+    if kind is set:
         return Packed("set", tuple(sorted(value, key=sort_key)))
     return value
 

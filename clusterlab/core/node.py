@@ -72,6 +72,7 @@ from clusterlab.core.frozen import THAWED, thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
 from clusterlab.core.outputs import Outputs
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
+from clusterlab.core.tracking import Tracker
 from clusterlab.core.values import FIXED, apply_change, changes, copy_value, freeze, remember
 
 __all__ = [
@@ -341,7 +342,9 @@ def run_in_place(node: Node, event: Event, env: Env) -> list[Effect]:
     return as_effects(react(node, None, event.timer if isinstance(event, Fire) else None, env))
 
 
-def react(node: Node, src: NodeId | None, m: Message | None, env: Env) -> list[Asked]:
+def react(
+    node: Node, src: NodeId | None, m: Message | None, env: Env, tracker: Tracker | None = None
+) -> list[Asked]:
     """Like `run_in_place`, but faster because it creates no Event or Effect objects.
 
     Args:
@@ -349,12 +352,13 @@ def react(node: Node, src: NodeId | None, m: Message | None, env: Env) -> list[A
         src: The sender of the message, or None for a timer or a start event.
         m: The message or timer, or None for a start event.
         env: The source of time and random choices.
+        tracker: The node's tracker, if changes to large fields should be saved as patches.
 
     Returns:
         The effects, as plain tuples.
     """
     attributes = node.__dict__
-    durable = node._durable
+    durable = node._durable if tracker is None else tracker.untracked
     before = remember(attributes, durable) if durable else ()
     outbox: list[Asked] = []
     attributes["_outbox"] = outbox
@@ -378,8 +382,11 @@ def react(node: Node, src: NodeId | None, m: Message | None, env: Env) -> list[A
         raise _explain(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
-    if before:
+    if node._durable:
         changed = changes(before, attributes)
+        if tracker is not None and (changed or tracker.saved):
+            del before  # the tracker counts the references to each value
+            tracker.add_changes(changed)
         if changed:
             outbox.insert(0, (Save, changed))
     return outbox

@@ -8,7 +8,7 @@ saved in the JSON Lines format, with a header followed by one event per line.
 | start | the node that started | - |
 | deliver | receiver | src, msg; caused by a send or duplicate, unless src is WORLD |
 | fire | owner | timer; caused by a set_timer |
-| save | owner | values: field -> value or Splice |
+| save | owner | values: field -> value, Splice or Patch |
 | send | sender | dst, msg, delay_ms (if it will arrive), reordered (if true) |
 | duplicate | sender | dst, msg, delay_ms; an extra copy from the network, caused by a send |
 | drop | receiver | src, msg, why (lost, partition, isolated, blocked, dead); caused like deliver |
@@ -51,7 +51,7 @@ from clusterlab.core.message import Packed
 from clusterlab.core.node import Node, NodeId, message_classes
 from clusterlab.core.tables import drawings_of
 from clusterlab.core.texts import open_text, save_text
-from clusterlab.core.values import Splice, Vocabulary, decode, encode, is_named
+from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode, is_named
 
 FAULT_KINDS = frozenset(KINDS_OF_FAULTS)
 
@@ -297,6 +297,8 @@ class Trace:
         known = {
             "Splice": Splice,
             "Packed": Packed,
+            "Patch": Patch,
+            "Edit": Edit,
             **(known_classes() if vocabulary is None else vocabulary),
         }
         trace = cls()

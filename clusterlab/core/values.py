@@ -11,6 +11,7 @@ the engines (`copy_value`, `changes`) and the file formats (`encode`, `decode`).
 from collections import Counter, defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
 from copy import copy
 from dataclasses import fields, is_dataclass, make_dataclass
 from enum import Enum
@@ -28,7 +29,7 @@ Vocabulary: TypeAlias = Mapping[str, type | Sequence[type]]
 
 _SCALARS = (int, str, float, bool, type(None))
 MUTABLE = (dict, list, set, Counter, defaultdict, deque)
-FIXED: set[type] = {*_SCALARS, tuple, frozenset}
+FIXED: set[type] = {*_SCALARS, tuple, frozenset, *THAWED}
 """Immutable types that don't need copying. `copy_value` adds others as it finds them."""
 PLAIN: dict[type, type] = dict(THAWED)
 """For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
@@ -75,6 +76,23 @@ class Splice(NamedTuple):
 
     keep: int
     items: tuple[Any, ...]
+
+
+class Edit(NamedTuple):
+    """One change inside a container. `path` has the keys, indexes and field names that lead there.
+
+    The action is "set", "delete", "add" or "discard", or "splice" with the value (keep, items).
+    """
+
+    path: tuple[Any, ...]
+    action: str
+    value: Any
+
+
+class Patch(NamedTuple):
+    """The changes to a field that holds a large list, dict or set. See `tracking.py`."""
+
+    edits: tuple[Edit, ...]
 
 
 def freeze(value: Any) -> Hashable:
@@ -156,7 +174,9 @@ def equal(one: Any, other: Any) -> bool:
     if one is other:
         return True
     kind = type(one)
-    if kind is not type(other) and PLAIN.get(kind, kind) is not PLAIN.get(type(other), type(other)):
+    if kind is not type(other):
+        if kind in PLAIN or type(other) in PLAIN:
+            return equal(_ordinary(one), _ordinary(other))
         sets = isinstance(one, AbstractSet) and isinstance(other, AbstractSet)
         return sets and freeze(one) == freeze(other)
     if kind is Counter or kind is deque:  # `==` ignores zero counts, and a deque's maxlen
@@ -178,6 +198,12 @@ def equal(one: Any, other: Any) -> bool:
     return not is_record(kind) or freeze(one) == freeze(other)  # Message.__eq__ calls equal
 
 
+def _ordinary(value: Any) -> Any:
+    """Return a shallow copy of a read-only or tracked container that has the built-in type."""
+    kind = type(value)
+    return THAWED[kind](value) if kind in THAWED else value._untracked() if kind in PLAIN else value
+
+
 def equal_fields(self: Any, other: object) -> Any:
     """Implement `==` for messages and placeholders: the same class and `equal` fields."""
     if other.__class__ is not self.__class__:
@@ -188,7 +214,7 @@ def equal_fields(self: Any, other: object) -> Any:
 
 def like(value: dict[Any, Any], items: dict[Any, Any]) -> dict[Any, Any]:
     """Return a dict that contains `items` and has the same type as `value`, such as Counter."""
-    if type(value) is defaultdict:
+    if isinstance(value, defaultdict):
         return defaultdict(value.default_factory, items)
     if type(value) is FrozenDict:
         return FrozenDict(items)
@@ -204,6 +230,8 @@ def copy_value(value: Any) -> Any:
         return [v if type(v) in FIXED else copy_value(v) for v in value]
     if kind is set:
         return set(value)
+    if kind in PLAIN and kind not in THAWED:
+        return copy_value(value._untracked())
     if kind is deque:
         return deque(map(copy_value, value), value.maxlen)
     if kind in MUTABLE:
@@ -274,10 +302,49 @@ def changes(before: Iterable[tuple[str, Any, Any]], fields: Mapping[str, Any]) -
 
 
 def apply_change(old: Any, written: Any) -> Any:
-    """Apply the result of `change` to `old`, and return the new value."""
+    """Apply a saved change to `old`, and return the new value."""
     if type(written) is Splice:
         return old[: written.keep] + written.items
+    if type(written) is Patch:
+        with suppress(LookupError, AttributeError, TypeError):  # `old` may be from another program
+            return apply_patch(old, written, in_place=False)
+        return old
     return copy_value(written)
+
+
+def apply_patch(value: Any, patch: Patch, *, in_place: bool = True) -> Any:
+    """Apply a patch to a value, and return the result.
+
+    A value that is damaged or unknown, and therefore not a container, is returned unchanged.
+    """
+    if type(value) not in MUTABLE and not (is_dataclass(value) and fields(value)):
+        return value
+    value = value if in_place else copy(value)
+    for path, action, new in patch.edits:
+        target: Any = value
+        for key in path[:-1] if action in ("set", "delete") else path:
+            inner = target[key] if isinstance(target, dict | list) else getattr(target, key)
+            if not in_place:
+                _assign(target, key, inner := copy(inner))
+            target = inner
+        if action == "set":
+            _assign(target, path[-1], copy_value(new))
+        elif action == "delete":
+            target.pop(path[-1], None)
+        elif action == "splice":
+            target[new[0] :] = copy_value(new[1])
+        elif action == "add":
+            target.add(new)
+        else:
+            target.discard(new)
+    return value
+
+
+def _assign(target: Any, key: Any, value: Any) -> None:
+    if isinstance(target, dict | list):
+        target[key] = value
+    else:
+        object.__setattr__(target, key, value)  # a placeholder for a dataclass is frozen
 
 
 # --- JSON ------------------------------------------------------------------------------------
@@ -296,7 +363,7 @@ def encode(value: Any) -> JSON:
     if kind is tuple:
         return [encode(v) for v in value]
     if kind in PLAIN:
-        plain = cast("dict[str, JSON]", encode(PLAIN[kind](value)))
+        plain = cast("dict[str, JSON]", encode(_ordinary(value)))
         return plain | {"frozen": True} if kind in THAWED else plain
     if kind is dict:
         return {"$": "dict", "items": [[encode(k), encode(v)] for k, v in value.items()]}

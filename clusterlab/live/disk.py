@@ -6,7 +6,7 @@ open.
 
 | table | contents of a row |
 |---|---|
-| saved | a durable field's value or, for a tuple, `length` items starting at `position` |
+| saved | a field's value, a patch to it, or a tuple's `length` items starting at `position` |
 | frames | the number of the latest journal frame whose saves are in this file |
 
 The `value` column holds a pickle (see `Wire`), with the same bytes as the trace. The first `skip`
@@ -26,16 +26,18 @@ from zlib import crc32
 
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import NodeId
-from clusterlab.core.values import Splice
+from clusterlab.core.values import Patch, Splice, apply_patch
 from clusterlab.live.wire import Wire
 
 EMPTYING_LIMIT_S = 2.0
+NEXT = -1
+"""The position of a patch, which is stored after the field's value and its earlier patches."""
 
 Written: TypeAlias = "list[tuple[str, int, int | None, bytes]]"
 """The encoded changes in a Save.
 
 Each change consists of the field, position, length and pickle. The length is None unless the field
-is a tuple.
+is a tuple. The position of a patch is NEXT.
 """
 Row: TypeAlias = "tuple[str, int | None, int, bytes, int]"
 """The field, length, skip, value and crc columns of a row in the `saved` table."""
@@ -70,6 +72,8 @@ def written(values: Mapping[str, Any], wire: Wire) -> Written:
 def _place(value: Any) -> tuple[int, int | None]:
     if type(value) is Splice:
         return value.keep, len(value.items)
+    if type(value) is Patch:
+        return NEXT, None
     return 0, len(value) if type(value) is tuple else None
 
 
@@ -89,7 +93,7 @@ class Disk:
         self._db.execute("PRAGMA journal_mode=WAL")
         self._db.execute("PRAGMA synchronous=FULL")
         self._db.executescript(_SCHEMA)
-        # The length of each tuple (0 for other values), so that an append doesn't need a DELETE.
+        # The length of each tuple (or number of patches), so that an append doesn't need a DELETE.
         self._lengths: dict[tuple[NodeId, str], int] = {
             (node, field): length
             for node, field, length in self._db.execute(
@@ -120,7 +124,8 @@ class Disk:
             raise
 
     def _put(self, node: NodeId, changes: Written) -> None:
-        for field, position, length, value in changes:
+        for field, place, length, value in changes:
+            position = self._lengths.get((node, field), 0) + 1 if place == NEXT else place
             if position < self._lengths.get((node, field), 0):  # overwrite the tail
                 self._db.execute(_DELETE_FROM, (node, field, position))
                 self._db.execute(_SHORTEN_LAST, (node, field, position))
@@ -161,6 +166,10 @@ class Disk:
         if row is None or node in self._cached:
             return False
         position, length, skip, value, crc = row
+        if length is None and position:  # damage the value itself, not one of its patches
+            position, length, skip, value, crc = self._db.execute(
+                _HOLDING, (node, field, 0)
+            ).fetchone()
         if length is not None and not -total <= item < total:
             return False
         if crc32(value) != crc:  # a second flip could undo the first
@@ -201,7 +210,9 @@ def _values(rows: Iterable[Row], wire: Wire) -> dict[str, Any]:
     tuples: dict[str, list[Any]] = {}
     for field, length, skip, data, crc in rows:
         value: Any = wire.loads(data) if crc32(data) == crc else Damaged()
-        if length is None:
+        if type(value) is Patch:
+            values[field] = apply_patch(values[field], value)
+        elif length is None:
             values[field] = value
         elif type(value) is Damaged:
             tuples.setdefault(field, []).extend([value] * length)

@@ -14,6 +14,7 @@ from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.texts import file_name
 from clusterlab.core.trace import showing
+from clusterlab.core.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv
 
 HostName = str
@@ -95,12 +96,13 @@ class Hosted:
 
     __slots__ = (
         "alive", "crash_after", "env", "held", "id", "lines", "node", "paused", "random", "shown",
-        "shows", "timers", "waiting",
+        "shows", "timers", "tracker", "waiting",
     )  # fmt: skip
 
     def __init__(self, node: Node, env: LiveEnv, random: Random, *, record: bool) -> None:
         self.id = node.id
         self.node = node
+        self.tracker = Tracker(node)
         self.env = env
         self.random = random
         self.alive = True

@@ -226,7 +226,7 @@ class Loop:
         outs = self._outbox.begin()
         host.env.at_ms = at_ms = self._clock.now_ms()
         try:
-            effects = react(host.node, src, m, host.env)
+            effects = react(host.node, src, m, host.env, host.tracker)
             dies = host.crash_after is not None
             self._outbox.collect(host, effects[: host.crash_after] if dies else effects, at_ms)
         except NodeError as error:

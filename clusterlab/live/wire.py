@@ -20,7 +20,7 @@ from typing import Any, ClassVar
 from clusterlab.core.components import classes_in
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
-from clusterlab.core.values import Splice, is_named, is_record
+from clusterlab.core.values import Edit, Patch, Splice, is_named, is_record
 
 Reduced = tuple[Any, ...]
 
@@ -38,7 +38,7 @@ def vocabulary(nodes: Iterable[Node]) -> list[type]:
     This includes classes registered in this process, classes visible to the nodes' methods
     (including those in a notebook's `__main__`), and the classes of values in the nodes' fields.
     """
-    found: dict[type, None] = {Message: None, Splice: None, Packed: None}
+    found: dict[type, None] = {Message: None, Splice: None, Packed: None, Patch: None, Edit: None}
     newest = {cls.__name__: cls for cls in message_classes()}
     found.update(dict.fromkeys(newest.values()))
     for node in nodes:

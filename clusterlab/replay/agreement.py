@@ -20,7 +20,7 @@ from clusterlab.core.node import (
     Timer,
 )
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.core.values import encode, equal
+from clusterlab.core.values import Patch, apply_change, encode, equal
 
 STEPS = frozenset(("start", "deliver", "fire"))
 OUTPUTS = frozenset(
@@ -127,7 +127,24 @@ def _result(data: Mapping[str, Any]) -> dict[str, Any]:
     return {**data, "value": ""} if has_explanation else dict(data)
 
 
-def agrees(effect: Effect, event: TraceEvent, *, timed: bool = True) -> bool:
+def saves_agree(
+    values: Mapping[str, Any], recorded: Mapping[str, Any], disk: Mapping[str, Any] | None
+) -> bool:
+    """Whether a step saves the recorded values, some of which may be patches to `disk`.
+
+    If the disk is unknown, a patch agrees with any value that already contains its changes.
+    """
+    base = values if disk is None else disk
+    whole = {
+        name: apply_change(base.get(name), value) if type(value) is Patch else value
+        for name, value in recorded.items()
+    }
+    return same(dict(values), whole)
+
+
+def agrees(
+    effect: Effect, event: TraceEvent, *, timed: bool = True, disk: Mapping[str, Any] | None = None
+) -> bool:
     """Whether `event` records this effect. Timer delays are compared only if `timed` is true."""
     kind, data = event.kind, event.data
     match effect:
@@ -138,7 +155,7 @@ def agrees(effect: Effect, event: TraceEvent, *, timed: bool = True) -> bool:
         case Send(dst=dst, msg=msg):
             return kind == "send" and dst == data["dst"] and same(msg, data["msg"])
         case Save(values=values):
-            return kind == "save" and same(dict(values), dict(data["values"]))
+            return kind == "save" and saves_agree(values, data["values"], disk)
         case SetTimer(timer=timer, after_ms=after_ms):
             low, high = bounds_ms(after_ms)
             return (

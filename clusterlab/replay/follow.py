@@ -33,7 +33,7 @@ from clusterlab.core.node import (
 )
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import Splice
-from clusterlab.replay.agreement import OUTPUTS, STEPS, agrees, same
+from clusterlab.replay.agreement import OUTPUTS, STEPS, agrees, saves_agree
 from clusterlab.replay.choices import ScriptEnv, all_ways, clock_at
 from clusterlab.replay.replay import replay
 
@@ -164,7 +164,7 @@ class Walk:
                 life.disk.setdefault(name, ())  # assume that an unknown node's tuple began empty
         write(life.disk, Save(values))
         expected = life.saves.pop(event.cause or 0, None)
-        if expected is None or not same(dict(expected), dict(values)):
+        if expected is None or not saves_agree(expected, values, None):
             life.diverged = True
         return life.node is None or life.diverged
 

@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
-from clusterlab.core.faults import damage
+from clusterlab.core.faults import Damaged, damage
 from clusterlab.core.names import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -44,6 +44,7 @@ from clusterlab.core.node import (
     write,
 )
 from clusterlab.core.trace import Trace, TraceEvent, showing
+from clusterlab.core.values import Patch, apply_change
 from clusterlab.replay.agreement import (
     OUTPUTS,
     STEPS,
@@ -219,6 +220,7 @@ class _Replayed:
         self.record = record
         self.candidates = [_Candidate(node.copy())]
         self.disk = node.saved()
+        self.written = node.saved()  # like `disk`, but without later corruption
         self.synced: dict[str, Any] | None = None  # the flushed contents while DiskLies is active
         self.pending: set[Timer] = set()
         self.alive = True
@@ -244,6 +246,7 @@ class _Replayed:
                 first = self.candidates[0]
                 self.candidates = [first._replace(node=restart(first.node, disk))]
                 self.disk = self.candidates[0].node.saved()
+                self.written = dict(self.disk)
                 self.alive, self.shown = True, None
             elif kind == "disk_lies":
                 self.synced = dict(self.disk) if data["lies"] else None
@@ -319,7 +322,8 @@ class _Replayed:
         self.pending = first.pending
         for effect in first.effects:
             if isinstance(effect, Save):
-                write(self.disk, effect)
+                write(self.written, effect)
+                self.disk |= self._stored(effect, recorded)
         for output in recorded:
             if output.kind == "state":
                 self.shown = output.data
@@ -327,6 +331,15 @@ class _Replayed:
                 self._crash()
         self.steps += 1
         return None
+
+    def _stored(self, save: Save, recorded: list[TraceEvent]) -> dict[str, Any]:
+        """Return the fields on the disk after a save. A patch doesn't repair a damaged field."""
+        changes = next((e.data["values"] for e in recorded if e.kind == "save"), {})
+        return {
+            name: apply_change(self.disk.get(name), value)
+            for name, value in save.values.items()
+            if not (type(changes.get(name)) is Patch and self.disk.get(name) == Damaged())
+        }
 
     def _ways(
         self, node: Node, event: Event, now_ms: int, recorded: list[TraceEvent]
@@ -364,7 +377,7 @@ class _Replayed:
                 if end is not None and end.kind == "error" and self._has_unknown_receiver(effect):
                     return _Try(node, effects[:index], pending, agreed, agrees=True)
                 return _Try(node, effects, pending, agreed, None, words(effect))
-            if not agrees(effect, outputs[agreed], timed=self.record.timed):
+            if not agrees(effect, outputs[agreed], timed=self.record.timed, disk=self.written):
                 return _Try(node, effects, pending, agreed, outputs[agreed], words(effect))
             agreed += 1
         if agreed < len(outputs):

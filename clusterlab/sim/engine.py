@@ -238,7 +238,7 @@ class Engine(BaseCluster):
         `src` and `m` identify the event as in `react`, and `cause` is the event's sequence number.
         """
         try:
-            effects = react(host.node, src, m, host.env)
+            effects = react(host.node, src, m, host.env, host.tracker)
         except NodeError as error:
             self._fail(host, error, cause)
         crash_after = host.crash_after

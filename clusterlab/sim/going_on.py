@@ -2,6 +2,7 @@
 
 from clusterlab.core.network import Network
 from clusterlab.core.situation import Situation
+from clusterlab.core.values import copy_value
 from clusterlab.sim.simulation import Simulation
 
 
@@ -22,7 +23,7 @@ def go_on(
     for name, host in sim._hosts.items():
         host.alive = name not in situation.dead
         host.paused = name in situation.paused
-        host.disk = dict(situation.disks[name])
+        host.disk = copy_value(dict(situation.disks[name]))
         if name in situation.clocks:
             host.clock = situation.clocks[name]
         if name in situation.shown:

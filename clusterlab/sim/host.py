@@ -12,7 +12,8 @@ from clusterlab.core.faults import CorruptDisk, DiskLies, Fault, Range, damage
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
 from clusterlab.core.trace import showing
-from clusterlab.core.values import FIXED, Splice, copy_value
+from clusterlab.core.tracking import Tracker
+from clusterlab.core.values import FIXED, Patch, Splice, apply_patch, copy_value
 
 T = TypeVar("T")
 
@@ -57,7 +58,7 @@ class Host:
 
     __slots__ = (
         "alive", "calls", "clock", "crash_after", "disk", "env", "flips", "held", "id", "lines",
-        "node", "paused", "shown", "shows", "synced", "timers",
+        "node", "paused", "shown", "shows", "synced", "timers", "tracker",
     )  # fmt: skip
 
     def __init__(
@@ -65,6 +66,7 @@ class Host:
     ) -> None:
         self.id = node.id
         self.node = node
+        self.tracker = Tracker(node)
         self.alive = True
         self.paused = False
         self.disk: dict[str, Any] = node.saved()
@@ -90,7 +92,7 @@ class Host:
         if isinstance(fault, DiskLies):  # start or stop caching writes without flushing them
             if fault.lies == (self.synced is not None):
                 return False
-            self.synced = (dict(self.disk), self.flips) if fault.lies else None
+            self.synced = (copy_value(self.disk), self.flips) if fault.lies else None
         return True
 
     def lose_cache(self) -> None:
@@ -108,18 +110,22 @@ class Host:
 
     def read(self) -> dict[str, Any]:
         """Return the disk's contents, with `Damaged()` in place of corrupted values."""
-        disk = dict(self.disk)
+        disk: dict[str, Any] = copy_value(self.disk)
         for field, item in self.flips:
             damage(disk, field, item)
         return disk
 
     def save(self, values: Mapping[str, Any]) -> None:
         """Write the current values of the fields in a Save effect to the disk."""
-        for name in values:
+        for name, change in values.items():
             value = self.node.__dict__[name]
-            self.disk[name] = value if type(value) in FIXED else copy_value(value)
+            if type(change) is Patch:
+                apply_patch(self.disk[name], change)
+            else:
+                self.disk[name] = value if type(value) in FIXED else copy_value(value)
         if self.flips:
-            kept = {name: v.keep if type(v) is Splice else 0 for name, v in values.items()}
+            rewritten = ((name, v) for name, v in values.items() if type(v) is not Patch)
+            kept = {name: v.keep if type(v) is Splice else 0 for name, v in rewritten}
             self.flips = tuple(flip for flip in self.flips if flip[1] < kept.get(flip[0], math.inf))
 
 

@@ -21,6 +21,7 @@ from clusterlab.core.names import check_name
 from clusterlab.core.node import WORLD, Message, NodeId, restart
 from clusterlab.core.situation import InFlight, PendingTimer, Situation
 from clusterlab.core.trace import no_garbage_collection
+from clusterlab.core.tracking import Tracker
 from clusterlab.sim.by_hand import Hand
 from clusterlab.sim.host import Host, Line
 from clusterlab.sim.pace import Pace
@@ -252,7 +253,7 @@ class Simulation(Hand):
                 self._die(host)
             case faults.Restart(disk=disk):
                 host.node = restart(host.node, host.read() if disk == "keep" else {})
-                host.disk = host.node.saved()
+                host.disk, host.tracker = host.node.saved(), Tracker(host.node)
                 host.alive, host.crash_after, host.shown = True, None, None
                 self._start(host, seq)
                 host.flips = ()  # kept until now, since monitors may read them at the start

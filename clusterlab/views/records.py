@@ -12,7 +12,7 @@ from typing import Any
 
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import FAULT_KINDS, TraceEvent, epoch_of
-from clusterlab.core.values import Splice
+from clusterlab.core.values import Patch, Splice
 
 TEXT_LIMIT = 160
 
@@ -138,6 +138,10 @@ def saved(value: Any) -> Any:
         value = Splice(0, value)
     if type(value) is Splice:
         return {"keep": value.keep, "items": [brief(item) for item in value.items]}
+    if type(value) is Patch:
+        return ", ".join(
+            f"{e.action} {brief(list(e.path))} {brief(e.value)}" for e in value.edits[:5]
+        )
     return brief(value)
 
 

@@ -19,6 +19,7 @@ from tests.processes import describe, end, left_over, mark_session
 PARTS = {
     "sim": "heartbeats",
     "load": "requests",
+    "state": "large_state",
     "search": "search",
     "histories": "histories",
     "isolation": "isolation",
