@@ -409,6 +409,46 @@ class BaseCluster(ABC):
         """Duplicate an in-flight message. `seq` is the number of the trace event that sent it."""
         return self.apply(faults.DuplicateMessage(seq))
 
+    # --- new servers ---
+
+    def add_server(self, node: Node) -> None:
+        """Add a server to the running cluster and start it, with an empty disk.
+
+        The other nodes aren't notified. It is up to your protocol to introduce the new server, for
+        example by sending a join request from its `on_start`.
+
+        If an identical server already exists, this call does nothing, so it is safe to rerun a
+        notebook cell.
+
+        Raises:
+            ScenarioError: A different node has the same ID, or this is a cluster of real servers.
+        """
+        check_nodes([node])
+        self._check_running()
+        existing = next((n for n in self.trace.nodes if n.id == node.id), None)
+        if existing is not None and node.id in self.servers and _is_same_node(existing, node):
+            return
+        if node.id in self.servers + self.clients:
+            raise ScenarioError(
+                f"A different node with the ID {node.id} already exists. Give the server another "
+                "ID."
+            )
+        self._add_server(node)
+
+    def _add_server(self, node: Node) -> None:
+        """Start a server. An engine that supports this must call `_list_server`."""
+        raise ScenarioError(
+            f"{node.id} can't join, because only the simulator and the live engine can add servers "
+            "to a running cluster. Include it when you create the cluster."
+        )
+
+    def _list_server(self, node: Node) -> None:
+        self.servers += (node.id,)
+        self.trace.meta["classes"][node.id] = type(node).__name__
+        self.trace.meta["servers"] = list(self.servers)
+        self.trace.meta["joined"] = [*self.trace.meta.get("joined", ()), node.id]
+        self.trace.nodes += (node.copy(),)
+
     # --- clients ---
 
     def add_client(self, node: Node) -> None:

@@ -12,9 +12,10 @@ contains two Rafts.
 from __future__ import annotations
 
 import dataclasses
+import inspect
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache, partial, wraps
-from typing import Any, Literal, TypeVar, cast
+from typing import Any, Literal, ParamSpec, TypeVar, cast
 
 from clusterlab.core.aliases import aliases_of, class_names
 from clusterlab.core.effects import Asked, CancelTimer, Send, SetTimer
@@ -23,6 +24,8 @@ from clusterlab.core.frozen import thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
 
 N = TypeVar("N")
+P = ParamSpec("P")
+R = TypeVar("R")
 
 REPORTS_MAX = 100_000
 """The most messages that components can pass to their container in one step."""
@@ -70,7 +73,7 @@ def component(
     Raises:
         DeclarationError: `node_class` is not a subclass of Node.
     """
-    if not (isinstance(node_class, type) and hasattr(node_class, "_components")):
+    if not (inspect.isclass(node_class) and hasattr(node_class, "_components")):
         raise DeclarationError(
             f"component({node_class!r}) needs a subclass of Node. Pass the class and its settings, "
             "as in `raft: Raft = component(Raft, heartbeat_ms=20)`."
@@ -154,12 +157,12 @@ def classes_in(node_class: Any) -> Iterator[type]:
         yield from classes_in(part.node_class)
 
 
-def declaration_of(node_class: Any, name: str) -> dataclasses.Field[Any]:
+def declaration_of(node_class: Any, name: str) -> Any:
     """Return the declaration of a field, which may belong to a component, such as `raft.log`."""
     *path, last = name.split(".")
     for part in path:
         node_class = node_class._components[part].node_class
-    return cast("dataclasses.Field[Any]", node_class.__dataclass_fields__[last])
+    return node_class.__dataclass_fields__[last]
 
 
 # --- proxies ---
@@ -247,7 +250,12 @@ def _proxy_class(node_class: Any, prefix: str) -> type:
 # --- routing ---
 
 
-@lru_cache(maxsize=4096)
+def _cached(function: Callable[P, R]) -> Callable[P, R]:
+    """Cache a function of classes. Unlike `lru_cache`, this keeps the function's type."""
+    return cast(Callable[P, R], lru_cache(maxsize=4096)(function))
+
+
+@_cached
 def has_handler(node_class: Any, message_class: type) -> bool:
     """Whether a node class has its own handler for a message or timer."""
     return any(hasattr(node_class, f"on_{snake_case(n)}") for n in class_names(message_class))
@@ -273,7 +281,7 @@ def listeners_in(node_class: Any, message_class: type) -> list[str]:
     ]
 
 
-@lru_cache(maxsize=4096)
+@_cached
 def _is_ambiguous(node_class: Any, name: str, message_class: type) -> bool:
     """Whether a message that the component handles could also be meant for another handler."""
     names = handlers_in(node_class, message_class)
@@ -341,7 +349,7 @@ def deliver_reports(node: Any) -> None:
 
 
 def _overrides(node_class: Any, method: str) -> bool:
-    return getattr(node_class, method).__module__ != "clusterlab.core.node"
+    return bool(getattr(node_class, method).__module__ != "clusterlab.core.node")
 
 
 def _from_first(method: str) -> Callable[[Any], Any]:

@@ -55,7 +55,7 @@ class FrozenDict(dict[Any, Any]):
     clear = pop = popitem = setdefault = update = __setitem__ = __delitem__ = _refuse
     copy = thawed
 
-    def __ior__(self, items: Any) -> Any:  # type: ignore[misc,override]
+    def __ior__(self, items: Any) -> Any:  # type: ignore[misc]
         return thawed(self) | dict(items)
 
     def __hash__(self) -> int:  # type: ignore[override]

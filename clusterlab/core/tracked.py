@@ -65,7 +65,7 @@ class _TrackedMapping(Tracked, dict[Any, Any]):
     def __iter__(self) -> Iterator[Any]:
         return dict.__iter__(self)  # overriding this makes `dict(self)` call `__getitem__`
 
-    def __ior__(self, items: Any) -> Any:  # type: ignore[misc,override]
+    def __ior__(self, items: Any) -> Any:
         self.update(items)
         return self
 
@@ -129,7 +129,7 @@ class TrackedDict(_TrackedMapping):
         return dict(dict.items(self))
 
 
-class TrackedDefaultDict(_TrackedMapping, defaultdict[Any, Any]):  # type: ignore[misc]
+class TrackedDefaultDict(_TrackedMapping, defaultdict[Any, Any]):
     """A large defaultdict in a durable field."""
 
     plain = defaultdict
@@ -183,11 +183,11 @@ class TrackedList(Tracked, list[Any]):
     def __reversed__(self) -> Iterator[Any]:
         return (self[index] for index in reversed(range(len(self))) if index < len(self))
 
-    def __iadd__(self, items: Any) -> Any:  # type: ignore[misc]
+    def __iadd__(self, items: Any) -> Any:
         self.extend(items)
         return self
 
-    def __imul__(self, count: Any) -> Any:  # type: ignore[misc]
+    def __imul__(self, count: Any) -> Any:
         return self._shift(0, list.__imul__, count)
 
     def __add__(self, other: Any) -> Any:

@@ -108,6 +108,7 @@ def _situation(
     began = list(dict.fromkeys(one.node for one in past if one.kind == "start" and one.node))
     clients = [name for name in trace.meta.get("clients", ()) if name in began]
     servers = trace.meta.get("servers") or [name for name in began if name not in clients]
+    servers = [n for n in servers if n in began or n not in trace.meta.get("joined", ())]
     found = replay(recorded, [node for node in nodes if node.id in began])
     lacking = [*found.left_out, *(name for name in servers if name not in began)]
     if found or lacking:

@@ -20,6 +20,7 @@ from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.host import Host
 from clusterlab.live.hosted import Address, HostName, ProcessConfig
 from clusterlab.live.mail import Mail
+from clusterlab.live.printing import forward_output
 from clusterlab.live.ray_start import shared_secret
 from clusterlab.live.wire import Wire
 
@@ -45,6 +46,7 @@ class NodeProcess:
         secret = b"" if isinstance(setting.socket, str) else shared_secret(ray, setting.key)
         self._post = Mail(setting.socket, secret)
         self._host = Host(setting, self._wire, self._post)
+        forward_output(self._host.record_output)
         return os.getpid(), self._post.address
 
     def begin(

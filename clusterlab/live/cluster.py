@@ -136,13 +136,7 @@ class LiveCluster(LiveEngine):
     def _add_client(self, node: Node) -> None:
         with self._control_lock:
             self._check_running()
-            # An unresponsive process could receive a message before it learns about the new
-            # classes. In that case, we don't register the classes, and each value is pickled with
-            # its class instead.
-            listen = all(p.machine.answers and not p.paused for p in self._processes.all())
-            if listen and (new := self._wire.learn(vocabulary([node]))):
-                self._processes.tell_all("learn", new)
-            self._initial_nodes[node.id] = node
+            self._register(node)
             if CLIENTS not in self._processes:
                 self._start_client_process()
             self._processes.where[node.id] = CLIENTS
@@ -151,6 +145,31 @@ class LiveCluster(LiveEngine):
             clients.nodes += (node.id,)
             self._health[node.id] = "up"
             self._processes.tell([clients], "bear", [NodeStart(node)])
+
+    def _add_server(self, node: Node) -> None:
+        with self._control_lock:
+            self._register(node)
+            self._remove_old_files(self._directory, node.id)
+            process = self._create(node.id)
+            with Wait(self, f"{node.id} to start") as wait:
+                self._processes.wait_until_ready((node.id,), wait.look)
+            self._collector.open(node.id, process.life, process.journal, self.now_ms)
+            self._processes.where[node.id] = node.id
+            self._health[node.id] = "up"
+            self._list_server(node)
+            # The others must know the new server before its first message makes them reply.
+            self._processes.introduce(process)
+            self._processes.tell_all("where", {node.id: node.id})
+            self._processes.begin({node.id: [NodeStart(node)]})
+
+    def _register(self, node: Node) -> None:
+        """Remember a new node's initial state, and tell the processes about its classes."""
+        # An unresponsive process could receive a message before it learns about the new classes. In
+        # that case, we don't register them, and each value is pickled with its class instead.
+        listen = all(p.machine.answers and not p.paused for p in self._processes.all())
+        if listen and (new := self._wire.learn(vocabulary([node]))):
+            self._processes.tell_all("learn", new)
+        self._initial_nodes[node.id] = node
 
     def _start_client_process(self) -> None:
         process = self._create(CLIENTS)

@@ -122,12 +122,16 @@ class LiveEngine(BaseCluster):
         if directory is not None:
             path = Path(directory).absolute()
             path.mkdir(parents=True, exist_ok=True)
-            for name in (*self.servers, CLIENTS):  # remove the files of an earlier cluster
-                lose(disk_path(path, name))
-                for old in path.glob(f"{file_name(name)}.*.journal"):
-                    old.unlink()
+            for name in (*self.servers, CLIENTS):
+                self._remove_old_files(path, name)
             return path
         return Path(tempfile.mkdtemp(prefix="run-", dir=root))
+
+    def _remove_old_files(self, directory: Path, name: HostName) -> None:
+        """Remove the disk and journals that an earlier cluster's process left behind."""
+        lose(disk_path(directory, name))
+        for old in directory.glob(f"{file_name(name)}.*.journal"):
+            old.unlink()
 
     def _create(self, name: HostName) -> Process:
         """Launch a server's process, or the clients' process, without waiting for it."""

@@ -73,6 +73,13 @@ class Host(Loop):
         self._put(("control", getattr(self, "_control_" + what), args, reply))
         return reply.result()
 
+    def record_output(self, stream: str, text: str) -> bool:
+        """Add printed text to the current step's record. Return False on any other thread."""
+        if threading.current_thread() is not self._thread:
+            return False
+        self._outbox.outs.append((r.PRINTED, stream, text))
+        return True
+
     def _put(self, item: tuple[Any, ...]) -> None:
         self._inbox.put(item)
         self._post.wake()

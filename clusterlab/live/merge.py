@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.node import WORLD, NodeId, Timer
 from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.live import printing
 from clusterlab.live import records as r
 from clusterlab.live.wire import Wire
 
@@ -317,6 +318,8 @@ class Merger:
             self._add(at_ms, node, "state", out[1], cause)
         elif kind == r.NOTE:
             self._add(at_ms, node, "note", {"name": out[1], "data": out[2]}, cause)
+        elif kind == r.PRINTED:
+            printing.show(*out[1:])
         elif kind == r.INVOKED:
             self._add(at_ms, node, "invoke", {"operation": out[1]}, cause)
         elif kind == r.RETURNED:

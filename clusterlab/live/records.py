@@ -38,7 +38,7 @@ STEP, DROPPED, FAULT, LIFE, END, COPIED = range(6)
 STARTED, SILENT, DELIVERED, FIRED, ASKED = range(5)
 # The outputs of a step.
 SAVE, SEND, DUPLICATE, LOST, TO_WORLD, SET_TIMER, CANCEL_TIMER = range(7)
-NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED = range(7, 13)
+NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED, PRINTED = range(7, 14)
 
 Record: TypeAlias = tuple[Any, ...]
 MessageName: TypeAlias = tuple[int, int]

@@ -231,7 +231,7 @@ class Caller(Node):
         Raises:
             BadValue: An item is not a single call, or `need` is more than the number of calls.
         """
-        waits = tuple(calls)
+        waits: tuple[Any, ...] = tuple(calls)
         if not all(isinstance(wait, Wait) and wait.need is None for wait in waits):
             raise BadValue(f"{self} gathers {waits!r}. Pass a list of `self.call(...)` results.")
         if need is not None and not 0 <= need <= len(waits):
@@ -297,7 +297,7 @@ class Caller(Node):
                 f"{self} expects {kind!r} as the reply to {request!r}. Pass a class that is "
                 f"declared as `class {name}(CallReply):`."
             )
-        shared = vars(request).keys() & {field.name for field in fields(kind)}  # type: ignore[arg-type]
+        shared = vars(request).keys() & {field.name for field in fields(kind)}
         for name in match:
             if name not in shared:
                 raise BadValue(

@@ -334,7 +334,7 @@ class _Replayed:
 
     def _stored(self, save: Save, recorded: list[TraceEvent]) -> dict[str, Any]:
         """Return the fields on the disk after a save. A patch doesn't repair a damaged field."""
-        changes = next((e.data["values"] for e in recorded if e.kind == "save"), {})
+        changes: dict[str, Any] = next((e.data["values"] for e in recorded if e.kind == "save"), {})
         return {
             name: apply_change(self.disk.get(name), value)
             for name, value in save.values.items()

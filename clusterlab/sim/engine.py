@@ -112,6 +112,11 @@ class Engine(BaseCluster):
             self._hosts[node.id] = host = self._host_of(node)
             self._start(host, None)
 
+    def _add_server(self, node: Node) -> None:
+        with self._lock:
+            self._list_server(node)
+            self._add_client(node)  # the simulator runs servers and clients alike
+
     # --- events ---
 
     def _push(
