@@ -382,7 +382,7 @@ def react(
         raise _explain(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
-    if node._durable:
+    if before or (tracker is not None and tracker.saved):
         changed = changes(before, attributes)
         if tracker is not None and (changed or tracker.saved):
             del before  # the tracker counts the references to each value

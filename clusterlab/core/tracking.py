@@ -62,13 +62,12 @@ class Tracker:
 
     def add_changes(self, changed: dict[str, Any]) -> None:
         """Add a step's changes of the tracked fields to its changes of the other fields."""
-        for name in tuple(self.saved):
+        for name in tuple(self.saved) if self.saved else ():
             edits: list[Edit] = []
             self._compare(self.node.__dict__, name, self.saved[name], (), edits)
             if edits:
                 self._record(name, edits, changed)
-        if changed:
-            self._adopt([name for name in changed if name not in self.saved])
+        self._adopt(changed)
 
     def _record(self, name: str, edits: list[Edit], changed: dict[str, Any]) -> None:
         """Add a field's edits to `changed`, as a patch or as the field's whole value."""
@@ -94,7 +93,9 @@ class Tracker:
         """Start tracking those of the fields that contain a large container."""
         attributes = self.node.__dict__
         for name in names:
-            if type(attributes[name]) not in FIXED and (size := _largest(attributes[name])):
+            if type(attributes[name]) in FIXED or name in self.saved:
+                continue
+            if size := _largest(attributes[name]):
                 self.saved[name] = saved = copy_value(attributes[name])
                 self._budgets[name] = size
                 self._track(attributes, name, saved)
@@ -262,6 +263,11 @@ def _largest(value: Any) -> int:
         return 0
     if PLAIN.get(kind, kind) in TRACKED and len(value) > LARGE_ITEMS:
         return len(value)
+    if kind is set or (
+        kind in (dict, list)
+        and FIXED.issuperset(map(type, value.values() if kind is dict else value))
+    ):
+        return 0  # the common case, checked without a loop in Python
     largest = 0
     for key in _mutable_keys(value):
         largest = max(largest, _largest(_peek(value, key)))

@@ -6,12 +6,15 @@ function once all of its lines have run. Methods that only produce display outpu
 
 import sys
 from collections.abc import Iterable, Mapping
+from inspect import isgeneratorfunction
 from itertools import pairwise
 from pathlib import Path
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
+from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
+from clusterlab.protocols.calls import Caller
 
 EVERY = 10
 """One in this many seeds is traced."""
@@ -41,8 +44,12 @@ class WatchedLines:
     """
 
     def __init__(self, nodes: Iterable[Node]) -> None:
-        kinds = {kind for node in nodes for kind in type(node).__mro__ if issubclass(kind, Node)}
-        codes = (code for kind in kinds if kind is not Node for code in _handlers_of(kind))
+        kinds = {
+            kind for node in nodes for kind in classes_in(type(node)) if issubclass(kind, Node)
+        }
+        codes = (
+            code for kind in kinds if kind not in (Node, Caller) for code in _handlers_of(kind)
+        )
         self._all = {code: {line for *_, line in code.co_lines() if line} for code in codes}
         for code, lines in self._all.items():
             lines.discard(code.co_firstlineno)
@@ -75,6 +82,8 @@ class WatchedLines:
 def _handlers_of(kind: type[Node]) -> Iterable[CodeType]:
     for name, value in vars(kind).items():
         function = getattr(value, "fget", value)
+        if isgeneratorfunction(body := getattr(function, "__wrapped__", None)):
+            function = body  # a procedure
         if isinstance(function, FunctionType) and name not in FOR_PEOPLE:
             yield function.__code__
 
