@@ -20,6 +20,7 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Fault, check_fault
+from clusterlab.core.frozen import thawed
 from clusterlab.core.history import History, Returned
 from clusterlab.core.names import check_name
 from clusterlab.core.network import Network
@@ -514,7 +515,7 @@ class BaseCluster(ABC):
                 f"{operation!r} was rejected ({answer.value!r}) and had no effect. You can safely "
                 "retry it."
             )
-        return answer.value
+        return thawed(answer.value)
 
     def submit(self, node: NodeId, operation: Message) -> None:
         """Submit an operation without waiting. Its result will appear in `history`."""

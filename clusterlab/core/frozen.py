@@ -100,6 +100,8 @@ def frozen(value: Any) -> Any:
         return FREEZERS[kind](value)
     if is_hashable(value):
         return value
+    if isinstance(value, set):
+        return FrozenSet(value)
     if isinstance(value, tuple):
         return tuple.__new__(kind, map(frozen, value))
     if _is_frozen_dataclass(value):

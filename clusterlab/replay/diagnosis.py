@@ -294,8 +294,10 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
             if is_plumbing(old, name):
                 continue
             words = describe_change(name, getattr(old, name), getattr(step.after, name))
+            if name == "procedures" and (own := step.after.in_words(name, old)) is not None:
+                words = [own] if own else []  # the journal of a waiting procedure is unreadable
             by_place[_place(e for e in executed if name in e.changed)] += words
-        yield from (f"{with_and(words)}{place}" for place, words in by_place.items())
+        yield from (f"{with_and(words)}{place}" for place, words in by_place.items() if words)
     receivers: dict[str, list[NodeId]] = defaultdict(list)
     for sent in step.outputs_of("send"):
         if (step, sent["dst"], sent["msg"]) in delivered:

@@ -41,11 +41,12 @@ class Batches(Message):
 
 class Holder(Node):
     data: dict = durable({"x": [1]})
+    numbers: set = durable({1, 2})
 
     def on_start(self):
         if self.id == "a":
             self.send("b", Contents(self.data))
-            self.send("b", Batches((Batch(self.data["x"]), {1, 2})))
+            self.send("b", Batches((Batch(self.data["x"]), self.numbers)))
             self.data["x"].append(2)
 
     def on_contents(self, src, m):
@@ -105,4 +106,5 @@ def test_a_store_accepts_lists_and_dicts_as_values():
     cluster = Cluster(Raft.group(3), engine="sim")
     cluster.put("x", {"items": [1, 2]})
     assert cluster.get("x") == {"items": [1, 2]}
+    cluster.get("x")["items"].append(3)  # the caller gets its own copy
     assert check_linearizability(cluster.history, KeyValue()).valid
