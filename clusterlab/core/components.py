@@ -12,7 +12,6 @@ contains two Rafts.
 from __future__ import annotations
 
 import dataclasses
-import inspect
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache, partial, wraps
 from typing import Any, Literal, ParamSpec, TypeVar, cast
@@ -73,7 +72,7 @@ def component(
     Raises:
         DeclarationError: `node_class` is not a subclass of Node.
     """
-    if not (inspect.isclass(node_class) and hasattr(node_class, "_components")):
+    if not issubclass(type(node_class), type) or not hasattr(node_class, "_components"):
         raise DeclarationError(
             f"component({node_class!r}) needs a subclass of Node. Pass the class and its settings, "
             "as in `raft: Raft = component(Raft, heartbeat_ms=20)`."
