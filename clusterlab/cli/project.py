@@ -1,0 +1,233 @@
+"""The `clusterlab project` command and its subcommands."""
+
+from __future__ import annotations
+
+import argparse
+import threading
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from rich.console import Console
+from rich.markup import escape
+
+from clusterlab.cli.exit_codes import FAILED
+from clusterlab.core.errors import ScenarioError
+
+if TYPE_CHECKING:
+    from clusterlab.project.results import ProjectResult
+    from clusterlab.project.stage import ProjectTest
+
+SUMMARY = "build a replicated, sharded key-value store in ten stages"
+EFFORT_HELP = "run N times as many seeds and model states (default: 1)"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the subcommands and their arguments."""
+    actions = parser.add_subparsers(required=True, metavar="ACTION", dest="action")
+
+    def action(name: str, summary: str) -> argparse.ArgumentParser:
+        added = actions.add_parser(name, help=summary, description=f"{summary.capitalize()}.")
+        if name != "start":
+            added.add_argument(
+                "--folder", type=Path, default=Path(), help="the project's folder (default: here)"
+            )
+        return added
+
+    start = action("start", "create a folder with the handouts and the starter files")
+    start.add_argument(
+        "folder", nargs="?", type=Path, default=Path("my-store"), help="default: my-store"
+    )
+    test = action("test", "run the tests, and explain the first failure")
+    test.add_argument(
+        "stages",
+        nargs="*",
+        metavar="STAGE",
+        help="a stage such as 5, or one test such as 5/figure_8 (default: every stage, up to the "
+        "first one that fails)",
+    )
+    test.add_argument("--effort", type=int, default=1, metavar="N", help=EFFORT_HELP)
+    test.add_argument(
+        "--workers", type=int, metavar="N", help="how many tests run at once (default: one per CPU)"
+    )
+    action("status", "show your progress, based on the latest test results")
+    replay = action("replay", "run one seed of one test, and explain it if it fails")
+    replay.add_argument("test", metavar="TEST", help="a test, such as 5/figure_8")
+    replay.add_argument("--seed", type=int, default=0, help="the seed to run (default: 0)")
+    replay.add_argument("--effort", type=int, default=1, metavar="N", help=EFFORT_HELP)
+    live = action("live", "run a stage as real processes, and control it with curl")
+    live.add_argument("stage", type=int, metavar="STAGE", help="the number of the stage")
+    live.add_argument(
+        "--port", type=int, default=8765, help="the API's port on 127.0.0.1 (default: 8765)"
+    )
+    live.add_argument("--engine", choices=("live", "sim"), help="default: live, if Ray can run")
+    live.add_argument("--address", help="spread the servers over the Ray cluster at this address")
+
+
+def run(options: argparse.Namespace) -> int:
+    """Run the chosen subcommand."""
+    actions = {"start": _start, "test": _test, "status": _status, "replay": _replay, "live": _live}
+    return actions[options.action](options, Console(highlight=False, soft_wrap=True, emoji=False))
+
+
+def _start(options: argparse.Namespace, console: Console) -> int:
+    from clusterlab.project.folder import start_project
+
+    created = start_project(options.folder)
+    console.print(
+        f"Created {len(created)} files in {options.folder}. Existing files were left unchanged.\n"
+        "Change to that folder, read README.md, and then run: clusterlab project test 1",
+        markup=False,
+    )
+    return 0
+
+
+def _test(options: argparse.Namespace, console: Console) -> int:
+    from clusterlab.project.code import check_folder
+    from clusterlab.project.reports import failure_report
+    from clusterlab.project.runner import explained
+    from clusterlab.project.stages import STAGES, find_stage, find_tests
+
+    folder = check_folder(options.folder)
+    selections = [find_tests(name) for name in options.stages or [s.number for s in STAGES]]
+    failures: list[ProjectResult] = []
+    for tests in selections:
+        failures += [result for result in _test_stage(options, tests, console) if not result.passed]
+        if failures and not options.stages:
+            break
+    if not failures:
+        return 0
+    with console.status("Shrinking the first failure"):
+        result = explained(folder, failures[0], options.effort)
+    console.print(failure_report(options.folder, result, options.effort), markup=False)
+    handout = find_stage(result.test.partition("/")[0]).handout
+    console.print(f"For hints, see {options.folder / 'handouts' / handout}", markup=False)
+    return FAILED
+
+
+def _test_stage(
+    options: argparse.Namespace, tests: list[ProjectTest], console: Console
+) -> list[ProjectResult]:
+    """Run some tests of one stage with a progress bar, and save their results."""
+    from rich.progress import MofNCompleteColumn, Progress
+
+    from clusterlab.project.folder import fingerprint, save_results
+    from clusterlab.project.reports import borrowed_note
+    from clusterlab.project.runner import run_tests
+    from clusterlab.project.stages import find_stage
+
+    stage, code = find_stage(tests[0].stage), fingerprint(options.folder)
+    console.print(f"[bold]Stage {stage.number}: {stage.title}[/]")
+    results: list[ProjectResult] = []
+    columns = (*Progress.get_default_columns()[:2], MofNCompleteColumn())
+    bar = Progress(*columns, console=console, transient=True, disable=not console.is_terminal)
+    running = run_tests(options.folder, tests, effort=options.effort, workers=options.workers)
+    with bar, closing(running):
+        task = bar.add_task("Testing", total=len(tests))
+        for test, result in zip(tests, running, strict=True):
+            results.append(result)
+            verdict = "[green]pass[/]" if result.passed else "[bold red]FAIL[/]"
+            text = result.summary or result.message
+            text = text if len(text) <= 160 else f"{text[:157]}..."
+            console.print(f"  {verdict}  {test.name:<25} {escape(text)}")
+            bar.advance(task)
+            if result.blocks_stage:
+                break
+    save_results(options.folder, results, code)
+    skipped = len(tests) - len(results)
+    facts = [
+        f"{sum(result.passed for result in results)} of {len(tests)} tests passed",
+        f"{skipped} not run" if skipped else "",
+        f"{sum(result.points for result in results)} of {sum(t.points for t in tests)} points",
+        borrowed_note(results),
+    ]
+    console.print(f"  {', '.join(filter(None, facts))}\n")
+    return results
+
+
+def _status(options: argparse.Namespace, console: Console) -> int:
+    from rich.table import Table
+
+    from clusterlab.project.code import check_folder
+    from clusterlab.project.folder import fingerprint, load_results
+    from clusterlab.project.reports import borrowed_note
+    from clusterlab.project.stages import STAGES
+
+    folder = check_folder(options.folder)
+    saved, code = load_results(folder), fingerprint(folder)
+    table = Table("Stage", "Passed", "Points", "Notes", box=None)
+    unfinished, total = [], 0
+    for stage in STAGES:
+        rows = [saved[test.id] for test in stage.tests if test.id in saved]
+        results = [result for result, _ in rows]
+        passed, points = sum(r.passed for r in results), sum(r.points for r in results)
+        is_outdated = any(tested != code for _, tested in rows)
+        notes = ["edited since the test" if is_outdated else "", borrowed_note(results)]
+        table.add_row(
+            f"{stage.number:>2}  {stage.title}",
+            f"{passed} of {len(stage.tests)}",
+            f"{points} of {sum(test.points for test in stage.tests)}",
+            "; ".join(filter(None, notes)) if rows else "not tested yet",
+        )
+        total += points
+        unfinished += [stage] * (passed < len(stage.tests))
+    console.print(table, soft_wrap=False)
+    console.print(f"\n{total} of {sum(t.points for s in STAGES for t in s.tests)} points.")
+    if unfinished:
+        stage = unfinished[0]
+        console.print(
+            f"Next: read handouts/{stage.handout}, and run: clusterlab project test {stage.number}"
+        )
+    else:
+        console.print("All stages pass. To try out your database, run: clusterlab project live 10")
+    return 0
+
+
+def _replay(options: argparse.Namespace, console: Console) -> int:
+    from clusterlab.cli.validation import require_positive
+    from clusterlab.project.reports import failure_report
+    from clusterlab.project.runner import replay_seed
+    from clusterlab.project.stages import find_tests
+
+    require_positive("--effort", options.effort)
+    test, *others = find_tests(options.test)
+    if others:
+        raise ScenarioError(f"Name one test to replay, such as {test.id}.")
+    with console.status("Replaying"):
+        result = replay_seed(options.folder, test.id, options.seed, options.effort)
+    if result.passed:
+        console.print(f"{test.id} passes with seed {options.seed}.")
+        return 0
+    report = failure_report(options.folder, result, options.effort, printed_lines=2_000)
+    console.print(report, markup=False)
+    return FAILED
+
+
+def _live(options: argparse.Namespace, console: Console) -> int:
+    from clusterlab.project.http_api import Api
+    from clusterlab.project.live import project_cluster
+
+    settings = {"engine": options.engine, "address": options.address, "record": False}
+    with (
+        Api(options.stage, options.port) as api,
+        project_cluster(options.stage, options.folder, **settings) as cluster,
+    ):
+        api.cluster = cluster
+        if hasattr(cluster, "play"):  # a simulation doesn't advance by itself
+            cluster.play()
+        lines = [f"Stage {options.stage} is running. In another terminal, try:", *api.examples()]
+        console.print("\n  ".join(lines) + "\nPress Ctrl-C to stop.", markup=False)
+        threading.Thread(target=api.serve_forever, daemon=True).start()
+        shown = ""
+        try:
+            while True:
+                cluster.run(100)  # raises any error from a handler
+                states = ", ".join(f"{name} {api.describe(name)}" for name in cluster.servers)
+                if states != shown:
+                    shown = states
+                    console.print(f"{time.strftime('%X')}  {states}", markup=False)
+        except KeyboardInterrupt:
+            return 0
+        finally:
+            api.shutdown()

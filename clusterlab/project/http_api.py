@@ -1,0 +1,180 @@
+"""A small HTTP API for a running cluster, so that learners can use their store with curl.
+
+It listens on the loopback interface only, and it refuses requests that come from web pages.
+"""
+
+import json
+import queue
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import ClusterlabError, OperationUnknown, ScenarioError
+from clusterlab.core.names import check_name
+from clusterlab.core.node import Message, NodeId
+from clusterlab.core.spec import Get, Put
+from clusterlab.project.log_probe import Submit
+from clusterlab.project.operations import (
+    SHARDS,
+    AddServer,
+    Append,
+    MoveShard,
+    RemoveServer,
+    Transaction,
+)
+from clusterlab.project.systems import CLIENTS
+
+HOST = "127.0.0.1"
+BODY_BYTES_MAX = 100_000
+WAIT_MS = 5_000
+GROUPS = ("g1", "g2")
+
+_STORES = (1, 2, 6, 7, 8, 9, 10)
+_EXAMPLES = (
+    (_STORES, "curl -X PUT -d hello {url}/keys/a"),
+    (_STORES, "curl -d ' world' {url}/keys/a"),
+    (_STORES, "curl {url}/keys/a"),
+    ((4, 5), "curl -d hello {url}/commands"),
+    ((8,), "curl -X PUT {url}/members/n4"),
+    ((8,), "curl -X DELETE {url}/members/n1"),
+    ((9, 10), "curl -X PUT -d g1 {url}/shards/1"),
+    ((10,), """curl -d '[["append", "a", "!"], ["get", "b"]]' {url}/transaction"""),
+    (range(1, 11), "curl {url}/servers"),
+    (range(1, 11), "curl -X POST {url}/servers/{server}/kill"),
+    (range(1, 11), "curl -X POST {url}/servers/{server}/restart"),
+)
+
+
+class Api(ThreadingHTTPServer):
+    """The HTTP server for one stage's cluster. Port 0 picks a free port."""
+
+    def __init__(self, stage: int, port: int) -> None:
+        try:
+            super().__init__((HOST, port), _Handler)
+        except (OSError, OverflowError) as error:
+            raise ScenarioError(
+                f"Can't listen on {HOST}:{port} ({error}). Choose another port with --port."
+            ) from error
+        self.stage = stage
+        self.url = f"http://{HOST}:{self.server_port}"
+        self._idle_clients: queue.SimpleQueue[NodeId] = queue.SimpleQueue()
+        for name in CLIENTS:
+            self._idle_clients.put(name)
+
+    cluster: BaseCluster
+    """Set this before serving. The port is opened first, because a cluster is slow to start."""
+
+    def examples(self) -> list[str]:
+        """Return a curl command for each request that this stage supports."""
+        names = {"url": self.url, "server": self.cluster.servers[0]}
+        return [line.format(**names) for stages, line in _EXAMPLES if self.stage in stages]
+
+    def respond(self, method: str, path: list[str], body: str) -> tuple[HTTPStatus, Any]:
+        """Carry out a request, and return the status and the JSON content of the response."""
+        cluster = self.cluster
+        match method, path:
+            case "GET", ["servers"]:
+                return HTTPStatus.OK, {name: self.describe(name) for name in cluster.servers}
+            case "POST", ["servers", name, "kill" | "restart" as action]:
+                check_name(name, cluster.servers, "server")
+                (cluster.kill if action == "kill" else cluster.restart)(name)
+                return HTTPStatus.OK, {name: self.describe(name)}
+        operation = self._operation(method, path, body)
+        if operation is None:
+            return HTTPStatus.NOT_FOUND, {"error": "No such request.", "try": self.examples()}
+        client = self._idle_clients.get()
+        try:
+            return HTTPStatus.OK, {"result": cluster.invoke(client, operation, WAIT_MS)}
+        finally:
+            self._idle_clients.put(client)
+
+    def describe(self, name: NodeId) -> str:
+        """Return a server's role, or "crashed"."""
+        if self.cluster.health(name) == "dead":
+            return "crashed"
+        return str(self.cluster.status(name).get("role", "up"))
+
+    def _operation(self, method: str, path: list[str], body: str) -> Message | None:
+        match method, path:
+            case "GET", ["keys", key] if self.stage in _STORES:
+                return Get(key)
+            case "PUT" | "POST", ["keys", key] if self.stage in _STORES:
+                return Put(key, body) if method == "PUT" else Append(key, body)
+            case "POST", ["commands"] if self.stage in (4, 5):
+                return Submit(body)
+            case "PUT" | "DELETE", ["members", name] if self.stage == 8:
+                check_name(name, self.cluster.servers, "server")
+                return AddServer(name) if method == "PUT" else RemoveServer(name)
+            case "PUT", ["shards", shard] if self.stage >= 9:
+                check_name(shard, [str(number) for number in range(SHARDS)], "shard")
+                check_name(body, GROUPS, "group")
+                return MoveShard(int(shard), body)
+            case "POST", ["transaction"] if self.stage == 10:
+                return _transaction(body)
+        return None
+
+
+def _transaction(body: str) -> Transaction:
+    wrong = ScenarioError(
+        'Send a JSON list such as [["put", "a", "x"], ["append", "b", "y"], ["get", "c"]].'
+    )
+    try:
+        rows = json.loads(body)
+    except (ValueError, RecursionError):
+        raise wrong from None
+    operations: list[Get | Put | Append] = []
+    for row in rows if isinstance(rows, list) and rows else [None]:
+        match row:
+            case ["get", str(key)] if key.isprintable():
+                operations.append(Get(key))
+            case ["put" | "append" as verb, str(key), str(value)] if key.isprintable():
+                operations.append(Put(key, value) if verb == "put" else Append(key, value))
+            case _:
+                raise wrong
+    return Transaction(tuple(operations))
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: Api
+    timeout = 10
+
+    def do_GET(self) -> None:
+        """Handle a request of any method."""
+        try:
+            status, content = self._respond()
+        except OperationUnknown as error:
+            status, content = HTTPStatus.GATEWAY_TIMEOUT, {"error": str(error)}
+        except ScenarioError as error:
+            status, content = HTTPStatus.BAD_REQUEST, {"error": str(error)}
+        except ClusterlabError as error:
+            status, content = HTTPStatus.INTERNAL_SERVER_ERROR, {"error": str(error)}
+        body = f"{json.dumps(content, default=repr)}\n".encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815 - the base class chose these names
+
+    def _respond(self) -> tuple[HTTPStatus, Any]:
+        host = self.headers.get("Host", "").partition(":")[0]
+        if "Origin" in self.headers or host not in (HOST, "localhost"):
+            return HTTPStatus.FORBIDDEN, {"error": f"Use a program such as curl, with {HOST}."}
+        length = self.headers.get("Content-Length", "0")
+        if "Transfer-Encoding" in self.headers or not (length.isdecimal() and len(length) < 20):
+            return HTTPStatus.LENGTH_REQUIRED, {"error": "Send a valid Content-Length header."}
+        if int(length) > BODY_BYTES_MAX:
+            message = f"The body can have at most {BODY_BYTES_MAX:,} bytes."
+            return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, {"error": message}
+        try:
+            body = self.rfile.read(int(length)).decode()
+        except UnicodeDecodeError:
+            return HTTPStatus.BAD_REQUEST, {"error": "The body must be text in UTF-8."}
+        path = [unquote(part) for part in urlsplit(self.path).path.strip("/").split("/")]
+        return self.server.respond(self.command, path, body)
+
+    def log_message(self, *_: Any) -> None:
+        """Print nothing, because the terminal shows the cluster's events."""

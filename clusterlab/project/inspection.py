@@ -1,0 +1,62 @@
+"""Checks that precede every test: whose protocol code runs, and whether it is deterministic."""
+
+import sys
+from contextlib import suppress
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+from clusterlab.check.hygiene import check_hygiene
+from clusterlab.core.errors import PROTOCOLS, NodeError
+from clusterlab.core.node import Node
+from clusterlab.fuzz.monitored import BrokenError
+from clusterlab.project.provided import ProvidedRaft
+from clusterlab.project.results import Borrowed
+from clusterlab.project.run import ExpectationError, Run
+from clusterlab.project.systems import CLIENTS, System
+
+PROBE_MS = 450
+HYGIENE_STEPS = 40
+UTILITIES = (str(Path(PROTOCOLS, "calls.py")),)
+"""The files in `clusterlab.protocols` that are tools rather than solutions."""
+
+
+def borrowed_code(system: System) -> Borrowed:
+    """Run the cluster briefly, and report whether any of clusterlab's protocols handled an event.
+
+    Watching the calls finds subclasses, components and borrowed methods alike.
+    """
+    found: set[Borrowed] = set()
+
+    def watch(frame: FrameType, _event: str, _argument: Any) -> None:
+        file = frame.f_code.co_filename
+        if file.startswith(PROTOCOLS) and file not in UTILITIES:
+            node = frame.f_locals.get("self")
+            if isinstance(node, Node):
+                found.add("provided" if isinstance(node, ProvidedRaft) else "protocols")
+
+    before = sys.gettrace()
+    sys.settrace(watch)
+    try:
+        with suppress(NodeError, BrokenError, ExpectationError):  # the test itself reports these
+            run = Run(system, 0)
+            run.start_load()
+            run.sleep(PROBE_MS)
+    finally:
+        sys.settrace(before)
+    return "protocols" if "protocols" in found else "provided" if found else ""
+
+
+def nondeterminism(system: System) -> str:
+    """Describe a handler that would make the tests flaky. Return "" if none was found."""
+    operations = [(CLIENTS[0], operation) for operation in system.final_operations[:2]]
+    try:
+        findings = check_hygiene(
+            [*system.servers, *system.clients()],
+            operations=operations,
+            steps_max=HYGIENE_STEPS,
+            ignore=("dict order", "restart"),  # both are the same on every machine
+        )
+    except NodeError:
+        return ""  # the test itself reports this, with a counterexample
+    return str(findings[0]) if findings else ""

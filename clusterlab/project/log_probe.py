@@ -1,0 +1,125 @@
+"""Tests a `Replica` through `propose` and `apply`, in the way that a state machine would use it.
+
+`probed` subclasses the learner's class. The subclass passes commands from a test client to
+`propose`, and records each call of `apply` as a note that the properties below read.
+"""
+
+from typing import Any, TypeAlias
+
+from clusterlab.check.properties import Answer, Ghost, always, eventually
+from clusterlab.check.world import World
+from clusterlab.core.history import Invoke
+from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
+from clusterlab.project.client import ProjectClient
+
+APPLIES = "applies"
+RETRY_MS = 200
+
+
+class Submit(Message):
+    """Asks a replica to propose a command. It is also the operation of a `Submitter`."""
+
+    command: str
+
+
+class SubmitDone(Message):
+    """Tells a `Submitter` that the replica that accepted its command has applied it."""
+
+    command: str
+
+
+class SubmitAgain(Timer):
+    """Fires when a `Submitter` has waited too long."""
+
+
+class Submitter(ProjectClient):
+    """A client that submits each command to every replica until one of them has applied it."""
+
+    servers: tuple[NodeId, ...]
+
+    def begin(self, operation: Submit) -> None:
+        """Send the command to all replicas."""
+        self.broadcast(operation, self.servers)
+        self.set_timer(SubmitAgain(), RETRY_MS)
+
+    def on_submit_again(self, _: SubmitAgain) -> None:
+        """Retry the current command."""
+        self.begin(self.operation)
+
+    def on_submit_done(self, _: NodeId, m: SubmitDone) -> None:
+        """Finish, unless the reply is for an earlier command."""
+        if self.operation == Submit(m.command):
+            self.cancel_timer(SubmitAgain())
+            self.finish()
+
+
+def probed(replica: Any) -> Any:
+    """Return a subclass of the learner's `Replica` that the tests can drive and observe."""
+
+    class Replica(replica):  # type: ignore[misc]
+        commands_applied: int = volatile(0)
+        command_senders: dict[str, NodeId] = volatile({})
+
+        def on_message(self, src: NodeId, m: Message) -> None:
+            # The learner's own on_message may expect a field, such as `term`, in every message.
+            if isinstance(m, Submit):
+                self.command_senders[m.command] = src
+                if not self.propose(m.command):
+                    self.command_senders.pop(m.command, None)
+            elif isinstance(m, Invoke) and isinstance(m.operation, Submit):
+                self.propose(m.operation.command)
+            else:
+                super().on_message(src, m)
+
+        def apply(self, command: Any) -> None:
+            self.commands_applied += 1
+            text = command if isinstance(command, str) else (repr(command),)
+            self.note(APPLIES, (self.commands_applied, text))
+            if text in self.command_senders:
+                self.send(self.command_senders.pop(command), SubmitDone(command))
+
+    assert issubclass(Replica, Node)
+    return Replica
+
+
+Applied: TypeAlias = tuple[tuple[str, ...], str]
+"""The longest sequence of applied commands, and a description of the first disagreement."""
+
+
+def _record(applied: Applied, node: NodeId, name: str, data: Any) -> Applied:
+    commands, problem = applied
+    if name != APPLIES or problem:
+        return applied
+    number, command = data
+    if not isinstance(command, str):
+        return commands, (
+            f"{node} called apply({command[0]}), but nobody proposed that. Pass only the command, "
+            "and skip entries of your own such as no-ops"
+        )
+    if number > len(commands):
+        return (*commands, command), ""
+    if commands[number - 1] == command:
+        return applied
+    return commands, (
+        f"{node} applied {command!r} as command number {number} since it started, but command "
+        f"number {number} was {commands[number - 1]!r} when it was first applied"
+    )
+
+
+_APPLIED = Ghost(((), ""), _record)
+
+
+@always("SameCommandsInSameOrder", ghost=_APPLIED, reads=())
+def SAME_COMMANDS(world: World) -> Answer:  # noqa: N802 - a property is a constant
+    """After every start, each replica applies the same commands in the same order."""
+    return str(world.ghost[1]) or True
+
+
+@eventually("ReplicasCatchUp", ghost=_APPLIED, within_ms=10_000)
+def REPLICAS_CATCH_UP(world: World) -> Answer:  # noqa: N802 - a property is a constant
+    """Every running replica applies every command."""
+    total = len(world.ghost[0])
+    for node in world.having("commands_applied"):
+        if node.id in world.up and node.commands_applied < total:
+            return f"{node.id} has applied only {node.commands_applied} of {total} commands"
+    return True

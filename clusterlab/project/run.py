@@ -1,0 +1,260 @@
+"""`Run`, the simulated cluster that a scripted test controls."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from random import Random
+from typing import Any
+
+from clusterlab.check.invariants.replicas import with_replica_invariants
+from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Partition, Restart
+from clusterlab.core.history import Call
+from clusterlab.core.network import Network
+from clusterlab.core.node import Message, NodeId
+from clusterlab.core.replica import ReplicaState
+from clusterlab.core.trace import TraceEvent
+from clusterlab.fuzz.monitored import MonitoredSimulation, Watch
+from clusterlab.project.sizes import size_of
+from clusterlab.project.systems import System
+from clusterlab.sim.host import Host
+
+ELECTION_MS = 3_000
+"""How long a connected majority may take to elect a leader."""
+OPERATION_MS = 10_000
+"""How long an operation may take while the servers that it needs are up and connected."""
+STEPS_MAX = 100_000
+POLL_MS = 10
+
+
+class ExpectationError(Exception):
+    """The cluster didn't do what the test expects. The message is one sentence for the learner."""
+
+
+class _BoundedSimulation(MonitoredSimulation):
+    """A simulation that gives up on a flood of messages, or on a timer that keeps firing."""
+
+    steps = 0
+
+    def _run(self, host: Host, src: NodeId | None, m: Message | None, cause: int | None) -> None:
+        self.steps += 1
+        if self.steps > STEPS_MAX:
+            raise ExpectationError(
+                f"The cluster handled {STEPS_MAX:,} events in {self.now_ms:,.0f} ms, most recently "
+                f"a {type(m).__name__} at {host.id}. Look for a timer with a tiny delay, or for "
+                "messages that keep triggering each other."
+            )
+        super()._run(host, src, m, cause)
+
+
+class Run:
+    """One seed of a scripted test. The safety properties are checked after every step."""
+
+    def __init__(self, system: System, seed: int, network: Network | None = None) -> None:
+        self.system = system
+        self.random = Random(f"script {seed}")
+        self.nodes = [*system.servers, *system.clients()]
+        self.properties = with_replica_invariants(system.properties, self.nodes)
+        self.groups = dict(system.groups)
+        """The current members of each group."""
+        self.sim = _BoundedSimulation(system.servers, seed=seed, network=network)
+        for client in self.nodes[len(system.servers) :]:
+            self.sim.add_client(client)
+        self.servers, self.clients = self.sim.servers, self.sim.clients
+        self.diary: list[tuple[float, str]] = []
+        """What the test did and when, for the report of a failure."""
+        self.measurements: dict[str, tuple[float, float]] = {}
+        """The measured value and the limit of each budget."""
+        self._calls: dict[NodeId, Call] = {}
+        self._loaded: Sequence[NodeId] = ()
+        self._operations: Iterator[Message] = (
+            system.workload(Random(f"workload {seed}")) if system.workload else iter(())
+        )
+        self.sim.watch = Watch(self.sim, self.properties)
+
+    # --- Expectations ---
+
+    def expect(self, condition: object, otherwise: str) -> None:
+        """Fail the test with the sentence `otherwise` unless the condition is true."""
+        if not condition:
+            raise ExpectationError(otherwise)
+
+    def budget(self, what: str, used: float, limit: float) -> None:
+        """Record a measurement, and fail the test if it exceeds the limit."""
+        self.measurements[what] = max((used, limit), self.measurements.get(what, (0, limit)))
+        self.expect(used <= limit, f"Over budget: {used:,.0f} {what}, but the limit is {limit:,}.")
+
+    # --- Time ---
+
+    def within(self, limit_ms: float, condition: Callable[[], object]) -> bool:
+        """Run until the condition is true, and return whether that happened in time.
+
+        The condition is checked after every event, so a fault can follow it immediately.
+        """
+        end_ms = self.sim.now_ms + limit_ms
+        while not condition():
+            if self.sim.now_ms >= end_ms:
+                return False
+            self._keep_clients_busy()
+            self.sim.advance_until(lambda: bool(condition()), min(end_ms, self.sim.now_ms + POLL_MS))
+        return True
+
+    def sleep(self, ms: float) -> None:
+        """Let time pass."""
+        self.within(ms, lambda: False)
+
+    # --- Replicas ---
+
+    def state(self, server: NodeId) -> ReplicaState:
+        """Return a running server's `replica_state()`."""
+        state = self.sim._hosts[server].node.replica_state()
+        if state is None:
+            raise ExpectationError(f"{server}'s replica_state returned None.")
+        return state
+
+    def up(self, among: Iterable[NodeId]) -> list[NodeId]:
+        """Return those of the servers that haven't crashed."""
+        return [name for name in among if self.sim._hosts[name].alive]
+
+    def leaders(self, among: Iterable[NodeId]) -> list[NodeId]:
+        """Return the running servers that claim to be the leader."""
+        return [name for name in self.up(among) if self.state(name).role == "leader"]
+
+    def leader(self, among: Sequence[NodeId] | None = None, limit_ms: float = ELECTION_MS) -> NodeId:
+        """Wait for a leader among some servers, and return the one with the highest epoch."""
+        names = self.groups[""] if among is None else among
+        self.expect(
+            self.within(limit_ms, lambda: self.leaders(names)),
+            f"{', '.join(self.up(names))} are up, connected and a majority, but none of them "
+            f"became the leader within {limit_ms:,} ms.",
+        )
+        return max(self.leaders(names), key=lambda name: self.state(name).epoch)
+
+    def others(self, *names: NodeId, group: str = "") -> list[NodeId]:
+        """Return the members of a group, except for the given ones."""
+        return [name for name in self.groups[group] if name not in names]
+
+    # --- Clients ---
+
+    def submit(self, client: NodeId, operation: Message) -> Call:
+        """Start an operation without waiting for its result."""
+        self.record(f"{client} starts {_brief(operation)}")
+        return self._submit(client, operation)
+
+    def _submit(self, client: NodeId, operation: Message) -> Call:
+        self._calls[client] = call = self.sim._submit(client, operation)
+        return call
+
+    def is_idle(self, client: NodeId) -> bool:
+        """Whether a client has finished its latest operation."""
+        return client not in self._calls or self._calls[client].answer is not None
+
+    def wait_for(self, client: NodeId, limit_ms: float = OPERATION_MS) -> None:
+        """Wait until a client has finished its latest operation."""
+        if not self.within(limit_ms, lambda: self.is_idle(client)):
+            raise ExpectationError(
+                f"{client}'s {_brief(self._calls[client].operation)} got no result within "
+                f"{limit_ms:,} ms, although the servers that it needs were up and reachable."
+            )
+
+    def call(self, operation: Message, client: NodeId = "c1") -> Any:
+        """Run an operation and return its result, which is checked at the end of the run."""
+        self.wait_for(client)
+        call = self.submit(client, operation)
+        self.wait_for(client)
+        assert call.answer is not None
+        return call.answer.value
+
+    def work(self, operations: int, client: NodeId = "c1") -> None:
+        """Run some operations of the workload, one after another."""
+        self.wait_for(client)
+        self.record(f"{client} runs {operations} operations")
+        for _ in range(operations):
+            self._submit(client, next(self._operations))
+            self.wait_for(client)
+
+    def start_load(self, clients: Sequence[NodeId] | None = None) -> None:
+        """Keep clients busy with the workload from now on. By default, all clients take part."""
+        self._loaded = self.clients if clients is None else clients
+        if self._loaded:
+            self.record(f"{', '.join(self._loaded)} start running operations continuously")
+
+    def stop_load(self) -> None:
+        """Stop the workload, and wait for the operations that are in progress."""
+        self._loaded = ()
+        for client in self.up(self.clients):
+            self.wait_for(client)
+
+    def _keep_clients_busy(self) -> None:
+        for client in self._loaded:
+            if self.is_idle(client) and self.random.random() < 0.5:
+                self._submit(client, next(self._operations))
+
+    def finish(self) -> None:
+        """End all faults, and check that the cluster recovers and still has its data."""
+        self.heal()
+        self.restart(*(name for members in self.groups.values() for name in members))
+        self.stop_load()
+        for operation in self.system.final_operations:
+            self.call(operation, self.up(self.clients)[0])
+
+    # --- Faults ---
+
+    def record(self, action: str) -> None:
+        """Add a line to the diary."""
+        self.diary.append((self.sim.now_ms, action))
+
+    def inject(self, fault: Fault, description: str) -> None:
+        """Inject a fault, and record it if it had an effect."""
+        if self.sim.apply(fault):
+            self.record(description)
+
+    def crash(self, *names: NodeId) -> None:
+        """Crash nodes."""
+        for name in names:
+            self.inject(Kill(name), f"{name} crashes")
+            self._calls.pop(name, None)  # a crashed client never reports a result
+
+    def restart(self, *names: NodeId) -> None:
+        """Restart those of the servers that have crashed."""
+        for name in names:
+            if self.sim._hosts[name].crash_after is not None:
+                self.crash(name)  # it was about to crash in its next step
+            self.inject(Restart(name), f"{name} restarts")
+
+    def isolate(self, name: NodeId) -> None:
+        """Block all messages to and from a node, including those in flight."""
+        self.inject(Isolate(name), f"{name} is isolated")
+
+    def partition(self, side: Sequence[NodeId], *, with_rest: Sequence[NodeId] = ()) -> None:
+        """Separate `side` from the other servers and `with_rest`. Other clients reach everyone."""
+        rest = (*(name for name in self.servers if name not in side), *with_rest)
+        description = f"the network splits into {', '.join(side)} | {', '.join(rest)}"
+        self.inject(Partition((tuple(side), rest)), description)
+
+    def heal(self) -> None:
+        """End all partitions, and release any delayed messages."""
+        if self.sim._switch.faults or self.sim._parked:
+            self.inject(Heal(), "the network heals")
+
+    # --- Measurements ---
+
+    def mark(self) -> int:
+        """Return the current position in the trace, for `events_since` and `traffic_since`."""
+        return len(self.sim.trace)
+
+    def events_since(self, mark: int, kind: str) -> list[TraceEvent]:
+        """Return the events of one kind that followed a mark."""
+        return [event for event in self.sim.trace.events[mark:] if event.kind == kind]
+
+    def traffic_since(self, mark: int, senders: Iterable[NodeId] | None = None) -> tuple[int, int]:
+        """Return the number of messages and bytes that some nodes sent. The default is all nodes."""
+        names = {*(self.servers + self.clients if senders is None else senders)}
+        sent = [event.data["msg"] for event in self.events_since(mark, "send") if event.node in names]
+        return len(sent), sum(map(size_of, sent))
+
+    def disk_bytes(self, server: NodeId) -> int:
+        """Return the size of a server's durable fields."""
+        return size_of(list(self.sim._hosts[server].read().values()))
+
+
+def _brief(operation: Message) -> str:
+    text = repr(operation)
+    return text if len(text) <= 160 else f"{text[:60]}...)"

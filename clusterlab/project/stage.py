@@ -1,0 +1,131 @@
+"""Stages and their three kinds of tests: scripted scenarios, fuzzing and model checking."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, TypeAlias
+
+from clusterlab.core.network import Network
+from clusterlab.project.run import Run
+from clusterlab.project.systems import Builder
+
+Script: TypeAlias = Callable[[Run], None]
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProjectTest:
+    """What all kinds of tests have in common."""
+
+    stage: int
+    name: str
+    description: str
+    system: Builder
+    points: int
+    seeds: int = 1
+    """How many seeds the test runs by default."""
+
+    @property
+    def id(self) -> str:
+        """The name by which commands refer to the test, such as "5/figure_8"."""
+        return f"{self.stage}/{self.name}"
+
+
+@dataclass(frozen=True, kw_only=True)
+class ScriptedTest(ProjectTest):
+    """A scenario that a function plays against the cluster."""
+
+    script: Script
+    network: Network | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class FuzzTest(ProjectTest):
+    """Random faults from the fuzzer, under load."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ModelTest(ProjectTest):
+    """A bounded model check."""
+
+    bounds: Mapping[str, Any]
+    """Arguments for `explore`."""
+
+
+@dataclass
+class Stage:
+    """One stage of the project.
+
+    Args:
+        number: The position of the stage, from 1.
+        slug: The stage's name in the handout's file name.
+        title: The stage's name in reports.
+        system: The cluster that the stage's tests use by default, and that runs live.
+        builds_on_log: Whether the learner's work in this stage lies outside the log, so that it
+            earns points even on top of the provided `Replica`.
+    """
+
+    number: int
+    slug: str
+    title: str
+    system: Builder
+    builds_on_log: bool = False
+    tests: list[ProjectTest] = field(default_factory=list)
+
+    @property
+    def handout(self) -> str:
+        """The name of the handout's file."""
+        return f"{self.number:02}-{self.slug}.md"
+
+    def scripted(
+        self,
+        system: Builder | None = None,
+        *,
+        seeds: int = 5,
+        points: int = 1,
+        network: Network | None = None,
+    ) -> Callable[[Script], Script]:
+        """Return a decorator that adds a scripted test. The docstring goes into the handout."""
+
+        def add(script: Script) -> Script:
+            test = ScriptedTest(
+                stage=self.number,
+                name=script.__name__,
+                description=" ".join((inspect.getdoc(script) or "").split()),
+                system=system or self.system,
+                points=points,
+                seeds=seeds,
+                script=script,
+                network=network,
+            )
+            self.tests.append(test)
+            return script
+
+        return add
+
+    def fuzzed(self, system: Builder | None = None, *, seeds: int, name: str = "fuzz") -> None:
+        """Add a test with random faults."""
+        description = (
+            "Random crashes, pauses, partitions, clock skew and message faults for 3 s. After they "
+            "stop, the cluster must recover within 10 s."
+        )
+        test = FuzzTest(
+            stage=self.number,
+            name=name,
+            description=description,
+            system=system or self.system,
+            points=2,
+            seeds=seeds,
+        )
+        self.tests.append(test)
+
+    def model_checked(self, description: str, **bounds: Any) -> None:
+        """Add a bounded model check."""
+        test = ModelTest(
+            stage=self.number,
+            name="model_check",
+            description=description,
+            system=self.system,
+            points=1,
+            bounds=bounds,
+        )
+        self.tests.append(test)

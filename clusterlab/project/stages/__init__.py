@@ -1,0 +1,41 @@
+"""The ten stages and their tests."""
+
+from clusterlab.core.errors import UnknownName
+from clusterlab.core.names import check_name
+from clusterlab.project.stage import ProjectTest, Stage
+from clusterlab.project.stages import election, key_value, log, shards, single_server
+
+STAGES: tuple[Stage, ...] = (
+    single_server.RETRIES,
+    single_server.DURABILITY,
+    election.ELECTION,
+    log.REPLICATION,
+    log.RECOVERY,
+    key_value.KEY_VALUE,
+    key_value.SNAPSHOTS,
+    key_value.READS_AND_MEMBERSHIP,
+    shards.SHARDING,
+    shards.TRANSACTIONS,
+)
+
+
+def find_stage(number: int | str) -> Stage:
+    """Return the stage with this number, or raise UnknownName."""
+    for stage in STAGES:
+        if str(stage.number) == str(number).lstrip("0"):
+            return stage
+    raise UnknownName(f"There is no stage {number!r}. Use a number from 1 to {len(STAGES)}.")
+
+
+def find_tests(selection: int | str) -> list[ProjectTest]:
+    """Return the tests of a stage such as "5", or the single test such as "5/figure_8"."""
+    number, _, name = str(selection).partition("/")
+    stage = find_stage(number)
+    if name:
+        check_name(name, [test.name for test in stage.tests], f"test in stage {stage.number}")
+    return [test for test in stage.tests if name in ("", test.name)]
+
+
+def project_tests() -> list[str]:
+    """Return the names of all tests of the term project, such as "5/figure_8", in order."""
+    return [test.id for stage in STAGES for test in stage.tests]

@@ -1,0 +1,156 @@
+"""The subprocess that imports the learner's code and runs one test.
+
+It reads a `Job` as JSON from stdin, and writes a `ProjectResult` to a file in its working
+directory. Its limits guard against accidents, not attacks (see `clusterlab.exercises.limits`).
+"""
+
+import io
+import json
+import signal
+import sys
+import time
+import traceback
+from collections import deque
+from contextlib import redirect_stdout
+from dataclasses import asdict
+from pathlib import Path
+from types import FrameType
+
+from clusterlab.core.errors import ClusterlabError, is_own, where_raised
+from clusterlab.exercises import limits
+from clusterlab.exercises.state_outside_nodes import SharedState
+from clusterlab.project.code import Code, ContractError
+from clusterlab.project.inspection import borrowed_code, nondeterminism
+from clusterlab.project.results import ProjectResult
+from clusterlab.project.runner import RESULT_FILE, Job
+from clusterlab.project.seeds import Outcome, run_seed
+from clusterlab.project.stage import ModelTest, ProjectTest
+from clusterlab.project.stages import find_stage, find_tests
+
+IMPORT_CPU_S = 5
+SEED_CPU_S = 60
+"""The CPU time limit for one seed. The reference solution needs less than a tenth of it."""
+PRINTED_LINES = 2_000
+
+
+class _TooSlowError(BaseException):
+    """Raised by the CPU timer. The learner's `except Exception` doesn't catch it."""
+
+
+class _LastLines(io.TextIOBase):
+    """Keeps the end of the printed output, which is closest to the failure."""
+
+    def __init__(self) -> None:
+        self.pieces: deque[str] = deque(maxlen=10 * PRINTED_LINES)
+
+    def write(self, text: str) -> int:
+        self.pieces.append(text[: limits.LETTERS_MAX])
+        return len(text)
+
+    def lines(self) -> list[str]:
+        return "".join(self.pieces).splitlines()[-PRINTED_LINES:]
+
+
+def _limit_cpu(seconds: float, message: str) -> None:
+    """Interrupt the code after this much more CPU time."""
+
+    def interrupt(_: int, frame: FrameType | None) -> None:
+        own = [entry for entry in traceback.extract_stack(frame) if is_own(entry.filename)]
+        where = f" It was in {Path(own[-1].filename).name}, line {own[-1].lineno}." if own else ""
+        raise _TooSlowError(message + where)
+
+    signal.signal(signal.SIGVTALRM, interrupt)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
+
+
+def _run_seeds(job: Job, test: ProjectTest, result: ProjectResult, output: _LastLines) -> None:
+    """Run the test, and record what happened in `result`."""
+    _limit_cpu(IMPORT_CPU_S, "Importing your code doesn't finish. Look for an infinite loop.")
+    system = test.system(Code(job.folder))
+    too_slow = (
+        f"One run took more than {SEED_CPU_S} s of CPU time. Look for an infinite loop, a timer "
+        "with a tiny delay, or messages that keep triggering each other."
+    )
+    _limit_cpu(SEED_CPU_S, too_slow)
+    shared = [SharedState(type(node)) for node in (system.servers[0], *system.clients()[:1])]
+    result.borrowed = borrowed_code(system)
+    result.message = nondeterminism(system)
+    outcomes: list[Outcome] = []
+    for seed in () if result.message else job.seeds:
+        _limit_cpu(SEED_CPU_S * (job.effort if isinstance(test, ModelTest) else 1), too_slow)
+        output.pieces.clear()
+        result.seed = seed
+        outcome = run_seed(test, system, seed, job.effort)
+        if outcome.failure:
+            result.message, result.printed = outcome.failure, output.lines()
+            if job.explain and outcome.explain is not None:
+                _limit_cpu(SEED_CPU_S, f"{outcome.failure} Shrinking this failure took too long.")
+                result.explanation, trace = outcome.explain()
+                _save_replay(trace)
+            break
+        outcomes.append(outcome)
+    result.message = next(filter(None, (state.told() for state in shared)), result.message)
+    if not result.message:
+        result.passed, result.seed, result.summary = True, None, _summary(outcomes)
+
+
+def _save_replay(trace: object) -> None:
+    from clusterlab.views import save_html  # noqa: PLC0415 - only a replay needs the views
+
+    save_html(trace, "replay.html")  # type: ignore[arg-type]
+
+
+def _summary(outcomes: list[Outcome]) -> str:
+    parts = [outcomes[0].summary or f"{len(outcomes)} seed{'s' * (len(outcomes) > 1)}"]
+    if operations := sum(outcome.operations for outcome in outcomes):
+        parts.append(f"{operations:,} operation{'s' * (operations > 1)}")
+    for what in outcomes[0].measurements:
+        used, limit = max(outcome.measurements[what] for outcome in outcomes)
+        parts.append(f"{used:,.0f} {what} (limit {limit:,})")
+    return ", ".join(parts)
+
+
+def run_job(job: Job) -> ProjectResult:
+    """Run a test in this process, and turn every problem with the learner's code into a result."""
+    (test,) = find_tests(job.test)
+    result = ProjectResult(test.id, passed=False, points=0, points_max=test.points)
+    output = _LastLines()
+    try:
+        with redirect_stdout(output):  # type: ignore[type-var]
+            _run_seeds(job, test, result, output)
+    except (ContractError, _TooSlowError) as error:
+        result.message, result.blocks_stage = str(error), True
+    except limits.EndlessError as error:
+        result.message = f"A handler never returns. Look for an infinite loop in {error}"
+        result.blocks_stage = True
+    except MemoryError:
+        result.message = "Your code ran out of memory. Look for something that grows without limit."
+    except ClusterlabError as error:
+        result.message = str(error)
+    except Exception as error:  # noqa: BLE001 - such as an error in the learner's replica_state
+        where = where_raised(error)
+        culprit = "Your code" if where else "The test"
+        result.message = f"{culprit} raised {type(error).__name__} ({error}){where}."
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    is_own_work = not result.borrowed or (
+        result.borrowed == "provided" and find_stage(test.stage).builds_on_log
+    )
+    result.points = test.points if result.passed and is_own_work else 0
+    return result
+
+
+def main() -> None:
+    """Run the job from stdin."""
+    job = Job(**json.load(sys.stdin))
+    limits.set_limits(limits.MEMORY_MIB, job.cpu_s_max, FSIZE=limits.FILE_MIB << 20)
+    limits.forbid_side_effects(Path.cwd())
+    limits.watch_for_endless_handlers(awake=True)
+    result = run_job(job)
+    limits.stop_watching()
+    result.cpu_s = round(time.process_time(), 2)
+    Path(RESULT_FILE).write_text(json.dumps(asdict(result)), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
