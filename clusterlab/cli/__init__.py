@@ -32,6 +32,7 @@ _NAMES = (
     "run",
     "experiments",
     "check",
+    "project",
     "debug",
     "judge",
     "maelstrom",

@@ -15,7 +15,7 @@ from clusterlab.core.errors import ClusterlabError, OperationUnknown, ScenarioEr
 from clusterlab.core.names import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.project.log_probe import Submit
+from clusterlab.project.operations import Submit
 from clusterlab.project.operations import (
     SHARDS,
     AddServer,

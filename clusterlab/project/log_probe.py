@@ -11,15 +11,10 @@ from clusterlab.check.world import World
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.project.client import ProjectClient
+from clusterlab.project.operations import Submit
 
 APPLIES = "applies"
 RETRY_MS = 200
-
-
-class Submit(Message):
-    """Asks a replica to propose a command. It is also the operation of a `Submitter`."""
-
-    command: str
 
 
 class SubmitDone(Message):

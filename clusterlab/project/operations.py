@@ -27,6 +27,12 @@ class Transaction(Message):
     operations: tuple[Get | Put | Append, ...]
 
 
+class Submit(Message):
+    """Add a command to the log of stages 4 and 5, and wait until it is applied. Returns None."""
+
+    command: str
+
+
 class AddServer(Administration):
     """Make `server` a member of the cluster. Returns None."""
 

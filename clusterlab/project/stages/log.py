@@ -5,7 +5,8 @@ from functools import partial
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.project import nemeses
-from clusterlab.project.log_probe import APPLIES, Submit
+from clusterlab.project.log_probe import APPLIES
+from clusterlab.project.operations import Submit
 from clusterlab.project.nemeses import LOSSY, UNRELIABLE
 from clusterlab.project.run import ELECTION_MS, OPERATION_MS, Run
 from clusterlab.project.stage import Stage
