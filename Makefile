@@ -5,7 +5,7 @@ SHELL := /bin/bash
 # Allow bytecode caching. Tests and live clusters start hundreds of processes that import the same modules.
 unexport PYTHONDONTWRITEBYTECODE
 # macOS ships a make that is too old for .SHELLFLAGS, so recipes with a pipe set pipefail themselves.
-.PHONY: help setup lab test thorough pythons check scripts golden labs stray pictures answers zoo storms experiments theory bench site binder class machines grades kept publishing lock clean
+.PHONY: help setup lab test thorough pythons check scripts golden labs stray pictures answers zoo project storms experiments theory bench site binder class machines grades kept publishing lock clean
 
 BIN := .venv/bin
 PY := $(BIN)/python
@@ -68,6 +68,9 @@ answers: setup  ## test the exercises with hundreds of correct and incorrect ans
 
 zoo: setup  ## check that every planted bug is found (ARGS="R1 R2" selects some; ARGS="--traces FOLDER" saves the counterexamples)
 	@$(PY) -m clusterlab._authoring.zoo $(ARGS)
+
+project: setup  ## run the term project's tests on the reference solution (ARGS="5 --effort 10" selects a stage and tries harder)
+	@$(BIN)/clusterlab project test --folder solutions/project $(ARGS)
 
 storms: setup  ## fuzz every protocol for a minute (an hour in total), and report which features met which faults
 	@failed=""; for name in $$($(PY) -c 'from clusterlab.fuzz.targets import TARGETS; print(*TARGETS)'); do \

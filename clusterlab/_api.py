@@ -25,6 +25,8 @@ PUBLIC_MODULES = (
     "clusterlab.experiments.explorables",
     "clusterlab.experiments.raft.worlds",
     "clusterlab.exercises",
+    "clusterlab.project",
+    "clusterlab.project.provided",
     "clusterlab.interviews.incidents",
     *(protocol.name for protocol in _PROTOCOLS),
 )

@@ -19,7 +19,7 @@ from website.tools import install_tools
 
 SPHINX = HERE / "sphinx"
 SECTIONS = {
-    "Get started": ("install", "tutorial"),
+    "Get started": ("install", "tutorial", "project"),
     "Guides": (
         "protocol",
         "own-store",

@@ -56,6 +56,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     replay.add_argument("test", metavar="TEST", help="a test, such as 5/figure_8")
     replay.add_argument("--seed", type=int, default=0, help="the seed to run (default: 0)")
     replay.add_argument("--effort", type=int, default=1, metavar="N", help=EFFORT_HELP)
+    replay.add_argument(
+        "--step", type=int, metavar="N", help="replay step N of the report in the debugger"
+    )
     live = action("live", "run a stage as real processes, and control it with curl")
     live.add_argument("stage", type=int, metavar="STAGE", help="the number of the stage")
     live.add_argument(
@@ -99,8 +102,8 @@ def _test(options: argparse.Namespace, console: Console) -> int:
     if not failures:
         return 0
     with console.status("Shrinking the first failure"):
-        result = explained(folder, failures[0], options.effort)
-    console.print(failure_report(options.folder, result, options.effort), markup=False)
+        result = explained(folder, failures[0])
+    console.print(failure_report(options.folder, result), markup=False)
     handout = find_stage(result.test.partition("/")[0]).handout
     console.print(f"For hints, see {options.folder / 'handouts' / handout}", markup=False)
     return FAILED
@@ -194,13 +197,31 @@ def _replay(options: argparse.Namespace, console: Console) -> int:
     test, *others = find_tests(options.test)
     if others:
         raise ScenarioError(f"Name one test to replay, such as {test.id}.")
+    if options.step is not None:
+        return _debug(options, test, console)
     with console.status("Replaying"):
         result = replay_seed(options.folder, test.id, options.seed, options.effort)
     if result.passed:
         console.print(f"{test.id} passes with seed {options.seed}.")
         return 0
-    report = failure_report(options.folder, result, options.effort, printed_lines=2_000)
+    report = failure_report(options.folder, result, printed_lines=2_000)
     console.print(report, markup=False)
+    return FAILED
+
+
+def _debug(options: argparse.Namespace, test: ProjectTest, console: Console) -> int:
+    """Run one step under pdb. The debugger needs the terminal, so this uses no subprocess."""
+    from clusterlab.project.code import Code
+    from clusterlab.project.seeds import run_seed
+    from clusterlab.replay.story import trigger
+
+    outcome = run_seed(test, test.system(Code(options.folder)), options.seed, options.effort)
+    diagnosis = outcome.explain() if outcome.explain else None
+    if diagnosis is None or not diagnosis.steps:
+        raise ScenarioError(f"Seed {options.seed} has no steps to debug. Replay it without --step.")
+    step = diagnosis.step(options.step)
+    console.print(f"Step {step.number}: {trigger(step.event)}.", markup=False)
+    step.debug()
     return FAILED
 
 

@@ -12,6 +12,8 @@ from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.core.errors import is_own
 from clusterlab.core.faults import Schedule
 from clusterlab.core.history import History
+from clusterlab.core.node import Node
+from clusterlab.core.spec import Spec
 from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, Minimal, shortest
 from clusterlab.fuzz.reduction import Say
 from clusterlab.fuzz.rerun import retold
@@ -75,9 +77,16 @@ def diagnose_shrunk(
             small.trace, nodes, summary_of(name, explanation), small.end_ms, faults
         )
         return replace(found, command=command)
+    return replace(diagnose_minimal(small, nodes, trial.spec, run.seed), command=command)
+
+
+def diagnose_minimal(
+    small: Minimal, nodes: Sequence[Node], spec: Spec | None, seed: int
+) -> Diagnosis:
+    """Explain a shrunk safety violation, which need not come from a `Trial`."""
     explanation, wrong_return = small.explanation, None
-    if small.property == LINEARIZABLE and trial.spec is not None:
-        verdict = check_linearizability(History.of(small.trace), trial.spec)
+    if small.property == LINEARIZABLE and spec is not None:
+        verdict = check_linearizability(History.of(small.trace), spec)
         if (misfit := verdict.misfit) is not None:
             wrong_return = misfit.return_seq
             explanation = (
@@ -87,11 +96,10 @@ def diagnose_shrunk(
     limit = ", until the limit was reached" if small.cut_short else ""
     title = (
         f"Counterexample ({count_of(len(small.path), 'step')}, shrunk from {small.of:,} in seed "
-        f"{run.seed}{limit}; messages that never arrive are not shown)"
+        f"{seed}{limit}; messages that never arrive are not shown)"
     )
     summary = summary_of(small.property, explanation)
-    found = diagnose_trace(small.trace, nodes, summary, title=title, wrong_return=wrong_return)
-    return replace(found, command=command)
+    return diagnose_trace(small.trace, nodes, summary, title=title, wrong_return=wrong_return)
 
 
 def _fault_lines(schedule: Schedule) -> Iterator[str]:

@@ -3,7 +3,7 @@
 import dataclasses
 import sys
 import traceback
-from importlib import import_module
+from importlib import import_module, invalidate_caches
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -23,6 +23,9 @@ _DECLARATIONS = {
     "groups": "groups: dict[str, tuple[str, ...]]",
     "max_log_entries": "max_log_entries: int | None = None",
 }
+
+_imported: list[str] = []
+"""The names of the modules of the project that was loaded last."""
 
 
 class ContractError(ScenarioError):
@@ -45,9 +48,9 @@ class Code:
 
     def __init__(self, folder: str | Path) -> None:
         self.folder = check_folder(folder)
-        for module in self.modules():  # a notebook loads the code again after every edit
-            del sys.modules[module.__name__]
-        sys.modules.pop(MODULE, None)
+        for name in (*_imported, MODULE):  # a notebook loads the code again after every edit
+            sys.modules.pop(name, None)
+        invalidate_caches()
         sys.path.insert(0, str(self.folder))
         # Cached bytecode would hide an edit that keeps the file's size and its time in seconds.
         wrote_bytecode, sys.dont_write_bytecode = sys.dont_write_bytecode, True
@@ -64,6 +67,7 @@ class Code:
         finally:
             sys.dont_write_bytecode = wrote_bytecode
             sys.path.remove(str(self.folder))
+            _imported[:] = [module.__name__ for module in self.modules()]
 
     def _describe(self, error: BaseException) -> str:
         files = [Path(frame.filename) for frame in traceback.extract_tb(error.__traceback__)]
@@ -76,9 +80,11 @@ class Code:
         """Return the imported modules that belong to the project."""
         found = []
         for name, module in list(sys.modules.items()):
-            file = vars(module).get("__file__") if isinstance(module, ModuleType) else None
+            file = getattr(module, "__dict__", {}).get("__file__")
             top = self.folder / name.partition(".")[0]
-            if file and (Path(file) == top.with_suffix(".py") or top in Path(file).parents):
+            if isinstance(file, str) and (
+                Path(file) == top.with_suffix(".py") or top in Path(file).parents
+            ):
                 found.append(module)
         return found
 
@@ -108,16 +114,16 @@ class Code:
                     f"The tests pass `{setting}` to {name}, which has no such setting. Add the "
                     f"line `{_DECLARATIONS[setting]}` to the class."
                 )
-        for field in dataclasses.fields(found):  # type: ignore[arg-type]
+        for field in dataclasses.fields(found):
             is_required = field.init and field.default is field.default_factory
             if is_required and field.name not in ("id", *settings):
                 raise ContractError(
                     f"{name} has the setting `{field.name}`, which this test doesn't pass. Give it "
-                    "a default, or declare it with `volatile(...)` or `durable(...)` if it is state."
+                    "a default. If it is state, declare it with `volatile(...)` or `durable(...)`."
                 )
         for method in methods:
             if getattr(found, method, None) in (None, getattr(base, method, None)):
                 raise ContractError(
-                    f"{name} has no method `{method}`. The handout's Interface section describes it."
+                    f"{name} has no method `{method}`. See the handout's Interface section."
                 )
         return found

@@ -61,7 +61,9 @@ def load_results(folder: Path) -> dict[str, tuple[ProjectResult, str]]:
     """Return the latest result of each test, with the fingerprint of the code that produced it."""
     try:
         saved = json.loads((folder / PROGRESS_FILE).read_bytes())
-        return {row["result"]["test"]: (ProjectResult(**row["result"]), row["code"]) for row in saved}
+        return {
+            row["result"]["test"]: (ProjectResult(**row["result"]), row["code"]) for row in saved
+        }
     except (OSError, ValueError, TypeError, KeyError):
         return {}  # the tests can recreate everything in this file
 
@@ -69,6 +71,8 @@ def load_results(folder: Path) -> dict[str, tuple[ProjectResult, str]]:
 def save_results(folder: Path, results: Iterable[ProjectResult], code: str) -> None:
     """Add results to the folder's progress file. `code` is the fingerprint of the tested code."""
     known = load_results(folder)
-    known |= {result.test: (replace(result, explanation="", printed=[]), code) for result in results}
+    known |= {
+        result.test: (replace(result, explanation="", printed=[]), code) for result in results
+    }
     rows = [{"result": asdict(result), "code": tested} for result, tested in known.values()]
     save_text("your progress", folder / PROGRESS_FILE, [json.dumps(rows, indent=1)])

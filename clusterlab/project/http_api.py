@@ -15,13 +15,13 @@ from clusterlab.core.errors import ClusterlabError, OperationUnknown, ScenarioEr
 from clusterlab.core.names import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.project.operations import Submit
 from clusterlab.project.operations import (
     SHARDS,
     AddServer,
     Append,
     MoveShard,
     RemoveServer,
+    Submit,
     Transaction,
 )
 from clusterlab.project.systems import CLIENTS

@@ -35,7 +35,9 @@ def project_cluster(stage: int, folder: str | Path = ".", **options: Any) -> Clu
 
     def client(name: NodeId, _servers: tuple[NodeId, ...]) -> Node:
         if system.client is None:
-            raise ScenarioError(f"Stage {stage} has no clients. Crash the leader and watch instead.")
+            raise ScenarioError(
+                f"Stage {stage} has no clients. Crash the leader and watch instead."
+            )
         return system.client(name)
 
     return Cluster(system.servers, client=client, **options)

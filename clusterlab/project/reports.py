@@ -16,12 +16,16 @@ def borrowed_note(results: list[ProjectResult]) -> str:
     return "runs on the provided Replica" if provided else ""
 
 
-def failure_report(
-    folder: str | Path, result: ProjectResult, effort: int = 1, *, printed_lines: int = 10
-) -> str:
+def replay_command(result: ProjectResult) -> str:
+    """Return the command that runs a failing seed again."""
+    effort = f" --effort {result.effort}" * (result.effort > 1 and "model" in result.test)
+    return f"clusterlab project replay {result.test} --seed {result.seed}{effort}"
+
+
+def failure_report(folder: str | Path, result: ProjectResult, *, printed_lines: int = 10) -> str:
     """Describe a failed test: the reason, the counterexample and the command that replays it."""
     seed = "" if result.seed is None else f" with seed {result.seed}"
-    parts = [f"{result.test} failed{seed}.\n{result.message}", result.explanation]
+    parts = [f"{result.test} failed{seed}.\n{result.explanation or result.message}"]
     if result.printed:
         lines = result.printed[-printed_lines:]
         parts.append("\n".join(["The last lines that your code printed in the full run:", *lines]))
@@ -29,10 +33,7 @@ def failure_report(
     if result.explanation and replay_page(folder, result.test).exists():
         last_lines.append(f"Watch it in a browser: {replay_page(folder, result.test)}")
     if result.seed is not None:
-        command = f"clusterlab project replay {result.test} --seed {result.seed}"
-        if effort > 1 and result.test.endswith("/model_check"):
-            command += f" --effort {effort}"
-        last_lines.append(f"Run it again: {command}")
+        last_lines.append(f"Run it again: {replay_command(result)}")
     return "\n\n".join(filter(None, [*parts, "\n".join(last_lines)]))
 
 

@@ -19,6 +19,7 @@ class ProjectResult:
     """Why the test failed."""
     seed: int | None = None
     """The seed that failed, if the test got as far as running one."""
+    effort: int = 1
     summary: str = ""
     """What a passing test ran and measured."""
     borrowed: Borrowed = ""

@@ -27,6 +27,11 @@ POLL_MS = 10
 class ExpectationError(Exception):
     """The cluster didn't do what the test expects. The message is one sentence for the learner."""
 
+    def __init__(self, message: str, *, is_stall: bool = False) -> None:
+        super().__init__(message)
+        self.is_stall = is_stall
+        """Whether the test waited in vain for the cluster to make progress."""
+
 
 class _BoundedSimulation(MonitoredSimulation):
     """A simulation that gives up on a flood of messages, or on a timer that keeps firing."""
@@ -76,6 +81,13 @@ class Run:
         if not condition:
             raise ExpectationError(otherwise)
 
+    def expect_within(
+        self, limit_ms: float, condition: Callable[[], object], otherwise: str
+    ) -> None:
+        """Run until the condition is true. If that takes too long, fail with `otherwise`."""
+        if not self.within(limit_ms, condition):
+            raise ExpectationError(otherwise, is_stall=True)
+
     def budget(self, what: str, used: float, limit: float) -> None:
         """Record a measurement, and fail the test if it exceeds the limit."""
         self.measurements[what] = max((used, limit), self.measurements.get(what, (0, limit)))
@@ -93,7 +105,9 @@ class Run:
             if self.sim.now_ms >= end_ms:
                 return False
             self._keep_clients_busy()
-            self.sim.advance_until(lambda: bool(condition()), min(end_ms, self.sim.now_ms + POLL_MS))
+            self.sim.advance_until(
+                lambda: bool(condition()), min(end_ms, self.sim.now_ms + POLL_MS)
+            )
         return True
 
     def sleep(self, ms: float) -> None:
@@ -104,7 +118,7 @@ class Run:
 
     def state(self, server: NodeId) -> ReplicaState:
         """Return a running server's `replica_state()`."""
-        state = self.sim._hosts[server].node.replica_state()
+        state = self.sim.node(server).replica_state()
         if state is None:
             raise ExpectationError(f"{server}'s replica_state returned None.")
         return state
@@ -117,11 +131,14 @@ class Run:
         """Return the running servers that claim to be the leader."""
         return [name for name in self.up(among) if self.state(name).role == "leader"]
 
-    def leader(self, among: Sequence[NodeId] | None = None, limit_ms: float = ELECTION_MS) -> NodeId:
+    def leader(
+        self, among: Sequence[NodeId] | None = None, limit_ms: float = ELECTION_MS
+    ) -> NodeId:
         """Wait for a leader among some servers, and return the one with the highest epoch."""
         names = self.groups[""] if among is None else among
-        self.expect(
-            self.within(limit_ms, lambda: self.leaders(names)),
+        self.expect_within(
+            limit_ms,
+            lambda: self.leaders(names),
             f"{', '.join(self.up(names))} are up, connected and a majority, but none of them "
             f"became the leader within {limit_ms:,} ms.",
         )
@@ -151,7 +168,8 @@ class Run:
         if not self.within(limit_ms, lambda: self.is_idle(client)):
             raise ExpectationError(
                 f"{client}'s {_brief(self._calls[client].operation)} got no result within "
-                f"{limit_ms:,} ms, although the servers that it needs were up and reachable."
+                f"{limit_ms:,} ms, although the servers that it needs were up and reachable.",
+                is_stall=True,
             )
 
     def call(self, operation: Message, client: NodeId = "c1") -> Any:
@@ -215,7 +233,7 @@ class Run:
     def restart(self, *names: NodeId) -> None:
         """Restart those of the servers that have crashed."""
         for name in names:
-            if self.sim._hosts[name].crash_after is not None:
+            if self.sim.is_down(name) and self.up([name]):
                 self.crash(name)  # it was about to crash in its next step
             self.inject(Restart(name), f"{name} restarts")
 
@@ -245,9 +263,11 @@ class Run:
         return [event for event in self.sim.trace.events[mark:] if event.kind == kind]
 
     def traffic_since(self, mark: int, senders: Iterable[NodeId] | None = None) -> tuple[int, int]:
-        """Return the number of messages and bytes that some nodes sent. The default is all nodes."""
+        """Return the number of messages and bytes that some nodes (by default, all) sent."""
         names = {*(self.servers + self.clients if senders is None else senders)}
-        sent = [event.data["msg"] for event in self.events_since(mark, "send") if event.node in names]
+        sent = [
+            event.data["msg"] for event in self.events_since(mark, "send") if event.node in names
+        ]
         return len(sent), sum(map(size_of, sent))
 
     def disk_bytes(self, server: NodeId) -> int:

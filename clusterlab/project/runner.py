@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
@@ -122,7 +122,7 @@ def run_tests(
     effort: int = 1,
     secret: str = "",
     workers: int | None = None,
-) -> Iterator[ProjectResult]:
+) -> Generator[ProjectResult, None, None]:
     """Run tests in parallel, and yield their results in order. Close the iterator to stop early."""
     path = check_folder(folder)
     if not 1 <= effort <= EFFORT_MAX:
@@ -151,11 +151,11 @@ def replay_seed(folder: str | Path, test: str, seed: int, effort: int = 1) -> Pr
     return _Workers().run(Job(str(path), test, [seed], effort, explain=True), page)
 
 
-def explained(folder: str | Path, result: ProjectResult, effort: int = 1) -> ProjectResult:
+def explained(folder: str | Path, result: ProjectResult) -> ProjectResult:
     """Return a failed result with its counterexample, if it has one."""
     if result.passed or result.seed is None or result.blocks_stage:
         return result
-    again = replay_seed(folder, result.test, result.seed, effort)
+    again = replay_seed(folder, result.test, result.seed, result.effort)
     return replace(result, explanation=again.explanation)
 
 

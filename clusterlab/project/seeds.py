@@ -1,6 +1,7 @@
 """Runs one seed of a test, and explains it if it fails."""
 
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from random import Random
@@ -9,24 +10,25 @@ from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.properties import Answer, eventually
 from clusterlab.check.world import World
-from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.trace import Trace, no_garbage_collection
-from clusterlab.fuzz.minimize import minimize_trace, shortest
+from clusterlab.core.trace import no_garbage_collection
+from clusterlab.fuzz.diagnosis import diagnose, diagnose_minimal
+from clusterlab.fuzz.guided.search import GuidedSeeds
+from clusterlab.fuzz.minimize import minimize_trace
 from clusterlab.fuzz.monitored import BrokenError
-from clusterlab.fuzz.trial import FAULT_PHASE_MS, SeedRun, Trial
+from clusterlab.fuzz.trial import FAULT_PHASE_MS, Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
 from clusterlab.project.log_probe import REPLICAS_CATCH_UP
 from clusterlab.project.run import OPERATION_MS, ExpectationError, Run
 from clusterlab.project.stage import FuzzTest, ModelTest, ProjectTest, ScriptedTest
 from clusterlab.project.systems import CLIENTS, System
+from clusterlab.replay.changes import in_short
+from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 
 MODEL_STATES_MAX = 40_000
 SHRINK_STEPS_MAX = 120_000
-
-Explanation = tuple[str, Trace]
-"""The text of a counterexample, and its trace."""
 
 
 @dataclass
@@ -34,11 +36,26 @@ class Outcome:
     """What happened in one seed."""
 
     failure: str = ""
-    explain: Callable[[], Explanation] | None = None
+    explain: Callable[[], Diagnosis] | None = None
     """Shrinks and describes the failure. This is slow, so only a replay calls it."""
     operations: int = 0
     measurements: dict[str, tuple[float, float]] = field(default_factory=dict)
     summary: str = ""
+
+
+def planned_runs(
+    test: ProjectTest, system: System, seeds: Sequence[int], effort: int = 1
+) -> Iterator[tuple[int, Callable[[], Outcome]]]:
+    """Yield each seed of a test, with a function that runs it. Call it before you take the next.
+
+    A fuzz test with several seeds is a guided search. It does as many runs, but it chooses all
+    seeds itself, based on the first seed and on what its earlier runs reached.
+    """
+    if not isinstance(test, FuzzTest) or len(seeds) == 1:
+        yield from ((seed, partial(run_seed, test, system, seed, effort)) for seed in seeds)
+        return
+    search = GuidedSeeds([_trial(system)], len(seeds), seconds=0, first=seeds[0])
+    yield from ((seed, partial(_run_fuzzer, system, seed, search)) for seed in search)
 
 
 def run_seed(test: ProjectTest, system: System, seed: int, effort: int = 1) -> Outcome:
@@ -53,8 +70,8 @@ def run_seed(test: ProjectTest, system: System, seed: int, effort: int = 1) -> O
 
 
 def _first_sentence(name: str, explanation: str) -> str:
-    line = explanation.partition("\n")[0].partition(" The longest valid order")[0].rstrip(".")
-    return f"{line}." if name == LINEARIZABLE else f"{name} is violated: {line}."
+    line = explanation.partition("\n")[0].partition(" The longest valid order")[0]
+    return f"The history is {line}" if name == LINEARIZABLE else summary_of(name, line)
 
 
 # --- Scripted tests ---
@@ -71,7 +88,7 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
     except NodeError as error:
         return Outcome(str(error), partial(_shrink, run, ""))
     except ExpectationError as error:
-        unmet = Outcome(str(error), partial(_describe, run))
+        unmet = Outcome(str(error), partial(_describe, run, error))
     history = run.sim.history
     if system.spec is not None and len(history):  # a wrong result explains more than a timeout
         verdict = check_linearizability(history, system.spec)
@@ -81,23 +98,34 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
     return unmet or Outcome(operations=len(history.ok()), measurements=run.measurements)
 
 
-def _shrink(run: Run, name: str) -> Explanation:
+def _shrink(run: Run, name: str) -> Diagnosis:
     properties = [prop for prop in run.properties if prop.name == name]
     spec = run.system.spec if name == LINEARIZABLE else None
-    try:
-        found = minimize_trace(
-            run.sim.trace, run.nodes, properties, spec=spec, search_s=0, until_s=__import__("time").process_time() + 8
-        )
-    except ScenarioError:
-        return _describe(run)
-    return str(found.story()), found.trace
+    small = minimize_trace(
+        run.sim.trace, run.nodes, properties, spec=spec, search_s=0, steps_max=SHRINK_STEPS_MAX
+    )
+    return diagnose_minimal(small, run.nodes, spec, run.sim.seed)
 
 
-def _describe(run: Run) -> Explanation:
-    """Describe a run in which something failed to happen, so that there is nothing to shrink."""
-    diary = [f"{at_ms:>8,.0f} ms  {action}" for at_ms, action in run.diary]
-    diary.append(f"{run.sim.now_ms:>8,.0f} ms  the test fails")
-    return "\n".join(["What the test did:", *diary]), run.sim.trace
+def _describe(run: Run, error: ExpectationError) -> Diagnosis:
+    """Describe a run that missed an expectation. Only the script can tell, so it isn't shrunk."""
+    actions = [*run.diary, (run.sim.now_ms, "the test fails")]
+    diary = ["What the test did:", *(f"{at_ms:>8,.0f} ms  {action}" for at_ms, action in actions)]
+    if error.is_stall:
+        return diagnose_stall(run.sim.trace, run.nodes, str(error), run.sim.now_ms, diary)
+    sent = Counter(type(event.data["msg"]).__name__ for event in run.events_since(0, "send"))
+    counts = ", ".join(f"{count:,} {name}" for name, count in sent.most_common())
+    lines = [
+        *diary,
+        "",
+        f"Messages sent: {counts or 'none'}",
+        "",
+        "The running servers at the end:",
+    ]
+    for name in run.up(run.servers):
+        fields = run.sim.state(name).items()
+        lines += [f"  {name}: {', '.join(f'{key}={in_short(value)}' for key, value in fields)}"]
+    return Diagnosis(str(error), (), "\n".join(lines), run.sim.trace, ())
 
 
 # --- Fuzzing ---
@@ -138,32 +166,31 @@ def _clients(system: System, _servers: tuple[NodeId, ...], seed: int) -> Sequenc
     return clients
 
 
-def _run_fuzzer(system: System, seed: int) -> Outcome:
+def _trial(system: System) -> Trial:
     liveness = [_ONE_LEADER if system.client is None else _ALL_FINISH]
     if system.client is not None and system.spec is None:
         liveness.append(REPLICAS_CATCH_UP)
-    trial = Trial(
+    return Trial(
         lambda: system.servers,
         clients=partial(_clients, system),
         properties=(*system.properties, *liveness),
         spec=system.spec,
         spare=(min(map(len, system.groups.values())) - 1) // 2,
     )
+
+
+def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) -> Outcome:
+    trial = _trial(system)
     run = trial.run(seed)
+    if search is not None:
+        search.learn(run.verdict())
     if run.undecided:
         return Outcome("The history was too complex to check for linearizability.")
     if run.ok:
         return Outcome(operations=run.operations["ok"])
     name, explanation, _ = run.violations[0]
-    return Outcome(_first_sentence(name, explanation), partial(_shrink_fuzzed, trial, run))
-
-
-def _shrink_fuzzed(trial: Trial, run: SeedRun) -> Explanation:
-    try:
-        found = shortest(trial, run)
-    except ScenarioError as error:
-        return f"The run could not be shrunk. {error}", run.trace
-    return str(found.story()), found.trace
+    explain = partial(diagnose, trial, run, steps_max=SHRINK_STEPS_MAX)
+    return Outcome(_first_sentence(name, explanation), explain)
 
 
 # --- Model checking ---
@@ -182,9 +209,9 @@ def _check_model(test: ModelTest, system: System, states_max: int) -> Outcome:
         **test.bounds,
     )
     if report.verdict == "violated":
-        trace = report.trace or Trace()
+        assert report.trace is not None
         failure = _first_sentence(report.property or "", report.explanation)
-        return Outcome(failure, lambda: (str(report.story()), trace))
+        return Outcome(failure, partial(diagnose_trace, report.trace, report.nodes, failure))
     if report.verdict == "holds":
         return Outcome(summary=f"all {report.states:,} states")
     return Outcome(summary=f"the first {report.states:,} states, to depth {report.depth}")

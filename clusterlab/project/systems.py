@@ -13,9 +13,8 @@ from clusterlab.core.replica import ReplicaState
 from clusterlab.core.spec import Get, Put, Spec
 from clusterlab.project.client import ProjectClient
 from clusterlab.project.code import Code, ContractError
-from clusterlab.project.operations import Submit
 from clusterlab.project.log_probe import SAME_COMMANDS, Submitter, probed
-from clusterlab.project.operations import SHARDS, Append, MoveShard, Store, Transaction
+from clusterlab.project.operations import SHARDS, Append, MoveShard, Store, Submit, Transaction
 
 CLIENTS = ("c1", "c2", "c3")
 ONE_KEY_PER_SHARD = "fabcde"

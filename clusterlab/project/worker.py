@@ -11,8 +11,9 @@ import sys
 import time
 import traceback
 from collections import deque
+from collections.abc import Callable
 from contextlib import redirect_stdout
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from types import FrameType
 
@@ -21,11 +22,13 @@ from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project.code import Code, ContractError
 from clusterlab.project.inspection import borrowed_code, nondeterminism
+from clusterlab.project.reports import replay_command
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.runner import RESULT_FILE, Job
-from clusterlab.project.seeds import Outcome, run_seed
+from clusterlab.project.seeds import Outcome, planned_runs
 from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import find_stage, find_tests
+from clusterlab.replay.diagnosis import Diagnosis
 
 IMPORT_CPU_S = 5
 SEED_CPU_S = 60
@@ -76,17 +79,16 @@ def _run_seeds(job: Job, test: ProjectTest, result: ProjectResult, output: _Last
     result.borrowed = borrowed_code(system)
     result.message = nondeterminism(system)
     outcomes: list[Outcome] = []
-    for seed in () if result.message else job.seeds:
+    for seed, run in () if result.message else planned_runs(test, system, job.seeds, job.effort):
         _limit_cpu(SEED_CPU_S * (job.effort if isinstance(test, ModelTest) else 1), too_slow)
         output.pieces.clear()
         result.seed = seed
-        outcome = run_seed(test, system, seed, job.effort)
+        outcome = run()
         if outcome.failure:
             result.message, result.printed = outcome.failure, output.lines()
             if job.explain and outcome.explain is not None:
                 _limit_cpu(SEED_CPU_S, f"{outcome.failure} Shrinking this failure took too long.")
-                result.explanation, trace = outcome.explain()
-                _save_replay(trace)
+                _explain(outcome.explain, result)
             break
         outcomes.append(outcome)
     result.message = next(filter(None, (state.told() for state in shared)), result.message)
@@ -94,10 +96,16 @@ def _run_seeds(job: Job, test: ProjectTest, result: ProjectResult, output: _Last
         result.passed, result.seed, result.summary = True, None, _summary(outcomes)
 
 
-def _save_replay(trace: object) -> None:
+def _explain(diagnose: Callable[[], Diagnosis], result: ProjectResult) -> None:
+    """Add the counterexample to a failed result, and save it as a page for the browser."""
     from clusterlab.views import save_html  # noqa: PLC0415 - only a replay needs the views
 
-    save_html(trace, "replay.html")  # type: ignore[arg-type]
+    try:
+        diagnosis = diagnose()
+        result.explanation = str(replace(diagnosis, command=replay_command(result)))
+        save_html(diagnosis.trace, "replay.html")
+    except ClusterlabError as error:
+        result.explanation = result.explanation or f"{result.message}\n\nCan't shrink it: {error}"
 
 
 def _summary(outcomes: list[Outcome]) -> str:
@@ -113,10 +121,12 @@ def _summary(outcomes: list[Outcome]) -> str:
 def run_job(job: Job) -> ProjectResult:
     """Run a test in this process, and turn every problem with the learner's code into a result."""
     (test,) = find_tests(job.test)
-    result = ProjectResult(test.id, passed=False, points=0, points_max=test.points)
+    result = ProjectResult(
+        test.id, passed=False, points=0, points_max=test.points, effort=job.effort
+    )
     output = _LastLines()
     try:
-        with redirect_stdout(output):  # type: ignore[type-var]
+        with redirect_stdout(output):
             _run_seeds(job, test, result, output)
     except (ContractError, _TooSlowError) as error:
         result.message, result.blocks_stage = str(error), True

@@ -253,7 +253,9 @@ class Replica(Node):
 
     def has_entry(self, index, term) -> bool:
         # Entries in a snapshot are committed, so they match those of any current leader.
-        return index <= self.offset() or (index <= self.last_index() and self.term_at(index) == term)
+        return index <= self.offset() or (
+            index <= self.last_index() and self.term_at(index) == term
+        )
 
     # --- The cluster ---
 

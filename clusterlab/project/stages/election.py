@@ -15,10 +15,11 @@ SETTLE_MS = 1_000
 
 
 def _expect_one_leader(run: Run) -> None:
-    run.expect(
-        run.within(ELECTION_MS, lambda: len(run.leaders(run.servers)) == 1),
-        f"All servers have been up and connected for {ELECTION_MS:,} ms, but the number of "
-        f"leaders is {len(run.leaders(run.servers))} instead of 1.",
+    run.expect_within(
+        ELECTION_MS,
+        lambda: len(run.leaders(run.servers)) == 1,
+        f"All servers have been up and connected for {ELECTION_MS:,} ms, but they still don't "
+        "have exactly one leader.",
     )
 
 

@@ -158,8 +158,9 @@ def lagging_follower(run: Run) -> None:
     _check_disks(run)
     committed = run.state(run.leader()).commit_index
     run.restart(follower)
-    run.expect(
-        run.within(2000, lambda: run.state(follower).commit_index >= committed),
+    run.expect_within(
+        2000,
+        lambda: run.state(follower).commit_index >= committed,
         f"{follower} restarted 2,000 ms ago, but its commit index hasn't reached {committed}.",
     )
     run.crash(other)

@@ -6,9 +6,9 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.project import nemeses
 from clusterlab.project.log_probe import APPLIES
-from clusterlab.project.operations import Submit
 from clusterlab.project.nemeses import LOSSY, UNRELIABLE
-from clusterlab.project.run import ELECTION_MS, OPERATION_MS, Run
+from clusterlab.project.operations import Submit
+from clusterlab.project.run import ELECTION_MS, OPERATION_MS, ExpectationError, Run
 from clusterlab.project.stage import Stage
 from clusterlab.project.systems import replicated_log
 
@@ -18,7 +18,7 @@ FIVE = partial(replicated_log, size=5)
 
 
 def _applied(run: Run, server: NodeId) -> int:
-    return int(vars(run.sim._hosts[server].node)["commands_applied"])
+    return int(vars(run.sim.node(server))["commands_applied"])
 
 
 def _catch_up(run: Run, limit_ms: float = OPERATION_MS) -> None:
@@ -31,10 +31,10 @@ def _catch_up(run: Run, limit_ms: float = OPERATION_MS) -> None:
 
     if not run.within(limit_ms, lambda: not lagging()):
         name = lagging()[0]
-        run.expect(
-            False,
+        raise ExpectationError(
             f"{name} has been up and connected for {limit_ms:,} ms, but it has applied only "
             f"{_applied(run, name)} of {total} commands.",
+            is_stall=True,
         )
 
 
@@ -95,8 +95,9 @@ def traffic_budget(run: Run) -> None:
     for _ in range(30):
         _propose(run, leader, 1, padding=1000)
         run.sleep(50)
-    run.expect(
-        run.within(1000, lambda: _applied(run, leader) >= before + 30),
+    run.expect_within(
+        1000,
+        lambda: _applied(run, leader) >= before + 30,
         f"{leader} was given 30 commands, but it didn't apply all of them.",
     )
     messages, size = run.traffic_since(mark)
