@@ -30,7 +30,7 @@ class ExpectationError(Exception):
     def __init__(self, message: str, *, is_stall: bool = False) -> None:
         super().__init__(message)
         self.is_stall = is_stall
-        """Whether the test waited in vain for the cluster to make progress."""
+        """Whether the test timed out while waiting for the cluster to make progress."""
 
 
 class _BoundedSimulation(MonitoredSimulation):

@@ -53,7 +53,7 @@ def test_the_reference_solution_passes(reference, name):
         ),
         (
             "5/figure_8",
-            ("raft.py", "commit_index and self.term_at(index) == self.term", "commit_index"),
+            ("raft.py", " and self.term_at(index) == self.term\n", "\n"),
             "is violated",
         ),
         ("7/disk_budget", ("snapshots.py", ">= self.max_log_entries", ">= 300"), "Over budget"),
