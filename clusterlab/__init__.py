@@ -69,6 +69,7 @@ if TYPE_CHECKING:
     from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec, Txn
     from clusterlab.core.trace import Trace
     from clusterlab.exercises import check_exercise
+    from clusterlab.exercises.courses import use_course
     from clusterlab.experiments import compare, run_experiment
     from clusterlab.fuzz.combined import check_trial
     from clusterlab.fuzz.fuzzer import fuzz_trial
@@ -120,6 +121,7 @@ _HOMES = {
     "histories.linearizability": "check_linearizability",
     "interviews": "interview",
     "notebook.network_game": "be_the_network",
+    "exercises.courses": "use_course",
     "notebook.overview": "progress",
     "notebook.questions": "observe predict",
     "notebook.run_answer": "run_answer",
@@ -229,6 +231,7 @@ __all__ = [
     "show",
     "sometimes",
     "step",
+    "use_course",
     "volatile",
     "watch",
 ]

@@ -3,10 +3,8 @@
 `make labs` writes the files. With `--check`, this module only reports whether the files are up to
 date.
 
-The code between `# BEGIN SOLUTION` and `# END SOLUTION` (markers that nbgrader and Otter also
-understand) is replaced with a placeholder. If the block has an `# INSTEAD` line, the block is
-replaced with the commented-out code after that line. That code typically has a bug for the learner
-to find. Outputs, execution counts and machine-specific metadata are removed.
+`exercises/markers.py` describes how solutions are marked. Outputs, execution counts and
+machine-specific metadata are removed as well.
 
 The figures and the glossary are copied too, and each lab's key terms are linked to the glossary.
 """
@@ -22,13 +20,9 @@ from typing import Any
 from clusterlab._authoring import glossary
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import WAYS, next_lab
+from clusterlab.exercises.markers import for_students
 from clusterlab.workspace.my_labs import FIGURES, GLOSSARY, PROJECT
 
-STUB = "# YOUR CODE HERE"
-_SOLUTION = re.compile(
-    r"^(?P<indent>[ \t]*)# BEGIN SOLUTION\b.*?\n.*?^[ \t]*# END SOLUTION[^\n]*",
-    re.DOTALL | re.MULTILINE,
-)
 KERNEL = {"display_name": "Python 3 (ipykernel)", "language": "python", "name": "python3"}
 MAP_CELL: dict[str, Any] = {
     "cell_type": "code",
@@ -52,7 +46,7 @@ def release(solution: dict[str, Any]) -> dict[str, Any]:
         source = _text(cell["source"])
         released = {
             **cell,
-            "source": _without_solution(source, number),
+            "source": for_students(source, f"Cell {number}"),
             "metadata": {**cell["metadata"], "slideshow": {"slide_type": _slide(cell)}},
         }
         if cell["cell_type"] == "code":
@@ -67,31 +61,6 @@ def _slide(cell: dict[str, Any]) -> str:
     if cell["cell_type"] == "code":
         return "fragment"
     return "slide" if _text(cell["source"]).startswith("#") else "subslide"
-
-
-def _without_solution(source: str, number: int) -> str:
-    released = _SOLUTION.sub(_instead, source)
-    if "BEGIN SOLUTION" in released or "END SOLUTION" in released:
-        raise ScenarioError(
-            f"Cell {number} has an unmatched solution marker. "
-            "Write both `# BEGIN SOLUTION` and `# END SOLUTION`."
-        )
-    return released
-
-
-def _instead(solution: re.Match[str]) -> str:
-    """The text that learners get in place of a solution."""
-    _, marked, given = solution[0].partition("# INSTEAD\n")
-    indent = solution["indent"]
-    if not marked:
-        before, after = solution.string[: solution.start()], solution.string[solution.end() :]
-        continues = after.lstrip("\n").startswith(indent)
-        is_block = (
-            before.rstrip().endswith(":") and not continues
-        )  # an empty block needs a statement
-        return indent + STUB + (f"\n{indent}..." if is_block else "")
-    lines = given.splitlines()[:-1]  # drop the END SOLUTION line
-    return "\n".join(re.sub(r"^([ \t]*)# ?", r"\1", line) for line in lines)
 
 
 def _text(source: str | list[str]) -> str:

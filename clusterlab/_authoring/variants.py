@@ -19,6 +19,7 @@ from typing import Any
 from clusterlab._authoring.mutation import Mutant
 from clusterlab.core.node import Node, durable, volatile
 from clusterlab.core.values import copy_value
+from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.fields_and_names import annotated_names
 from clusterlab.exercises.recording import Call
@@ -113,7 +114,7 @@ CHANGES = ("add", "append", "clear", "discard", "insert", "pop", "remove", "setd
 
 def _changed_by(cls: type, without: Iterable[str]) -> Iterator[str]:
     """Yield the fields that a class's methods modify, ignoring the methods in `without`."""
-    if not cls.__module__.startswith("clusterlab.protocols"):
+    if not is_protocol_module(cls.__module__):
         return
     (tree,) = ast.parse(textwrap.dedent(inspect.getsource(cls))).body
     assert isinstance(tree, ast.ClassDef)

@@ -17,6 +17,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="a folder or zip file of submissions, such as a download from a learning platform",
     )
     parser.add_argument(
+        "--assignment",
+        type=Path,
+        metavar="FILE",
+        help="the assignment file, which lists the tasks, their points, a due date and a secret",
+    )
+    parser.add_argument(
         "--out",
         type=Path,
         default=Path("graded"),
@@ -52,7 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         dest="hidden",
         type=Path,
         metavar="FILE",
-        help="a Python file with your private grading settings: POINTS, SEEDS and LOOKS",
+        help="a Python file with your private grading settings: POINTS, SEEDS, LOOKS, EXERCISES",
     )
     parser.add_argument(
         "--names", action="store_true", help="show students' names on the class summary page"

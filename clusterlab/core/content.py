@@ -1,8 +1,9 @@
 """Load course content from TOML files and validate it against a schema.
 
 A schema is an ordinary type: `str`, `Code`, a `Literal`, `list[...]`, `dict[str, ...]`, a
-`TypedDict`, or a union of `TypedDict`s. The same declaration therefore validates the file and lets
-mypy check the code that reads it. (jsonschema is slow to import and unavailable in the browser.)
+`TypedDict`, a union of `TypedDict`s, or `object` for a value that the caller checks. The same
+declaration therefore validates the file and lets mypy check the code that reads it. (jsonschema is
+slow to import and unavailable in the browser.)
 
 A `str` is prose. Authors may wrap it freely, because line breaks and indentation become single
 spaces. A `Code` string is kept exactly as written.
@@ -84,6 +85,8 @@ def _syntax_error(path: Path, text: str, error: tomllib.TOMLDecodeError) -> Cont
 
 def _validate(value: Any, schema: Any, path: Path, entry: str) -> Any:
     origin, arguments = get_origin(schema), get_args(schema)
+    if schema is object:
+        return value
     if origin is Literal:
         require_one_of(value, arguments, path, entry)
         return value

@@ -68,14 +68,14 @@ __all__ = [
 ]
 
 
-def check_exercise(name: str, answer: Any = None) -> Any:
+def check_exercise(name: "str | Exercise | Quiz", answer: Any = None) -> Any:
     """Check an answer to an exercise. Without an answer, show what the exercise asks for.
 
     In a notebook, the feedback on a failed answer offers hints. After three different answers have
     failed, it also offers the worked solution.
 
     Args:
-        name: The name of the exercise, such as `14/acceptor`.
+        name: The name of the exercise, such as `14/acceptor`, or an `Exercise` of your own.
         answer: Usually a class (not an instance of it). A quiz describes the kind of answer that it
             expects.
 

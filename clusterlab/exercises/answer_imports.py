@@ -13,6 +13,8 @@ from importlib import import_module
 from types import ModuleType
 from typing import Any, NamedTuple
 
+from clusterlab.exercises.courses import is_course_module
+
 STANDARD_MODULES = frozenset((
     "abc", "array", "base64", "bisect", "builtins", "cmath", "collections", "collections.abc",
     "contextlib", "copy", "dataclasses", "datetime", "decimal", "enum", "fractions", "functools",
@@ -112,6 +114,8 @@ _MISSING = object()
 
 
 def _is_available(module: str) -> bool:
+    if is_course_module(module):
+        return not module.endswith((".answers", ".__main__"))
     return module in STANDARD_MODULES or any(
         module == package or module.startswith(f"{package}.") for package in KIT_MODULES
     )
@@ -120,7 +124,7 @@ def _is_available(module: str) -> bool:
 def _load(module: str) -> ModuleType | None:
     """Import a module to inspect its names, unless the import could have side effects."""
     root, *rest = module.split(".")
-    if module not in STANDARD_MODULES and (root != "clusterlab" or _NEVER_IMPORTED & set(rest)):
+    if not _is_available(module) and (root != "clusterlab" or _NEVER_IMPORTED & set(rest)):
         return None
     try:
         return import_module(module)

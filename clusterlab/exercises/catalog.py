@@ -1,6 +1,6 @@
-"""Finds each lab's questions, exercises and answers in its folder, `course/lab_NN_name`.
+"""Finds each lab's questions, exercises and answers in its folder, `lab_NN_name`.
 
-A lab's folder can contain any of these files:
+The folder is in the package of a course (see `exercises/courses.py`), and can contain these files:
 
 - `questions.toml` lists the questions (see `experiments/question.py`).
 - `questions.py` has one function per question. It returns the option that matches a run.
@@ -20,12 +20,12 @@ from difflib import get_close_matches
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from pkgutil import iter_modules
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from clusterlab.core.content import content_error, require_one_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.names import by_name
+from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
 from clusterlab.exercises.exercise import Mistake
 from clusterlab.experiments.question import read
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from clusterlab.exercises.exercise import Exercise, Quiz
     from clusterlab.experiments.question import Question, Seen
 
-COURSE = Path(__file__).parents[1] / "course"
-"""The folder with the course content."""
+COURSE = BUILT_IN.code
+"""The folder with the content of the built-in course."""
 
 
 class Way(NamedTuple):
@@ -78,22 +78,44 @@ def asked_in(lab: str) -> tuple[str, ...]:
     return tuple(re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8")))
 
 
-def _modules(kind: str, lab: str) -> Iterator[Any]:
-    """Import and yield the lab modules whose names end with `kind`."""
-    for folder in iter_modules([str(COURSE)], "clusterlab.course."):
-        if folder.ispkg and f".lab_{lab}" in folder.name:
-            inside = iter_modules(import_module(folder.name).__path__, f"{folder.name}.")
-            yield from (
-                import_module(module.name) for module in inside if module.name.endswith(kind)
-            )
+class Lab(NamedTuple):
+    """The folder of one lab's package."""
+
+    course: Course
+    folder: Path
+
+    def modules(self, kind: str) -> Iterator[Any]:
+        """Import and yield the lab's modules whose names end with `kind`."""
+        for path in sorted(self.folder.glob(f"*{kind}.py")):
+            if path.stem.isidentifier():
+                yield import_module(f"{self.course.package}.{self.folder.name}.{path.stem}")
+
+
+def labs(number: str = "") -> list[Lab]:
+    """Return the labs whose number starts with `number`, from all courses in use."""
+    return [lab for key, lab in _labs(added()).items() if key.startswith(number)]
 
 
 @cache
+def _labs(courses: tuple[Course, ...]) -> dict[str, Lab]:
+    """Map each lab's number to the lab. A later course replaces a lab with the same number."""
+    return {
+        path.parent.name.split("_")[1]: Lab(course, path.parent)
+        for course in (BUILT_IN, *courses)
+        for path in sorted(course.code.glob("lab_*/__init__.py"))
+    }
+
+
 def questions(lab: str = "") -> dict[str, Question]:
     """Return the questions by name, for one lab (such as `14`) or, by default, for all labs."""
+    return {name: question for one in labs(lab) for name, question in _questions(one).items()}
+
+
+@cache
+def _questions(lab: Lab) -> dict[str, Question]:
     return {
         name: question._replace(seen=_seen(module, name, question))
-        for module in _modules("questions", lab)
+        for module in lab.modules("questions")
         for name, question in read(Path(module.__file__).with_suffix(".toml")).items()
     }
 
@@ -114,11 +136,26 @@ def _seen(module: Any, name: str, question: Question) -> Seen:
     return seen
 
 
-@cache
 def exercises(lab: str = "") -> dict[str, Exercise | Quiz]:
     """Return the exercises by name, for one lab (such as `14`) or, by default, for all labs."""
-    found = (exercise for module in _modules("exercises", lab) for exercise in module.EXERCISES)
-    return by_name(((exercise.name, exercise) for exercise in found), "exercise")
+    found = (exercise for one in labs(lab) for exercise in _exercises(one))
+    files = (import_module(course.package) for course in added() if course.is_single_file)
+    own = {e.name: e for module in files for e in module.EXERCISES if e.name.startswith(lab)}
+    return by_name(((exercise.name, exercise) for exercise in found), "exercise") | own
+
+
+@cache
+def _exercises(lab: Lab) -> list[Exercise | Quiz]:
+    found = [exercise for module in lab.modules("exercises") for exercise in module.EXERCISES]
+    number = lab.folder.name.split("_")[1]
+    for exercise in found:
+        if not exercise.name.startswith(f"{number}/"):
+            raise content_error(lab.folder, exercise.name, f"the name must start with {number}/.")
+    if not lab.course.is_for_students:
+        return found
+    from clusterlab.exercises.student_checks import without_reference  # noqa: PLC0415 - slow
+
+    return [*map(without_reference, found)]
 
 
 def find_exercise(name: str) -> Exercise | Quiz:
@@ -132,19 +169,20 @@ def find_exercise(name: str) -> Exercise | Quiz:
     return found or find(name, exercises(), "exercise")
 
 
-@cache
 def answers(name: str) -> tuple[tuple[type[Any], ...], tuple[Mistake, ...]]:
     """Return an exercise's alternative correct answers and its known mistakes.
 
     The mistakes, and some of the correct answers, are built from the edits in `answers.toml` (see
     `exercises/edits.py`).
     """
-    lab = name.partition("/")[0]
+    return next((_answers(lab, name) for lab in labs(name.partition("/")[0])), ((), ()))
+
+
+@cache
+def _answers(lab: Lab, name: str) -> tuple[tuple[type[Any], ...], tuple[Mistake, ...]]:
     right: list[type[Any]] = []
     wrong: list[Mistake] = []
-    for answer in (
-        cls for module in _modules("answers", lab) for cls in module.RIGHT.get(name, ())
-    ):
+    for answer in (cls for module in lab.modules("answers") for cls in module.RIGHT.get(name, ())):
         right.append(answer)
         for path, content in _answers_files(lab).items():
             right += correct_variants_of(answer, content, path)
@@ -159,23 +197,24 @@ def harmless(name: str) -> dict[str, str]:
     """
     return {
         mutant: entry["reason"]
-        for content in _answers_files(name.partition("/")[0]).values()
+        for lab in labs(name.partition("/")[0])
+        for content in _answers_files(lab).values()
         for entry in content.get("harmless", {}).get(name, ())
         for mutant in entry["mutants"]
     }
 
 
 @cache
-def _answers_files(lab: str) -> dict[Path, AnswersFile]:
+def _answers_files(lab: Lab) -> dict[Path, AnswersFile]:
     """Load a lab's `answers.toml`, keyed by its path. A missing file gives an empty result."""
     classes = [
         answer.__name__
-        for module in _modules("answers", lab)
+        for module in lab.modules("answers")
         for correct in module.RIGHT.values()
         for answer in correct
     ]
-    paths = COURSE.glob(f"lab_{lab}_*/answers.toml")
-    return {path: load_answers(path, classes, exercises(lab)) for path in paths}
+    names = [exercise.name for exercise in _exercises(lab)]
+    return {path: load_answers(path, classes, names) for path in lab.folder.glob("answers.toml")}
 
 
 def mistakes(name: str) -> tuple[Mistake, ...]:

@@ -1,6 +1,7 @@
 """Turns an answer into feedback by inspecting the class and then having the examiner run it."""
 
 import inspect
+import sys
 from dataclasses import replace
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -11,6 +12,7 @@ from clusterlab.core.fields import NOT_RUN, is_late
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import find_exercise
+from clusterlab.exercises.courses import is_course_module
 from clusterlab.exercises.exercise import Answer, Exercise, Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.grader_warning import warning_in_notebook
@@ -23,9 +25,10 @@ _verdicts: WeakKeyDictionary[Answer, dict[str, bool]] = WeakKeyDictionary()
 """For each class that has been checked, whether it passed each exercise."""
 
 
-def check(name: str, answer: Any) -> Any:
+def check(named: str | Exercise | Quiz, answer: Any) -> Any:
     """Check an answer. If it passes, update the learner's progress. See `check_exercise`."""
-    exercise = find_exercise(name)
+    exercise = exercise_for(named, answer)
+    name = exercise.name
     if isinstance(exercise, Quiz):
         feedback = exercise.ask() if answer is None else exercise.judge(answer)
     elif answer is None:
@@ -40,6 +43,19 @@ def check(name: str, answer: Any) -> Any:
         return replace(feedback, warning=warning_in_notebook(name))
     is_attempt = isinstance(exercise, Quiz) or not unwritten(exercise, answer)
     return with_help(feedback, answer, is_attempt=is_attempt)
+
+
+def exercise_for(named: str | Exercise | Quiz, answer: Any) -> Exercise | Quiz:
+    """Look up an exercise, first in the `EXERCISES` next to the answer's base classes."""
+    if isinstance(named, Exercise | Quiz):
+        return named
+    for module in (cls.__module__ for cls in getattr(answer, "__mro__", ())):
+        if not module.startswith("clusterlab.") and not is_course_module(module):
+            listed = getattr(sys.modules.get(module), "EXERCISES", ())
+            for exercise in listed if isinstance(listed, list | tuple) else ():
+                if isinstance(exercise, Exercise) and exercise.name == named:
+                    return exercise
+    return find_exercise(named)
 
 
 def has_passed(name: str, answer: Answer) -> bool:

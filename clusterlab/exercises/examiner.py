@@ -22,7 +22,8 @@ from typing import Any
 from clusterlab.check.purity import watched
 from clusterlab.check.search.node_steps import HANDLERS
 from clusterlab.core.errors import ClusterlabError, NodeError, where_raised
-from clusterlab.exercises.catalog import find_exercise, mistakes
+from clusterlab.exercises.catalog import exercises, find_exercise, mistakes
+from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.fields_and_names import (
@@ -67,7 +68,8 @@ SAY_NOTHING = (HANDLERS, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
 def main() -> None:
     """Wait for an answer, check it, and write the verdict to the answer's folder."""
     set_limits(MEMORY_MIB, CPU_S, FSIZE=FILE_MIB << 20)
-    mistakes(find_exercise(sys.argv[1]).name)
+    mistakes(sys.argv[1])  # loads a built-in lab in advance
+    exercises(sys.argv[1].partition("/")[0])
     if hasattr(signal, "alarm"):
         signal.alarm(IDLE_S)  # SIGALRM terminates this process
     folder = Path(os.fsdecode(sys.stdin.buffer.read()))
@@ -81,8 +83,9 @@ def main() -> None:
     sys.path[:] = request["path"]
     for file, lines in request["sources"].items():
         linecache.cache[file] = (sum(map(len, lines)), None, lines, file)
-    exercise = find_exercise(request["exercise"])
-    assert isinstance(exercise, Exercise)
+    for location in request["courses"]:
+        use_course(location)
+    exercise = request["exercise"] and find_exercise(request["exercise"])
     forbid_side_effects(folder)
     verdict = _judge(exercise, folder)
     verdict["printed"] = printed.told()
@@ -90,13 +93,18 @@ def main() -> None:
     os._exit(0)  # skips any threads and exit handlers that the answer left behind
 
 
-def _judge(exercise: Exercise, folder: Path) -> dict[str, Any]:
-    take_out(exercise.base, (*exercise.writes, *exercise.hides))
+def _judge(exercise: Exercise | None, folder: Path) -> dict[str, Any]:
+    """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
+    if exercise is not None:
+        take_out(exercise.base, (*exercise.writes, *exercise.hides))
     try:
         with _cloudpickle():
-            answer = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`
+            answer, own = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`
     except BaseException as error:  # noqa: BLE001 - every error becomes feedback
         return failed(_describe_error(error, ""))
+    if exercise is None:
+        exercise = own
+        take_out(own.base, (*own.writes, *own.hides))
     return judge(exercise, answer, lambda text: leave(folder, "progress", text))
 
 

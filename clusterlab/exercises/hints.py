@@ -10,15 +10,13 @@ import json
 import re
 from collections import defaultdict
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 from types import CodeType
 from typing import Any, TypedDict
 
 from clusterlab.core.content import content_error, load, require_one_of
-from clusterlab.exercises.catalog import COURSE, exercises
+from clusterlab.exercises.catalog import exercises, labs
 from clusterlab.exercises.feedback import Feedback, Help
-from clusterlab.workspace.my_labs import labs_folder
 
 HINTS_MIN, HINTS_MAX = 2, 4
 ATTEMPTS = 3
@@ -52,7 +50,7 @@ def with_help(feedback: Feedback, answer: Any, *, is_attempt: bool = True) -> Fe
 def hints(name: str) -> tuple[str, ...]:
     """Return an exercise's hints, from the gentlest to the most specific."""
     lab = name.partition("/")[0]
-    for path in COURSE.glob(f"lab_{lab}_*/hints.toml"):
+    for path in (path for one in labs(lab) for path in one.folder.glob("hints.toml")):
         return load_hints(path, lab).get(name, ())
     return ()
 
@@ -68,12 +66,12 @@ def load_hints(path: Path, lab: str) -> dict[str, tuple[str, ...]]:
     return {name: tuple(entry["hints"]) for name, entry in content.items()}
 
 
-@cache
 def worked_solution(name: str) -> str:
     """Return the code that solves an exercise in its lab's solution notebook, or ""."""
     check = re.compile(rf"""^.*check_exercise\(\s*["']{re.escape(name)}["']\s*,""", re.MULTILINE)
-    solutions = labs_folder().with_name("solutions")
-    for path in solutions.glob(f"{name.partition('/')[0]}_*/*.ipynb"):
+    number = name.partition("/")[0]
+    folders = filter(None, (lab.course.solutions for lab in labs(number)))
+    for path in (path for folder in folders for path in folder.glob(f"{number}_*/*.ipynb")):
         latest = ""  # the check may be in a later cell than the solution
         for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
             source = "".join(cell["source"]) if cell["cell_type"] == "code" else ""

@@ -25,6 +25,7 @@ from clusterlab.core.aliases import aliases_of
 from clusterlab.core.components import declaration_of
 from clusterlab.core.errors import NodeError, is_own, where_raised
 from clusterlab.core.node import Node, react
+from clusterlab.exercises.courses import is_course_module, is_protocol_module
 from clusterlab.replay.changes import in_short
 
 MEMORY_MIB = 1024
@@ -418,11 +419,11 @@ def kit_of(answer: type[Any]) -> type[Any]:
     class.
     """
     bases = [cls for cls in answer.__mro__ if issubclass(cls, Node) and cls is not Node]
-    ours = (cls for cls in bases if cls.__module__.startswith("clusterlab.protocols"))
+    ours = (cls for cls in bases if is_protocol_module(cls.__module__))
     return next((_whole[cls] for cls in bases if cls in _whole), None) or next(ours, bases[-1])
 
 
 def modules_with(function: Callable[..., Any]) -> list[types.ModuleType]:
     """Return the loaded clusterlab modules that contain this function under its original name."""
-    ours = [module for name, module in sys.modules.items() if name.startswith("clusterlab.")]
+    ours = [m for n, m in sys.modules.items() if n.startswith("clusterlab.") or is_course_module(n)]
     return [module for module in ours if vars(module).get(function.__name__) is function]

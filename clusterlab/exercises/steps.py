@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
+from enum import Enum
 from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
@@ -181,7 +182,11 @@ def lived_through(
     return LivedThrough(new, (*events,), at_ms, fields)
 
 
-AS_IN_THE_KIT = object()
+class _Default(Enum):
+    AS_IN_THE_KIT = 0  # unlike `object()`, an enum member keeps its identity when it is pickled
+
+
+AS_IN_THE_KIT = _Default.AS_IN_THE_KIT
 """The default for `Ask.expected`, which means "whatever the reference solution returns"."""
 
 

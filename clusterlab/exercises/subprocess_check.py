@@ -29,7 +29,8 @@ from typing import IO, Any, NamedTuple
 import psutil
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.catalog import find_exercise
+from clusterlab.exercises.catalog import exercises, find_exercise
+from clusterlab.exercises.courses import added
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
 from clusterlab.exercises.limits import MEMORY_MIB
@@ -101,8 +102,15 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     """
     with tempfile.TemporaryDirectory(prefix="clusterlab-") as name:
         folder = Path(name)
-        (folder / "answer").write_bytes(_pickled(answer))
-        request = {"exercise": exercise.name, "path": _path(), "sources": _sources(answer)}
+        # The examiner can't look up an exercise that isn't part of a course.
+        is_listed = exercises(exercise.name.partition("/")[0]).get(exercise.name) is exercise
+        (folder / "answer").write_bytes(_pickled(answer, None if is_listed else exercise))
+        request = {
+            "exercise": exercise.name if is_listed else None,
+            "courses": [str(course.location) for course in added()],
+            "path": _path(),
+            "sources": _sources(answer),
+        }
         (folder / "request.json").write_text(json.dumps(request), encoding="utf-8")
         (folder / "here").mkdir()  # the working directory, deleted after the check
         examiner = None
@@ -144,9 +152,9 @@ def _path() -> list[str]:
     return [str(Path(entry).resolve()) for entry in sys.path]
 
 
-def _pickled(answer: Answer) -> bytes:
+def _pickled(answer: Answer, exercise: Exercise | None) -> bytes:
     try:
-        return dumps_by_value(answer)
+        return dumps_by_value((answer, exercise))
     except Exception as error:
         uses = _unpicklable_global(answer)
         if uses:

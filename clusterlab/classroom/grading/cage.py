@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import Any
 
 from clusterlab.core.node import Node
+from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.exercises.limits import set_limits, take_out
 
 MEMORY_MIB = 512
@@ -103,9 +104,7 @@ def settle(turn: int) -> list[str]:
 
 def take_out_everywhere(parts: list[str]) -> None:
     """Remove the named methods and functions from every loaded protocol module."""
-    ours = [
-        module for name, module in sys.modules.items() if name.startswith("clusterlab.protocols")
-    ]
+    ours = [module for name, module in sys.modules.items() if is_protocol_module(name)]
     for part in parts:
         for module in ours:
             for value in list(vars(module).values()):

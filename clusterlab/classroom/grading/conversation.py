@@ -22,10 +22,11 @@ from clusterlab.classroom.grading.cage import MEMORY_MIB
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import Source
+from clusterlab.exercises.courses import added, is_protocol_module
 from clusterlab.exercises.examiner import impure
+from clusterlab.exercises.markers import student_modules
 from clusterlab.exercises.state_outside_nodes import outside
 
-PROTOCOLS = "clusterlab.protocols"
 TICK_S = 0.25
 IDLE_TICKS = 40
 """The number of idle ticks after which a call counts as blocked."""
@@ -58,7 +59,8 @@ class Learner:
             "base": f"{base.__module__}:{base.__name__}" if base else "",
             "without": without,
             "turn": turn,
-            "modules": [] if base else sorted(m for m in sys.modules if m.startswith(PROTOCOLS)),
+            "modules": [] if base else sorted(filter(_is_loadable, sys.modules)),
+            "files": {k: v for course in added() for k, v in student_modules(course).items()},
         }
         cells: dict[str, dict[int, str]] = {}
         for file, text in source.sources:
@@ -200,6 +202,10 @@ class Learner:
 _HANDLER_RULE = "A handler may only change its node's fields, send messages and set timers."
 UNREADABLE = f"Your code wrote to the grader's connection, which garbled a reply. {_HANDLER_RULE}"
 TOO_MUCH = "Your code uses too much memory. Look for something that grows without limit."
+
+
+def _is_loadable(module: str) -> bool:
+    return is_protocol_module(module) and ".lab_" not in module
 
 
 def _number(text: str) -> float:

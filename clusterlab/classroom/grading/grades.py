@@ -7,24 +7,28 @@ from collections import Counter
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import closing, redirect_stdout
 from pathlib import Path
+from typing import NamedTuple
 
 from rich.console import Console
 from rich.progress import Progress
 
 from clusterlab.classroom.grading import beliefs, reports
 from clusterlab.classroom.grading.archives import VERDICTS
+from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.exercise_task import ExerciseTask
 from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.classroom.grading.settings import Settings
+from clusterlab.classroom.grading.tasks import Candidate, Task
 from clusterlab.classroom.grading.together import target_of
 from clusterlab.classroom.grading.workers import Request, Verdict, key_of, verdicts
 from clusterlab.classroom.grading.works import Class, read_class
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.tables import Figure, Table
 from clusterlab.core.texts import save_text, writing
-from clusterlab.exercises.answer_code import Attempt
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.check import feedback_on
+from clusterlab.exercises.courses import added
 from clusterlab.exercises.examiner import failed
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
@@ -70,92 +74,135 @@ def choose_tasks(
     return {name: points.get(name, 1.0) for name in exercises() if name in chosen}
 
 
+class _Entry(NamedTuple):
+    """A candidate answer, and the key of its verdict."""
+
+    candidate: Candidate
+    key: str
+
+
 def grade(
-    works: Sequence[Work],
-    tasks: Mapping[str, float],
-    settings: Settings,
-    cache: Path,
-    workers: int,
-    progress: Progress,
+    works: Sequence[Work], tasks: Sequence[Task], cache: Path, workers: int, progress: Progress
 ) -> Generator[Grade, None, None]:
     """Yield each student's grade as soon as the grade is complete.
 
-    A student's answers to an exercise are checked from latest to earliest, stopping at the first
-    answer that passes.
+    A student's answers to a task are checked from latest to earliest, stopping at the first answer
+    that passes.
     """
-    known: dict[Attempt, Verdict] = {
-        attempt: failed(attempt.error)
-        for work in works
-        for attempts in work.answers.values()
-        for attempt in attempts
-        if attempt.error
+    courses = _courses()
+    entries = [[_entries(task, work, courses) for task in tasks] for work in works]
+    known: dict[str, Verdict] = {
+        key: failed(candidate.error)
+        for theirs in entries
+        for answers in theirs
+        for candidate, key in answers
+        if candidate.error
     }
 
-    def unchecked(work: Work) -> list[Attempt]:
-        """For each exercise that hasn't been passed yet, the next answer to check."""
+    def unchecked(student: int) -> list[_Entry]:
+        """For each task that hasn't been passed yet, the next answer to check."""
         found = []
-        for name in filter(work.answers.__contains__, tasks):
-            if not any(known[a]["passed"] for a in work.answers[name] if a in known):
-                found += [attempt for attempt in work.answers[name] if attempt not in known][:1]
+        for answers in entries[student]:
+            if not any(known[key]["passed"] for _, key in answers if key in known):
+                found += [entry for entry in answers if entry.key not in known][:1]
         return found
 
     bar = progress.add_task("Checking answers", total=0)
-    waiting, total = list(works), 0
+    waiting, total = list(range(len(works))), 0
 
     def completed() -> list[Grade]:
-        done = [work for work in waiting if not unchecked(work)]
-        waiting[:] = [work for work in waiting if unchecked(work)]
-        return [_grade_of(work, tasks, known) for work in done]
+        done = [student for student in waiting if not unchecked(student)]
+        waiting[:] = [student for student in waiting if unchecked(student)]
+        return [_grade_of(works[student], tasks, entries[student], known) for student in done]
 
     yield from completed()
     while waiting:
-        requests: dict[str, Request] = {}
-        attempts: dict[str, list[Attempt]] = {}
-        for attempt in (attempt for work in waiting for attempt in unchecked(work)):
-            request = {"exercise": attempt.exercise, "source": attempt.source, "settings": settings}
-            requests[key := key_of(request)] = request
-            attempts.setdefault(key, []).append(attempt)
+        requests = {key: one.request for student in waiting for one, key in unchecked(student)}
         total += len(requests)
         with closing(verdicts(requests, cache, workers)) as results:
             for key, verdict in results:
-                known |= dict.fromkeys(attempts[key], verdict)
+                known[key] = verdict
                 progress.update(bar, advance=1, total=total)
                 yield from completed()
 
 
-def _grade_of(work: Work, tasks: Mapping[str, float], known: Mapping[Attempt, Verdict]) -> Grade:
+def _courses() -> Request:
+    """The part of a request that names the courses. A change to a course changes the key."""
+    return {"courses": [(str(course.location), course.digest()) for course in added()]}
+
+
+def _entries(task: Task, work: Work, courses: Request) -> list[_Entry]:
+    candidates = (one._replace(request=one.request | courses) for one in task.candidates(work))
+    return [_Entry(one, one.error or key_of(one.request)) for one in candidates]
+
+
+def _grade_of(
+    work: Work, tasks: Sequence[Task], entries: list[list[_Entry]], known: Mapping[str, Verdict]
+) -> Grade:
     feedback: dict[str, Feedback] = {}
+    points = {task.name: 0.0 for task in tasks}
     problems = list(work.problems)
-    if work.answers and not work.answers.keys() & tasks.keys():
+    if work.answers and not any(entries) and not work.answers.keys() & points.keys():
         problems.append("The submission only answers exercises that aren't part of this homework.")
     passed_in_notebook = beliefs.passed_exercises(work.progress)
-    for name in tasks:
-        checked = [attempt for attempt in work.answers.get(name, ()) if attempt in known]
-        begun = [attempt for attempt in checked if known[attempt].get("begun", True)]
+    for task, answers in zip(tasks, entries, strict=True):
+        name = task.name
+        begun = [(one, known[key]) for one, key in answers if key in known]
+        begun = [(one, verdict) for one, verdict in begun if verdict.get("begun", True)]
         if begun:
-            best = next((attempt for attempt in begun if known[attempt]["passed"]), begun[0])
-            feedback[name] = _feedback(best, known[best])
-            if not feedback[name] and (best.unavailable or "unfinished" in known[best]):
+            best, verdict = max(begun, key=lambda pair: (pair[1]["passed"], task.earned(pair[1])))
+            if best.unavailable and not verdict["passed"]:
+                missing = ", ".join(f"`{part}`" for part in best.unavailable)
+                sentence = f"{verdict['sentence']} The grader doesn't have {missing}."
+                verdict = {**verdict, "sentence": sentence}
+            feedback[name], points[name] = task.feedback(verdict), task.earned(verdict)
+            if not feedback[name] and (best.unavailable or "unfinished" in verdict):
                 problems.append(f"{name}: {feedback[name].sentence}")
         if name in passed_in_notebook and not feedback.get(name) and not work.is_ambiguous:
             problems.append(
                 f"The progress file says that {name} was passed, but no submitted answer passes."
             )
-    points = {name: worth if feedback.get(name) else 0.0 for name, worth in tasks.items()}
-    return Grade(work._replace(problems=tuple(problems)), feedback, points, sum(tasks.values()))
+    most = sum(task.points for task in tasks)
+    return Grade(work._replace(problems=tuple(problems)), feedback, points, most)
 
 
-def _feedback(attempt: Attempt, verdict: Verdict) -> Feedback:
-    if attempt.unavailable and not verdict["passed"]:
-        missing = ", ".join(f"`{name}`" for name in attempt.unavailable)
-        verdict = {
-            **verdict,
-            "sentence": f"{verdict['sentence']} The grader doesn't have {missing}.",
-        }
-    try:
-        return feedback_on(attempt.exercise, verdict)
-    except Exception:  # noqa: BLE001 - one unusual trace must not stop the grading
-        return feedback_on(attempt.exercise, {**verdict, "trace": None, "story": None})
+def _prepare(options: argparse.Namespace) -> tuple[Class, Sequence[Task], Roster | None]:
+    """Read the files that the command line names."""
+    if options.workers < 1:
+        raise ScenarioError("--workers must be at least 1.")
+    if options.column is not None and (options.roster is None or options.csv is None):
+        raise ScenarioError("--column needs a roster (--class) and an output file (--csv).")
+    if options.assignment is not None and (options.labs or options.hidden):
+        raise ScenarioError("--assignment lists the tasks, so leave out --lab and --with.")
+    settings = Settings() if options.hidden is None else Settings.read(options.hidden)
+    with redirect_stdout(sys.stderr):
+        points = settings.points()
+        assignment = options.assignment and read_assignment(options.assignment)
+    title = assignment.title if assignment and options.csv else None
+    roster = None if options.roster is None else Roster(options.roster, options.column, title)
+    tasks: Sequence[Task] = assignment.tasks if assignment else ()
+    class_ = read_class(options.folder, roster, lambda path: any(t.needs(path) for t in tasks))
+    if assignment:
+        for number, work in enumerate(class_.works):
+            submitted = work.submitted or (roster and roster.submitted(work.roster_row))
+            if submitted and assignment.is_late(submitted):
+                class_.works[number] = work._replace(late=True)
+    else:
+        chosen = choose_tasks(class_.works, options.labs, points)
+        tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
+        class_.warnings.extend(_other_labs(class_.works, chosen))
+    if roster is not None:
+        class_.warnings.extend(roster.check_maximum(sum(task.points for task in tasks)))
+    return class_, tasks, roster
+
+
+def _other_labs(works: Sequence[Work], tasks: Iterable[str]) -> Iterable[str]:
+    submitted = {_lab_of(name) for work in works for name in work.answers}
+    if others := sorted(submitted - set(map(_lab_of, tasks))):
+        yield (
+            f"These labs were submitted by some students but not graded: {', '.join(others)}. "
+            "Use --lab to choose the labs that count."
+        )
 
 
 def run(options: argparse.Namespace) -> int:
@@ -164,16 +211,7 @@ def run(options: argparse.Namespace) -> int:
     console = Console(
         stderr=options.json, highlight=False, markup=False, emoji=False, soft_wrap=True
     )
-    if options.workers < 1:
-        raise ScenarioError("--workers must be at least 1.")
-    if options.column is not None and (options.roster is None or options.csv is None):
-        raise ScenarioError("--column needs a roster (--class) and an output file (--csv).")
-    settings = Settings() if options.hidden is None else Settings.read(options.hidden)
-    with redirect_stdout(sys.stderr):
-        points = settings.points()
-    roster = None if options.roster is None else Roster(options.roster, options.column)
-    class_ = read_class(options.folder, roster)
-    tasks = choose_tasks(class_.works, options.labs, points)
+    class_, tasks, roster = _prepare(options)
     with writing("the reports", options.out, better="a folder"):
         (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
     if options.together:
@@ -183,13 +221,13 @@ def run(options: argparse.Namespace) -> int:
     try:
         with Progress(console=Console(stderr=True), transient=True) as progress:
             cache = options.out / VERDICTS
-            results = grade(class_.works, tasks, settings, cache, options.workers, progress)
+            results = grade(class_.works, tasks, cache, options.workers, progress)
             with closing(results):
                 grades.extend(results)
     except KeyboardInterrupt:
         interrupted = True
     grades.sort(key=lambda grade: grade.work.learner.casefold())
-    notes = _notes(class_, grades, tasks, roster)
+    notes = _notes(class_, grades, roster)
     _save(grades, notes, roster, options)
     if options.json:
         print(json.dumps(reports.as_json(grades), indent=2, ensure_ascii=False))  # noqa: T201
@@ -209,19 +247,10 @@ def run(options: argparse.Namespace) -> int:
     return 0
 
 
-def _notes(
-    class_: Class, grades: Sequence[Grade], tasks: Mapping[str, float], roster: Roster | None
-) -> dict[str, list[str]]:
+def _notes(class_: Class, grades: Sequence[Grade], roster: Roster | None) -> dict[str, list[str]]:
     """Everything that the teacher should check, grouped by heading."""
-    warnings = list(class_.warnings)
-    submitted = {_lab_of(name) for work in class_.works for name in work.answers}
-    if others := sorted(submitted - set(map(_lab_of, tasks))):
-        warnings.append(
-            f"These labs were submitted by some students but not graded: {', '.join(others)}. "
-            "Use --lab to choose the labs that count."
-        )
     notes = {
-        "Warnings": warnings,
+        "Warnings": class_.warnings,
         "Problems": [f"{g.work.learner}: {text}" for g in grades for text in g.work.problems],
         **({} if roster is None else roster.unmatched(class_.works)),
         "Skipped files": [*class_.skipped, *(f for work in class_.works for f in work.skipped)],
@@ -249,6 +278,7 @@ def _save(
     records = {grade.work.learner: grade.work.progress for grade in grades if grade.work.progress}
     summary = reports.page("Class summary", beliefs.page(grades, records, names=options.names))
     save_text("the class summary", options.out / "class.html", [summary])
+    reports.save_csv(reports.rows(grades), options.out / "grades.csv")
     if options.csv is not None and roster is not None:
         reports.save_csv(roster.table(grades), options.csv, roster.delimiter, roster.encoding)
     elif options.csv is not None:
@@ -267,7 +297,8 @@ def _together(works: Iterable[Work], options: argparse.Namespace, console: Conso
         raise ScenarioError(f"--together needs at least 2 answers to {name}; found {len(sources)}.")
     count = -(-len(sources) // NODES)
     groups: list[Request] = [
-        {"exercise": name, "together": dict(sources[first::count])} for first in range(count)
+        {"exercise": name, "together": dict(sources[first::count]), **_courses()}
+        for first in range(count)
     ]
     requests = {key_of(request): request for request in groups}
     found: dict[str, Feedback] = {}

@@ -7,6 +7,9 @@ is subjected to the same unit tests, model checking and fuzzing as in a notebook
 import json
 import os
 import sys
+from dataclasses import replace
+from functools import partial
+from pkgutil import resolve_name
 from typing import Any
 
 from clusterlab.classroom.grading.conversation import Learner
@@ -19,9 +22,11 @@ from clusterlab.core.values import decode
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import unwritten
+from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.examiner import failed, judge
-from clusterlab.exercises.exercise import Exercise, Quiz, Say
+from clusterlab.exercises.exercise import Answer, Exercise, Finding, Quiz, Say
 from clusterlab.exercises.limits import stop_watching, take_out
+from clusterlab.exercises.searches import IDLE, Storms
 
 ENGINES = frozenset(("on_start", "on_message", "on_timer"))
 
@@ -87,6 +92,25 @@ def verdict_on_words(quiz: Quiz, source: Source) -> dict[str, Any]:
     }
 
 
+def with_secret_seeds(exercise: Exercise, first_seed: int) -> Exercise:
+    """Return an exercise that repeats each of its fuzz checks with as many other seeds."""
+    more = [
+        partial(
+            _violations_only, replace(look, seeds=range(first_seed, first_seed + len(look.seeds)))
+        )
+        for look in exercise.looks
+        if isinstance(look, Storms)
+    ]
+    return exercise._replace(looks=(*exercise.looks, *more))
+
+
+def _violations_only(check: Storms, answer: Answer, say: Say) -> Finding:
+    """Run a fuzz check. By chance, other seeds may not reach a `sometimes` property."""
+    finding = check(answer, say)
+    is_ok = finding.ok or finding.broken == IDLE
+    return Finding(f"{finding.covered} (secret seeds)") if is_ok else finding
+
+
 def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
     """Check the answer or answers in a request, and return the verdict.
 
@@ -94,12 +118,19 @@ def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
         NodeError: The student's code failed in a way that ends the check.
         ScenarioError: The request or the answer is invalid.
     """
+    for location, _ in request.get("courses", ()):
+        use_course(location)
+    if "judge" in request:
+        verdict: dict[str, Any] = resolve_name(request["judge"])(request)
+        return verdict
     exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
     if isinstance(exercise, Quiz):
         return verdict_on_words(exercise, Source(*request["source"]))
     if "together" in request:
         answers = {name: Source(*source) for name, source in request["together"].items()}
         return verdict_on_all(exercise, answers, ENGINES, say)
+    if "first_seed" in request:
+        exercise = with_secret_seeds(exercise, request["first_seed"])
     return verdict_on(exercise, Source(*request["source"]), say)
 
 

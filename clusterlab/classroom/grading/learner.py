@@ -27,6 +27,7 @@ from typing import Any, TypeVar
 
 from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.classroom.grading.cage import forbid, limit_resources, settle, take_out_everywhere
+from clusterlab.classroom.grading.source_importer import importable
 from clusterlab.classroom.grading.wire import is_record, read, vocabulary
 from clusterlab.core.effects import Env
 from clusterlab.core.errors import ClusterlabError, is_own
@@ -35,6 +36,7 @@ from clusterlab.core.node import Node
 from clusterlab.core.values import encode
 from clusterlab.exercises.answer_code import LAZY_ANNOTATIONS
 from clusterlab.exercises.answer_imports import Binding
+from clusterlab.exercises.courses import PACKAGES, is_protocol_module
 from clusterlab.exercises.limits import EndlessError, is_empty
 from clusterlab.exercises.state_outside_nodes import SharedState
 
@@ -298,6 +300,7 @@ def main() -> None:
 
     request = json.loads(sys.__stdin__.buffer.readline())  # type: ignore[union-attr]
     asked = settle(request["turn"])
+    PACKAGES.update(importable(request.pop("files")))
     _bind(request["imports"], {})  # loads the modules while imports are still allowed
     for module in request["modules"]:
         import_module(module)
@@ -326,7 +329,7 @@ def main() -> None:
         make_violations_fatal()
         asked.clear()  # only handlers are barred from using clocks and random numbers
         if base is None and isinstance(answer, type):
-            ours = (cls for cls in answer.__mro__ if cls.__module__.startswith("clusterlab."))
+            ours = (cls for cls in answer.__mro__ if is_protocol_module(cls.__module__))
             base = next(ours, Node)
         if base is not None:
             base_name = {"base": [base.__module__, base.__name__]}

@@ -89,6 +89,18 @@ def recognize(
     return found
 
 
+def original_name(name: str) -> str:
+    """The name that the student gave a file, for platforms that put all files into one folder."""
+    if match := _BLACKBOARD.match(name) or _MOODLE.match(name):
+        return name[match.end() :].removeprefix("_")
+    if match := _BRIGHTSPACE.match(name):
+        return name[match.end() :].removeprefix(" - ")
+    if (match := _CANVAS.match(name)) and match["file"]:
+        # Canvas appends a number to the name of a file that is submitted again.
+        return re.sub(r"-\d+(?=\.\w+$)", "", name[match.end("file") + 1 :])
+    return name
+
+
 def _matches(pattern: re.Pattern[str], names: Collection[str]) -> dict[str, re.Match[str]]:
     return {name: match for name in names if (match := pattern.match(name))}
 

@@ -4,6 +4,7 @@ import csv
 import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
 from html import escape
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -33,6 +34,10 @@ class Work(NamedTuple):
     roster_row: int | None = None
     is_ambiguous: bool = False
     """Whether the files may be from several students. If so, the files aren't graded."""
+    files: Mapping[str, str] = {}
+    """The text of the files that a task needs, keyed by their paths in the submission."""
+    submitted: datetime | None = None
+    """The time of the latest upload, if the download or the roster has it."""
 
 
 class Grade(NamedTuple):

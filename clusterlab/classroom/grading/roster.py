@@ -11,7 +11,9 @@ import io
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 
 from clusterlab.classroom.grading.platforms import Student
@@ -29,7 +31,13 @@ _SUMMARY_ROW = re.compile(
     re.IGNORECASE,
 )
 _ID_TITLE = re.compile(r"id\b|ident|user|login|account|matri", re.IGNORECASE)
-_CANVAS_HEADER = ["Student", "ID"]
+_CANVAS_HEADERS = (["Student", "ID"], ["LastName", "FirstName", "ID"])
+_MOODLE_GRADE, _MOODLE_MAXIMUM, _MOODLE_TIME = (
+    "Grade",
+    "Maximum Grade",
+    "Last modified (submission)",
+)
+_MOODLE_TIME_FORMATS = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
 
 
 def _words(text: str) -> list[str]:
@@ -63,13 +71,15 @@ class Roster:
 
     Args:
         path: The CSV file, as saved by a spreadsheet program or a learning platform.
-        column: The title of an existing column for the points. By default, new columns are added.
+        column: The title of an existing column for the points. By default, Moodle's and Canvas's
+            own columns are used, and other rosters get new columns.
+        title: The title of the assignment, which names its column in a Canvas gradebook.
 
     Raises:
         ScenarioError: If the file can't be read or has no such column.
     """
 
-    def __init__(self, path: Path, column: str | None = None) -> None:
+    def __init__(self, path: Path, column: str | None = None, title: str | None = None) -> None:
         try:
             raw = path.read_bytes()
         except OSError as error:
@@ -93,6 +103,12 @@ class Roster:
         if not self._rows:
             raise ScenarioError(f"{path} is empty: give --class your roster, saved as CSV.")
         self._header = max(range(len(self._rows)), key=lambda n: sum(map(bool, self._rows[n])))
+        self._titles = [cell.strip() for cell in self._rows[self._header]]
+        self._is_canvas = any(self._titles[: len(start)] == start for start in _CANVAS_HEADERS)
+        self._is_moodle = {"Identifier", _MOODLE_GRADE} <= set(self._titles)
+        self._adds_details = column is None and not self._is_canvas
+        if column is None:
+            column = _MOODLE_GRADE if self._is_moodle else title if self._is_canvas else None
         self._column = None if column is None else self._find_column(column, path)
         self._words = {
             n: frozenset(w for cell in row for w in _words(cell) if len(w) > 1 or not w.isascii())
@@ -103,13 +119,16 @@ class Roster:
         self.warnings: list[str] = []
 
     def _find_column(self, title: str, path: Path) -> int:
-        titles = [cell.strip() for cell in self._rows[self._header]]
+        titles = self._titles
         found = [n for n, cell in enumerate(titles) if cell == title]
         # Canvas and Blackboard append a number to the title of an assignment.
+        numbered = re.compile(rf"{re.escape(title)} \(\d+\)")
+        found = found or [n for n, cell in enumerate(titles) if numbered.fullmatch(cell)]
         found = found or [n for n, cell in enumerate(titles) if cell.startswith(f"{title} ")]
         if len(found) != 1:
             raise ScenarioError(
-                f"--column must name exactly one column of {path}, which has: {', '.join(titles)}."
+                f"{path} has {len(found)} columns called {title!r}. --column must name exactly one "
+                f"column of these: {', '.join(titles)}."
             )
         return found[0]
 
@@ -205,29 +224,49 @@ class Roster:
         found = {"No submission": absent, "Not matched with the roster": strangers}
         return {heading: names for heading, names in found.items() if names}
 
+    def submitted(self, row: int | None) -> datetime | None:
+        """The submission time in a row of Moodle's grading worksheet, if it can be read."""
+        if row is not None and _MOODLE_TIME in self._titles:
+            text = self._rows[row][self._titles.index(_MOODLE_TIME)].strip()
+            for form in _MOODLE_TIME_FORMATS:
+                with suppress(ValueError):
+                    return datetime.strptime(text, form)  # noqa: DTZ007 - in the teacher's time zone
+        return None
+
+    def check_maximum(self, points: float) -> Iterator[str]:
+        """Yield a warning if the platform's maximum grade differs from the total of the tasks."""
+        cells = []
+        titles = [title.casefold() for title in self._titles]
+        if self._is_moodle and _MOODLE_MAXIMUM.casefold() in titles:
+            cells = [row[titles.index(_MOODLE_MAXIMUM.casefold())] for row in self._rows[-1:]]
+        elif self._is_canvas and self._column is not None:
+            cells = [row[self._column] for row in self._rows if "Points Possible" in row[0]]
+        for cell in cells:
+            if re.fullmatch(r"\d+([.,]\d+)?", cell) and float(cell.replace(",", ".")) != points:
+                yield (
+                    f"The gradebook's maximum is {cell}, but the tasks total {points:g} points. "
+                    "The points are not scaled, so change one of the two before you import."
+                )
+
     def table(self, grades: Sequence[Grade]) -> list[list[str]]:
         """A copy of the roster with the grades."""
         header, *body = rows(grades)
-        columns = [n for n, title in enumerate(header) if title not in ("learner", "id")]
-        # Canvas imports each new column as an assignment, and rejects rows that it doesn't know.
-        is_canvas = self._rows[self._header][:2] == _CANVAS_HEADER
-        if is_canvas or self._column is not None:
-            columns = [header.index("points")]
-        added = {self._header: [header[n] for n in columns]}
-        strangers = []
+        titles = [title for title in header if title not in ("learner", "id")]
+        if not self._adds_details:
+            # Moodle ignores columns that it doesn't know. Other platforms import them as grades.
+            titles = ["points"] if self._column is None else ["problems"] * self._is_moodle
+        table = [row + [""] * len(titles) for row in self._rows]
+        if self._header >= 0:
+            table[self._header][self._width :] = titles
         for grade, row in zip(grades, body, strict=True):
-            cells = [self._localized(row[n]) for n in columns]
-            if grade.work.roster_row is not None:
-                added[grade.work.roster_row] = cells
-            elif not is_canvas:
-                strangers.append([row[0], *[""] * (self._width - 1), *cells])
-        if self._column is None:
-            blank = [""] * len(columns)
-            return [row + added.get(n, blank) for n, row in enumerate(self._rows)] + strangers
-        table = [list(row) for row in self._rows]
-        for n, (points,) in added.items():
-            if n != self._header and points:
-                table[n][self._column] = points
+            cells = dict(zip(header, map(self._localized, row), strict=True))
+            added, number = [cells[title] for title in titles], grade.work.roster_row
+            if number is not None:
+                table[number][self._width :] = added
+                if self._column is not None and cells["points"]:
+                    table[number][self._column] = cells["points"]
+            elif self._column is None and not self._is_canvas:  # platforms reject unknown students
+                table.append([row[0], *[""] * (self._width - 1), *added])
         return table
 
     def _localized(self, cell: str) -> str:

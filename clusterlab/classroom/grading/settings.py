@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.texts import text_of
 from clusterlab.exercises.catalog import find_exercise
+from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz
 from clusterlab.exercises.searches import Storms
 
@@ -50,11 +51,13 @@ class Settings(NamedTuple):
         return vars(module)
 
     def points(self) -> dict[str, float]:
-        """The points for the exercises listed in POINTS.
+        """The points for the exercises listed in POINTS. This also loads the file's EXERCISES.
 
         Raises ScenarioError if POINTS is invalid.
         """
         names = self._run()
+        if "EXERCISES" in names:
+            use_course(self.path)
         for setting in ("POINTS", "LOOKS"):
             where = f"{setting} in {Path(self.path).name}"
             if not isinstance(names.setdefault(setting, {}), Mapping):

@@ -11,11 +11,12 @@ from dataclasses import make_dataclass
 from typing import Any, NamedTuple, NoReturn
 
 from clusterlab.check.world import NodeView, World
-from clusterlab.classroom.grading.conversation import PROTOCOLS, UNREADABLE, Learner, LeftError
+from clusterlab.classroom.grading.conversation import UNREADABLE, Learner, LeftError
 from clusterlab.classroom.grading.wire import read, vocabulary, write
 from clusterlab.core.errors import NodeError
 from clusterlab.core.message import Message, Timer
 from clusterlab.core.node import Node, durable, volatile
+from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.exercises.limits import place
 
 DEFINITIONS_MAX = 200
@@ -143,7 +144,7 @@ def _serialize(moment: World | NodeView) -> list[Any]:
     )
     nodes = []
     for node in (view._node for view in views):
-        cls: Any = next(one for one in type(node).__mro__ if one.__module__.startswith(PROTOCOLS))
+        cls: Any = next(one for one in type(node).__mro__ if is_protocol_module(one.__module__))
         config = {name: write(node.__dict__[name]) for name in sorted(cls._config)}
         fields = {name: write(node.__dict__[name]) for name in node._durable + node._volatile}
         nodes.append([node.id, cls.__module__, cls.__name__, config, fields])

@@ -11,9 +11,9 @@ from clusterlab.core import spec
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node
 from clusterlab.core.values import JSON, Vocabulary, decode, encode, is_named
+from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.histories import models
 
-PLACES = ("clusterlab.core", "clusterlab.protocols")
 SPECS = {
     name: value
     for name, value in {**vars(spec), **vars(models)}.items()
@@ -29,9 +29,9 @@ def vocabulary(own: dict[str, Any], node: type[Any] = object) -> dict[str, list[
     with the class that is visible from `node`'s modules.
     """
     found: dict[str, list[type]] = {}
-    loaded = [vars(module) for name, module in sys.modules.items() if name.startswith(PLACES)]
+    loaded = [vars(module) for name, module in sys.modules.items() if _is_provided(name)]
     modules = [cls.__module__ for cls in node.__mro__]
-    seen = [vars(sys.modules[name]) for name in modules if name.startswith(PLACES)]
+    seen = [vars(sys.modules[name]) for name in modules if _is_provided(name)]
     for names in (*seen, *loaded, own):
         for value in list(names.values()):
             if not isinstance(value, type) or value in found.get(value.__name__, ()):
@@ -39,6 +39,10 @@ def vocabulary(own: dict[str, Any], node: type[Any] = object) -> dict[str, list[
             if issubclass(value, Message) or is_named(value) or (names is own and is_record(value)):
                 found.setdefault(value.__name__, []).append(value)
     return found
+
+
+def _is_provided(module: str) -> bool:
+    return module.startswith("clusterlab.core") or is_protocol_module(module)
 
 
 def is_record(kind: type) -> bool:

@@ -1,8 +1,10 @@
 """Reads each student's files and collects the answers in them."""
 
+import re
 import time
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from datetime import datetime
 from functools import cache
 from itertools import combinations
 from pathlib import Path
@@ -18,7 +20,7 @@ from clusterlab.classroom.grading.archives import (
     printable,
 )
 from clusterlab.classroom.grading.cells import UnreadableError, attempts_in
-from clusterlab.classroom.grading.platforms import Student
+from clusterlab.classroom.grading.platforms import Student, original_name
 from clusterlab.classroom.grading.reports import Work
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.classroom.grading.submissions import File
@@ -48,18 +50,18 @@ class Class(NamedTuple):
     warnings: list[str]
 
 
-def read_class(source: Path, roster: Roster | None = None) -> Class:
+def read_class(
+    source: Path, roster: Roster | None = None, needs: Callable[[str], bool] = lambda _: False
+) -> Class:
     """Read a folder or zip file of submissions, and match the students to the roster.
+
+    `needs` selects the files whose text is kept in `Work.files`.
 
     Raises:
         ScenarioError: If the folder or zip file can't be opened, has no submissions or has an
             ambiguous layout.
     """
-    shapes = {
-        name: (exercise.base.__name__, exercise.writes)
-        for name, exercise in exercises().items()
-        if isinstance(exercise, Exercise)
-    }
+    shapes = exercise_shapes()
     with archives.listing(source) as entries:
         root = source.resolve().name
         assigned = submissions.assign(entries, printable(root if source.is_dir() else source.stem))
@@ -74,7 +76,7 @@ def read_class(source: Path, roster: Roster | None = None) -> Class:
             same = first_in_row.setdefault(rows[student], student) if student in rows else student
             files[same] += theirs
         works = [
-            _read_work(label, student, files[student], rows.get(student), shapes)
+            read_work(label, student, files[student], rows.get(student), shapes, needs=needs)
             for student, label in _labels(list(files)).items()
         ]
     if all(work.is_ambiguous for work in works):
@@ -83,6 +85,15 @@ def read_class(source: Path, roster: Roster | None = None) -> Class:
     warnings = assigned.warnings + ([] if roster is None else roster.warnings)
     works.sort(key=lambda work: work.learner.casefold())
     return Class(works, sorted(layouts), assigned.skipped, warnings)
+
+
+def exercise_shapes() -> Shapes:
+    """The base class and the methods of every exercise, for recognizing unchecked answers."""
+    return {
+        name: (exercise.base.__name__, exercise.writes)
+        for name, exercise in exercises().items()
+        if isinstance(exercise, Exercise)
+    }
 
 
 def _labels(students: list[Student]) -> dict[Student, str]:
@@ -101,25 +112,37 @@ def _labels(students: list[Student]) -> dict[Student, str]:
     return {student: label for label, student in labels.items()}
 
 
-def _read_work(
-    label: str, student: Student, files: list[File], row: int | None, shapes: Shapes
+def read_work(
+    label: str,
+    student: Student,
+    files: list[File],
+    row: int | None,
+    shapes: Shapes,
+    *,
+    needs: Callable[[str], bool],
 ) -> Work:
+    """Read one student's files, and collect the answers in them."""
+    known, kept = exercises(), dict[str, str]()
     problems: list[str] = []
     skipped: list[str] = []
     progress = ""
     by_file: dict[File, dict[str, list[Attempt]]] = {}
-    for file, text in _texts(files, problems, skipped):
+    for file, text in _texts(files, problems, skipped, needs):
         path = file.entry.path
+        if needs(path):
+            kept.setdefault("/".join(_submitted_parts(file)), text)
+        if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
+            continue
         if path.lower().endswith(".jsonl"):
             progress = f"{progress}{text}\n"[:PROGRESS_MAX]
             continue
         try:
             found = attempts_in(file.entry.parts[-1], text, shapes)
         except UnreadableError as error:
-            problems.append(printable(f"{path} {error}."))
+            problems += [] if needs(path) else [printable(f"{path} {error}.")]
             continue
-        by_file[file] = {name: attempts for name, attempts in found.items() if name in exercises()}
-        if not by_file[file]:
+        by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
+        if not by_file[file] and not needs(path):
             skipped.append(f"{path} (answers no exercise)")
     answers: dict[str, list[Attempt]] = {}
     for name in sorted({name for found in by_file.values() for name in found}):
@@ -128,7 +151,7 @@ def _read_work(
         answers[name] = own[:ATTEMPTS_MAX]
         if len(own) > ATTEMPTS_MAX:
             problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
-    if not answers and not problems:
+    if not answers and not kept and not problems:
         problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
     ambiguity = "" if row is not None else _ambiguity(student, by_file)
     return Work(
@@ -141,7 +164,22 @@ def _read_work(
         skipped=tuple(skipped),
         roster_row=row,
         is_ambiguous=bool(ambiguity),
+        files={} if ambiguity else kept,
+        submitted=_parse_time(max((file.upload.time for file in files), default="")),
     )
+
+
+def _parse_time(text: str) -> datetime | None:
+    """Parse an `Upload.time`. Platforms write the local time, without a time zone."""
+    try:
+        return datetime.strptime(re.sub(r"\D", "", text), "%Y%m%d%H%M%S")  # noqa: DTZ007
+    except ValueError:
+        return None
+
+
+def _submitted_parts(file: File) -> tuple[str, ...]:
+    """The path of a file as the student submitted it, without what the platform added."""
+    return file.entry.parts[file.depth :] or (original_name(file.entry.parts[-1]),)
 
 
 @cache
@@ -156,7 +194,7 @@ def _provided(lab: str) -> set[Attempt]:
 
 
 def _texts(
-    files: list[File], problems: list[str], skipped: list[str]
+    files: list[File], problems: list[str], skipped: list[str], needs: Callable[[str], bool]
 ) -> Iterator[tuple[File, str]]:
     """Read as many of a student's files as the limits allow.
 
@@ -170,7 +208,7 @@ def _texts(
     last_first = files[::-1]
     for file in sorted(last_first, key=lambda file: ".ipynb" not in file.entry.parts[-1].lower()):
         entry = file.entry
-        is_graded = entry.path.lower().endswith(GRADED)
+        is_graded = entry.path.lower().endswith(GRADED) or needs(entry.path)
         may_be_notebook = entry.path.lower().endswith(MAYBE_NOTEBOOK)
         if entry.ignored:
             skipped.append(f"{entry.path} ({entry.ignored})")

@@ -1,0 +1,101 @@
+"""The assignment file: the tasks of a homework, with their points, a due date and a secret.
+
+```toml
+title = "Homework 1"
+due = 2027-01-15T23:59:00+01:00
+secret = "a long random string"
+
+[[tasks]]
+kind = "exercise"
+name = "15/request-vote"
+points = 3
+```
+"""
+
+import math
+from datetime import datetime
+from pathlib import Path
+from typing import Any, NamedTuple, NotRequired, TypedDict
+
+from clusterlab.classroom.grading.exercise_task import ExerciseTask
+from clusterlab.classroom.grading.tasks import Task
+from clusterlab.core.content import Code, content_error, load, require_one_of
+from clusterlab.core.errors import ScenarioError
+from clusterlab.exercises.courses import Course, find_course, use_course
+
+KINDS: dict[str, type[Task]] = {"exercise": ExerciseTask}
+"""The class for each value of a task's `kind`."""
+SECRET_MIN = 16
+_COMMON_KEYS = ("kind", "name", "points")
+
+
+class _File(TypedDict):
+    title: str
+    tasks: list[dict[str, object]]
+    due: NotRequired[object]
+    secret: NotRequired[Code]
+
+
+class Assignment(NamedTuple):
+    """The content of an assignment file."""
+
+    title: str
+    tasks: tuple[Task, ...]
+    due: datetime | None = None
+    secret: str = ""
+    course: Course | None = None
+    """The course whose folder contains the file."""
+
+    def is_late(self, submitted: datetime) -> bool:
+        """Whether a time is after the due date.
+
+        If either of the two has no time zone, both are compared as local times.
+        """
+        if self.due is None:
+            return False
+        if self.due.tzinfo is None or submitted.tzinfo is None:
+            return submitted.replace(tzinfo=None) > self.due.replace(tzinfo=None)
+        return submitted > self.due
+
+
+def read_assignment(path: Path) -> Assignment:
+    """Read an assignment file, and load the course whose folder contains it.
+
+    Raises:
+        ScenarioError: The file has a mistake, such as a misspelled task.
+    """
+    content = load(path, _File)
+    course = use_course(path.parent) if find_course(path.parent) else None
+    if course is not None and course.is_for_students:
+        problem = "this is the student version of the course, which lacks the hidden tests."
+        raise content_error(path, "", f"{problem} Keep the assignment in the original folder.")
+    due, secret = content.get("due"), content.get("secret", "")
+    if not isinstance(due, datetime | None):
+        problem = "write a date and a time without quotes, such as 2027-01-15T23:59:00."
+        raise content_error(path, "due", problem)
+    if 0 < len(secret) < SECRET_MIN:
+        raise content_error(path, "secret", f"use at least {SECRET_MIN} random characters.")
+    tasks: dict[str, Task] = {}
+    for number, table in enumerate(content["tasks"], 1):
+        task = _task(table, secret, path, f"tasks #{number}")
+        if tasks.setdefault(task.name, task) is not task:
+            raise content_error(path, f"tasks #{number}", f"{task.name!r} is listed twice.")
+    return Assignment(content["title"], tuple(tasks.values()), due, secret, course)
+
+
+def _task(table: dict[str, Any], secret: str, path: Path, entry: str) -> Task:
+    if missing := [key for key in _COMMON_KEYS if key not in table]:
+        raise content_error(path, entry, f"missing key {', '.join(map(repr, missing))}.")
+    require_one_of(str(table["kind"]), KINDS, path, f"{entry}.kind")
+    kind, points = KINDS[table["kind"]], table["points"]
+    for key in table:
+        require_one_of(key, (*_COMMON_KEYS, *kind.OPTIONS), path, entry)
+    if type(points) not in (int, float) or not 0 <= points < math.inf:
+        raise content_error(path, f"{entry}.points", f"write a number of 0 or more: {points!r}.")
+    options = {key: table[key] for key in kind.OPTIONS if key in table}
+    task = kind(str(table["name"]), float(points), secret, options)
+    try:
+        task.validate()
+    except ScenarioError as error:
+        raise content_error(path, entry, str(error)) from error
+    return task

@@ -1,0 +1,79 @@
+"""Removes the marked solutions and hidden tests from source code.
+
+The code between `# BEGIN SOLUTION` and `# END SOLUTION` (markers that nbgrader and Otter also
+understand) is replaced with a placeholder. If the block has an `# INSTEAD` line, the block is
+replaced with the commented-out code after that line. That code typically has a bug for the learner
+to find. The lines from `# BEGIN HIDDEN TESTS` to `# END HIDDEN TESTS` are deleted.
+"""
+
+import re
+
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.texts import read_text
+from clusterlab.exercises.courses import Course
+
+STUB = "# YOUR CODE HERE"
+PRIVATE_FILES = ("answers.py", "answers.toml")
+"""The files of a lab that contain correct and nearly correct answers."""
+
+_SOLUTION = re.compile(
+    r"^(?P<indent>[ \t]*)#+ BEGIN SOLUTION\b.*?\n(?P<body>.*?)^[ \t]*#+ END SOLUTION[^\n]*",
+    re.DOTALL | re.MULTILINE,
+)
+_HIDDEN = re.compile(
+    r"^[ \t]*#+ BEGIN HIDDEN TESTS\b.*?\n(?P<body>.*?)^[ \t]*#+ END HIDDEN TESTS[^\n]*\n?",
+    re.DOTALL | re.MULTILINE,
+)
+_LIKE_A_MARKER = re.compile(
+    r"(BEGIN|END) SOLUTION|(?i:#+ *(begin|end)[ _-]*(solution|hidden[ _-]*test))"
+)
+
+
+def for_students(source: str, where: str) -> str:
+    """Return source code without its solutions and hidden tests.
+
+    Args:
+        source: The text of a cell or a file.
+        where: The name of the cell or file, for error messages.
+
+    Raises:
+        ScenarioError: A marker is misspelled or has no partner.
+    """
+    source = source.replace("\r\n", "\n")
+    released = _SOLUTION.sub(_instead, _HIDDEN.sub("", source))
+    if stray := _LIKE_A_MARKER.search(released):
+        raise ScenarioError(
+            f"{where} has an unmatched solution marker ({stray[0].strip('# ')}). Write both "
+            "`# BEGIN SOLUTION` and `# END SOLUTION`, or `# BEGIN HIDDEN TESTS` and "
+            "`# END HIDDEN TESTS`, each on a line of its own."
+        )
+    return released
+
+
+def private_blocks(source: str) -> list[str]:
+    """The solutions and hidden tests in source code."""
+    source = source.replace("\r\n", "\n")
+    matches = (*_SOLUTION.finditer(source), *_HIDDEN.finditer(source))
+    return [match["body"].partition("# INSTEAD\n")[0] for match in matches]
+
+
+def student_modules(course: Course) -> dict[str, str]:
+    """The Python files of a course as students get them, keyed by their relative paths."""
+    return {
+        path.relative_to(course.code.parent).as_posix(): for_students(read_text(path), str(path))
+        for path in course.files()
+        if path.suffix == ".py" and (course.is_single_file or path.name not in PRIVATE_FILES)
+    }
+
+
+def _instead(solution: re.Match[str]) -> str:
+    """The text that learners get in place of a solution."""
+    _, marked, given = solution[0].partition("# INSTEAD\n")
+    indent = solution["indent"]
+    if not marked:
+        before, after = solution.string[: solution.start()], solution.string[solution.end() :]
+        continues = after.lstrip("\n").startswith(indent)
+        needs_statement = before.rstrip().endswith(":") and not continues
+        return indent + STUB + (f"\n{indent}..." if needs_statement else "")
+    lines = given.splitlines()[:-1]  # drop the END SOLUTION line
+    return "\n".join(re.sub(r"^([ \t]*)# ?", r"\1", line) for line in lines)
