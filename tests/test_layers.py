@@ -55,7 +55,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "classroom": TEACHING | {"project"},
     "course": TEACHING,
     "_authoring": TEACHING | {"course"},
-    "cli": TEACHING | {"course", "classroom", "exports", "maelstrom", "project"},
+    "cli": TEACHING | {"_authoring", "course", "classroom", "exports", "maelstrom", "project"},
     "_compat": TEACHING | {"course", "classroom", "cli"},
     "__main__": {"cli"},
     "": TEACHING | {"classroom", "_compat"},

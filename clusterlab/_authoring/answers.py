@@ -16,19 +16,21 @@ example that can be passed by luck, or a missing liveness property.
 
 `make answers ARGS="14/acceptor --verbose"` tests one exercise and lists every answer. `ARGS=14`
 tests a whole lab, and `ARGS="--speed 14"` measures how long its feedback takes. docs/write-a-lab.md
-explains how to write an exercise.
+explains how to write an exercise. `clusterlab course test` does the same for a lecturer's course.
 """
 
 import argparse
 import ast
 import json
 import os
+import re
 import statistics
 import subprocess
 import sys
 import time
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -38,8 +40,17 @@ from clusterlab._authoring.mutation import mutants
 from clusterlab._authoring.variants import colliding, counting, with_memory, wrong_variants
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.tables import Figure, Table
-from clusterlab.exercises.catalog import answers, exercises, find_exercise, harmless, mistakes
+from clusterlab.exercises.catalog import (
+    answers,
+    exercises_in,
+    find,
+    find_exercise,
+    harmless,
+    labs,
+    mistakes,
+)
 from clusterlab.exercises.check import check, unwritten
+from clusterlab.exercises.courses import BUILT_IN, Course, use_course
 from clusterlab.exercises.examiner import judge
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.limits import stop_watching, take_out
@@ -161,29 +172,42 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--verbose", action="store_true", help="list every answer")
     parser.add_argument("--speed", action="store_true", help="measure how long checks take")
     parser.add_argument("--here", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--course", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
-    given = {name: one for name, one in exercises().items() if isinstance(one, Exercise)}
-    names = [one for name in options.names for one in _exercises_of(name, given)] or list(given)
-    try:
-        for name in names:
-            find_exercise(name)
-    except ScenarioError as error:
-        parser.error(str(error))
+    course = use_course(options.course) if options.course else BUILT_IN
     if options.speed:
-        return measure(given[name] for name in names)
+        return measure(_chosen(course, options.names))
     if options.here:
-        for tried in try_all(given[names[0]]):
+        exercise = find_exercise(options.names[0])
+        assert isinstance(exercise, Exercise)
+        for tried in try_all(exercise):
             sys.stdout.write(json.dumps(tried) + "\n")
             sys.stdout.flush()
         stop_watching()
         return 0
+    return try_course(course, options.names, verbose=options.verbose)
+
+
+def try_course(course: Course, names: Sequence[str], *, verbose: bool = False) -> int:
+    """Test the named exercises or labs of a course, or all of them, and print the results.
+
+    Returns 1 if an exercise has a gap or is too slow, and otherwise 0.
+    """
     rows, clean = {}, True
-    for name in names:
-        found = [*_in_subprocess(name, verbose=options.verbose)]
-        rows[name], is_clean = _row(found)
+    for exercise in _chosen(course, names):
+        found = [*_in_subprocess(course, exercise.name, verbose=verbose)]
+        rows[exercise.name], is_clean = _row(found)
         clean &= is_clean
     sys.stdout.write(f"{Table(rows)}\n")
     return 0 if clean else 1
+
+
+def _chosen(course: Course, names: Sequence[str]) -> list[Exercise]:
+    given = {name: one for name, one in exercises_in(course).items() if isinstance(one, Exercise)}
+    if not given:
+        raise ScenarioError(f"{course.code} has no lab_NN_name/exercises.py with an Exercise.")
+    chosen = [one for name in names for one in _exercises_of(name, given)] or given
+    return [find(name, given, "exercise") for name in chosen]
 
 
 def _exercises_of(name: str, given: Iterable[str]) -> list[str]:
@@ -191,9 +215,10 @@ def _exercises_of(name: str, given: Iterable[str]) -> list[str]:
     return [one for one in given if one.startswith(f"{name}/")] or [name]
 
 
-def _in_subprocess(name: str, *, verbose: bool) -> Iterator[Tried]:
+def _in_subprocess(course: Course, name: str, *, verbose: bool) -> Iterator[Tried]:
     """Check all answers in a subprocess, because a check modifies the classes involved."""
     command = [sys.executable, "-m", "clusterlab._authoring.answers", "--here", name]
+    command += [] if course == BUILT_IN else ["--course", str(course.location)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         for line in process.stdout:
@@ -238,26 +263,31 @@ def _row(found: list[Tried]) -> tuple[dict[str, Figure], bool]:
 # --- solutions -----------------------------------------------------------------------------------
 
 
-def solution(name: str, solutions: Path = Path("solutions")) -> tuple[str, dict[str, Any]]:
+def solution(name: str, solutions: Path | None = None) -> tuple[str, dict[str, Any]]:
     """Return the source of an exercise's solution, and the names that its notebook imports.
 
     Raises:
         ScenarioError: No notebook defines a class and checks it under this name.
     """
-    for path in sorted(solutions.glob(f"{name.partition('/')[0]}*/*.ipynb")):
-        cells = json.loads(path.read_text(encoding="utf-8"))["cells"]
-        sources = ["".join(one["source"]) for one in cells if one["cell_type"] == "code"]
-        trees = [ast.parse(source) for source in sources]
-        imports = [one for tree in trees for one in tree.body if _is_import(one)]
-        for tree, source in zip(trees, sources, strict=True):
+    number = name.partition("/")[0]
+    solutions = solutions or next((lab.course.solutions for lab in labs(number)), None) or Path()
+    for path in sorted(solutions.glob(f"{number}*/*.ipynb"), key=lambda p: p.stem != p.parent.name):
+        cells = {}
+        for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
+            source = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
+            with suppress(SyntaxError):  # a cell with IPython's own syntax
+                cells[source] = ast.parse(source)
+        imports = [one for tree in cells.values() for one in tree.body if _is_import(one)]
+        for source, tree in cells.items():
             classes = [one for one in tree.body if isinstance(one, ast.ClassDef)]
-            if classes and f'check_exercise("{name}", {classes[-1].name})' in source:
+            call = rf"""check_exercise\(\s*["']{re.escape(name)}["'],\s*"""
+            if classes and re.search(rf"{call}{classes[-1].name}\b", source):
                 names: dict[str, Any] = {"__name__": "answers"}
                 exec(compile(ast.Module(imports, []), str(path), "exec"), names)  # noqa: S102
                 return ast.unparse(classes[-1]), names
     raise ScenarioError(
-        f"No notebook in {solutions}/ has a cell with a class and check_exercise({name!r}, ...). "
-        "Run this command from the root of the repository."
+        f"No notebook in {solutions} has a cell with a class and check_exercise({name!r}, ...). "
+        f"Add that cell to the notebook of lab {number}."
     )
 
 

@@ -38,6 +38,7 @@ _NAMES = (
     "maelstrom",
     "interview",
     "incident",
+    "course",
     "grade",
     "deck",
     "cheat_sheet",

@@ -115,7 +115,7 @@ _MISSING = object()
 
 def _is_available(module: str) -> bool:
     if is_course_module(module):
-        return not module.endswith((".answers", ".__main__"))
+        return not re.search(r"\.\w*(answers|__main__)\w*$", module)
     return module in STANDARD_MODULES or any(
         module == package or module.startswith(f"{package}.") for package in KIT_MODULES
     )

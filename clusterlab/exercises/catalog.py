@@ -84,11 +84,16 @@ class Lab(NamedTuple):
     course: Course
     folder: Path
 
+    @property
+    def number(self) -> str:
+        """The lab's number, such as `14`."""
+        return self.folder.name.split("_")[1]
+
     def modules(self, kind: str) -> Iterator[Any]:
         """Import and yield the lab's modules whose names end with `kind`."""
         for path in sorted(self.folder.glob(f"*{kind}.py")):
             if path.stem.isidentifier():
-                yield import_module(f"{self.course.package}.{self.folder.name}.{path.stem}")
+                yield self.course.load(f"{self.folder.name}.{path.stem}")
 
 
 def labs(number: str = "") -> list[Lab]:
@@ -99,11 +104,12 @@ def labs(number: str = "") -> list[Lab]:
 @cache
 def _labs(courses: tuple[Course, ...]) -> dict[str, Lab]:
     """Map each lab's number to the lab. A later course replaces a lab with the same number."""
-    return {
-        path.parent.name.split("_")[1]: Lab(course, path.parent)
+    found = (
+        Lab(course, path.parent)
         for course in (BUILT_IN, *courses)
-        for path in sorted(course.code.glob("lab_*/__init__.py"))
-    }
+        for path in sorted(course.code.glob("lab_*/*.py"))
+    )
+    return {lab.number: lab for lab in found}
 
 
 def questions(lab: str = "") -> dict[str, Question]:
@@ -144,13 +150,19 @@ def exercises(lab: str = "") -> dict[str, Exercise | Quiz]:
     return by_name(((exercise.name, exercise) for exercise in found), "exercise") | own
 
 
+def exercises_in(course: Course) -> dict[str, Exercise | Quiz]:
+    """Return the exercises in the labs of one course, by name."""
+    numbers = {lab.number for lab in labs() if lab.course == course}
+    return {name: one for lab in sorted(numbers) for name, one in exercises(lab).items()}
+
+
 @cache
 def _exercises(lab: Lab) -> list[Exercise | Quiz]:
     found = [exercise for module in lab.modules("exercises") for exercise in module.EXERCISES]
-    number = lab.folder.name.split("_")[1]
     for exercise in found:
-        if not exercise.name.startswith(f"{number}/"):
-            raise content_error(lab.folder, exercise.name, f"the name must start with {number}/.")
+        if not exercise.name.startswith(f"{lab.number}/"):
+            problem = f"the name must start with {lab.number}/."
+            raise content_error(lab.folder, exercise.name, problem)
     if not lab.course.is_for_students:
         return found
     from clusterlab.exercises.student_checks import without_reference  # noqa: PLC0415 - slow

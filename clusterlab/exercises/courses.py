@@ -10,10 +10,11 @@ import sys
 from importlib import import_module, invalidate_caches
 from importlib.util import find_spec, module_from_spec, spec_from_file_location
 from pathlib import Path
+from types import ModuleType
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
 from clusterlab.core.content import content_error, load
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import ScenarioError, where_raised
 
 MANIFEST = "course.toml"
 _KIT = Path(__file__).parents[1]
@@ -45,6 +46,16 @@ class Course(NamedTuple):
     def location(self) -> Path:
         """The path that `use_course` needs to find this course."""
         return self.code if self.is_single_file else self.code.parent
+
+    def load(self, module: str) -> ModuleType:
+        """Import a module of the course's package. Raises ScenarioError if its code fails."""
+        try:
+            return import_module(f"{self.package}.{module}")
+        except Exception as error:
+            if self == BUILT_IN:
+                raise
+            cause = f"{type(error).__name__} ({error}){where_raised(error)}"
+            raise ScenarioError(f"Importing {self.package}.{module} raised {cause}.") from error
 
     def files(self) -> list[Path]:
         """The files of the course's package, without hidden files and caches."""

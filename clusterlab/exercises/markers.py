@@ -13,8 +13,8 @@ from clusterlab.core.texts import read_text
 from clusterlab.exercises.courses import Course
 
 STUB = "# YOUR CODE HERE"
-PRIVATE_FILES = ("answers.py", "answers.toml")
-"""The files of a lab that contain correct and nearly correct answers."""
+PRIVATE = "answers"
+"""Files with this word in their name contain correct and nearly correct answers."""
 
 _SOLUTION = re.compile(
     r"^(?P<indent>[ \t]*)#+ BEGIN SOLUTION\b.*?\n(?P<body>.*?)^[ \t]*#+ END SOLUTION[^\n]*",
@@ -62,7 +62,7 @@ def student_modules(course: Course) -> dict[str, str]:
     return {
         path.relative_to(course.code.parent).as_posix(): for_students(read_text(path), str(path))
         for path in course.files()
-        if path.suffix == ".py" and (course.is_single_file or path.name not in PRIVATE_FILES)
+        if path.suffix == ".py" and (course.is_single_file or PRIVATE not in path.name.lower())
     }
 
 

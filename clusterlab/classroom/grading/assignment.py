@@ -46,6 +46,10 @@ class Assignment(NamedTuple):
     course: Course | None = None
     """The course whose folder contains the file."""
 
+    def needs(self, path: str) -> bool:
+        """Whether any task needs the text of a submitted file."""
+        return any(task.needs(path) for task in self.tasks)
+
     def is_late(self, submitted: datetime) -> bool:
         """Whether a time is after the due date.
 

@@ -180,14 +180,15 @@ def _prepare(options: argparse.Namespace) -> tuple[Class, Sequence[Task], Roster
         assignment = options.assignment and read_assignment(options.assignment)
     title = assignment.title if assignment and options.csv else None
     roster = None if options.roster is None else Roster(options.roster, options.column, title)
-    tasks: Sequence[Task] = assignment.tasks if assignment else ()
-    class_ = read_class(options.folder, roster, lambda path: any(t.needs(path) for t in tasks))
+    tasks: Sequence[Task]
     if assignment:
+        class_, tasks = read_class(options.folder, roster, assignment.needs), assignment.tasks
         for number, work in enumerate(class_.works):
             submitted = work.submitted or (roster and roster.submitted(work.roster_row))
             if submitted and assignment.is_late(submitted):
                 class_.works[number] = work._replace(late=True)
     else:
+        class_ = read_class(options.folder, roster)
         chosen = choose_tasks(class_.works, options.labs, points)
         tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
         class_.warnings.extend(_other_labs(class_.works, chosen))

@@ -1,0 +1,123 @@
+"""The `clusterlab course` commands, for lecturers who write their own labs."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from clusterlab.core.errors import ScenarioError
+
+if TYPE_CHECKING:
+    from clusterlab.exercises.courses import Course
+
+SUMMARY = "create, test and hand out a course with your own exercises"
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the subcommands and their arguments."""
+    actions = parser.add_subparsers(required=True, metavar="ACTION", dest="action")
+
+    def action(name: str, summary: str) -> argparse.ArgumentParser:
+        return actions.add_parser(name, help=summary, description=f"{summary.capitalize()}.")
+
+    new = action("new", "create a course with an example lab and an assignment")
+    new.add_argument("folder", type=Path, help="a new folder, such as ds101")
+    test = action("test", "try the exercises against correct answers, mistakes and mutants")
+    test.add_argument(
+        "names", nargs="*", metavar="NAME", help="an exercise or a lab number (default: all)"
+    )
+    test.add_argument("--verbose", action="store_true", help="list every answer")
+    build = action("build", "write the student version, without solutions or hidden tests")
+    build.add_argument(
+        "--to", type=Path, metavar="FOLDER", help="the folder to write (default: COURSE/handout)"
+    )
+    build.add_argument(
+        "--allow-matches",
+        action="store_true",
+        help="only warn if the text of a solution also appears outside its markers",
+    )
+    for command in (test, build):
+        command.add_argument(
+            "--course",
+            type=Path,
+            default=Path(),
+            metavar="FOLDER",
+            help="the course's folder (default: the course that contains the current folder)",
+        )
+    gradescope = action("gradescope", "write an autograder for an assignment")
+    gradescope.add_argument("assignment", type=Path, help="the assignment file")
+    gradescope.add_argument(
+        "--to",
+        type=Path,
+        default=Path("autograder.zip"),
+        metavar="FILE",
+        help="the zip file to write (default: autograder.zip)",
+    )
+    gradescope.add_argument(
+        "--visibility",
+        choices=("after_published", "after_due_date", "visible"),
+        default="after_published",
+        help="when students see their scores and feedback (default: after_published)",
+    )
+
+
+def run(options: argparse.Namespace) -> int:
+    """Run the subcommand."""
+    actions = {"new": _new, "test": _test, "build": _build, "gradescope": _gradescope}
+    return actions[options.action](options)
+
+
+def _new(options: argparse.Namespace) -> int:
+    from clusterlab._authoring.scaffold import create_course
+
+    files = "".join(f"  {path}\n" for path in create_course(options.folder))
+    sys.stdout.write(
+        f"Created:\n{files}Next, run `clusterlab course test` and `clusterlab course build` in "
+        f"{options.folder}.\n"
+    )
+    return 0
+
+
+def _load(folder: Path) -> Course:
+    from clusterlab.exercises.courses import MANIFEST, find_course, use_course
+
+    course = find_course(folder)
+    if course is None or course.is_single_file:
+        raise ScenarioError(
+            f"There is no {MANIFEST} in {folder.resolve()} or a folder above it. Change to your "
+            "course's folder, or create one with `clusterlab course new FOLDER`."
+        )
+    if course.is_for_students:
+        raise ScenarioError(f"{course.location} is a student version. Use the original course.")
+    return use_course(folder)
+
+
+def _test(options: argparse.Namespace) -> int:
+    from clusterlab._authoring import answers
+
+    course = _load(options.course)
+    return answers.try_course(course, options.names, verbose=options.verbose)
+
+
+def _build(options: argparse.Namespace) -> int:
+    from clusterlab._authoring.handout import build
+
+    course = _load(options.course)
+    target = options.to or course.location / "handout"
+    for warning in build(course, target, allow_matches=options.allow_matches):
+        sys.stdout.write(f"Warning: {warning}\n")
+    sys.stdout.write(f"Wrote the student version to {target}. Give students this whole folder.\n")
+    return 0
+
+
+def _gradescope(options: argparse.Namespace) -> int:
+    from clusterlab.classroom.grading.gradescope import write_autograder
+
+    write_autograder(options.assignment, options.to, options.visibility)
+    sys.stdout.write(
+        f"Wrote {options.to}. Upload it under Configure Autograder in Gradescope. It contains the "
+        "solutions and the secret, so keep it private.\n"
+    )
+    return 0

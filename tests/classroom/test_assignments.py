@@ -1,0 +1,202 @@
+"""Assignment files, and the grades that go to Moodle, Canvas and Gradescope."""
+
+import csv
+import json
+import subprocess
+import sys
+import zipfile
+from datetime import datetime
+
+import pytest
+
+from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.conversation import Learner
+from clusterlab.classroom.grading.exercise_task import ExerciseTask
+from clusterlab.classroom.grading.gradescope import grade_submission, write_autograder
+from clusterlab.classroom.grading.judge import with_secret_seeds
+from clusterlab.classroom.grading.platforms import original_name
+from clusterlab.cli import main
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.values import decode
+from clusterlab.exercises import Exercise, Storms, catalog
+from clusterlab.exercises.answer_code import Source
+from tests.effort import THOROUGH
+from tests.hand_in import notebook
+from tests.own_course import (
+    CORRECT,
+    EXERCISE,
+    PASSES_PUBLIC_TESTS,
+    forgetting_courses,
+    new_course,
+    submission,
+)
+
+TASK = 'title = "Homework"\n[[tasks]]\nkind = "exercise"\nname = "15/step-down"\npoints = 2\n'
+
+
+@pytest.fixture(scope="module")
+def homework(tmp_path_factory):
+    path = new_course(tmp_path_factory.mktemp("course")) / "homework-1.toml"
+    path.write_text(path.read_text().replace("# due", "due"))
+    return path
+
+
+@pytest.fixture(autouse=True)
+def _forget_courses():
+    with forgetting_courses():
+        yield
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text, encoding="utf-8")
+
+
+def gradebook(homework, folder, files, roster):
+    """Grade the files, and return the rows of the roster with the grades."""
+    write(folder / "in", files)
+    write(folder, {"roster.csv": roster})
+    options = ["--assignment", homework, "--class", folder / "roster.csv"]
+    options += ["--csv", folder / "out.csv", "--out", homework.with_name("graded")]
+    assert main(["grade", *map(str, (folder / "in", *options))]) == 0
+    return list(csv.reader((folder / "out.csv").read_text("utf-8-sig").splitlines()))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("step-down", "stepdown", "tasks #1: There is no exercise.*Did you mean '15/step-down'"),
+        ('"exercise"', '"exercice"', "tasks #1.kind.*Use one of 'exercise'"),
+        ("points = 2", "points = 2\nseed = 1", "'seed' does not exist"),
+        ("points = 2", "", "missing key 'points'"),
+        ("points = 2", "points = nan", "number of 0 or more"),
+        ("points = 2", "points = true", "number of 0 or more"),
+        ("title", 'due = "Friday"\ntitle', "due: write a date and a time"),
+        ("title", "due = 2030-01-31\ntitle", "due: write a date and a time"),
+        ("title", 'secret = "abc"\ntitle', "at least 16"),
+        ("points = 2", "points = 2\n" + TASK.partition("\n")[2], "listed twice"),
+    ],
+)
+def test_a_mistake_in_an_assignment_is_an_error(tmp_path, old, new, message):
+    write(tmp_path, {"hw.toml": TASK.replace(old, new)})
+    with pytest.raises(ScenarioError, match=message):
+        read_assignment(tmp_path / "hw.toml")
+
+
+def test_the_due_date_respects_time_zones(tmp_path):
+    write(tmp_path, {"hw.toml": f"due = 2030-01-31T23:59:00+01:00\n{TASK}"})
+    is_late = read_assignment(tmp_path / "hw.toml").is_late
+    assert is_late(datetime.fromisoformat("2030-01-31T15:00:00-08:00"))
+    assert not is_late(datetime.fromisoformat("2030-01-31T23:59:00"))
+
+
+def test_secret_seeds_are_added_to_the_public_seeds():
+    first, other = (ExerciseTask("a", 1, secret).secret_number("seeds") for secret in "xy")
+    assert first != other
+    public = Storms("runs", None, range(3))
+    looks = with_secret_seeds(Exercise("a", None, (), (), (public,), ""), first).looks
+    assert looks[0] is public
+    assert looks[1].args[0].seeds == range(first, first + 3)
+
+
+def test_moodles_worksheet_gets_grades_problems_and_late_marks(homework, tmp_path):
+    other_lab = notebook('check_exercise("15/step-down", Undefined)')
+    files = {
+        "Ann Lee_1_assignsubmission_file/lab.ipynb": submission(CORRECT),
+        "Ann Lee_1_assignsubmission_file/15.ipynb": other_lab,
+        "=Ben_2_assignsubmission_file/lab.ipynb": submission(PASSES_PUBLIC_TESTS),
+        "Cy_3_assignsubmission_file/lab.ipynb": "",
+        "Stranger_9_assignsubmission_file/lab.ipynb": submission(CORRECT),
+    }
+    header, *rows = gradebook(
+        homework,
+        tmp_path,
+        files,
+        "Identifier,Full name,Grade,Maximum Grade,Last modified (submission),"
+        "Last modified (grade)\n"
+        'Participant 1,Ann Lee,,10.00,"Friday, 1 February 2030, 12:05 AM",-\n'
+        'Participant 2,=Ben,,10.00,"Thursday, 31 January 2030, 11:00 PM",-\n'
+        "Participant 3,Cy,,10.00,-,-\nParticipant 4,Di,,10.00,-,-\n",
+    )
+    columns = dict(zip(header, zip(*rows, strict=True), strict=True))
+    assert columns["Grade"] == ("10", "0", "0", "")
+    assert columns["Full name"] == ("Ann Lee", "'=Ben", "Cy", "Di")
+    assert columns["late"] == ("late", "", "", "")
+    assert [problem[-9:] for problem in columns["problems"]] == ["", "", "is empty.", ""]
+    assert "15/step-down" not in columns
+
+
+def test_canvas_gets_its_own_column_filled_and_no_new_column(homework, tmp_path, capsys):
+    roster = [
+        ["Student", "ID", "Section", "Homework 1 retake (78)", "Homework 1 (77)"],
+        ["    Points Possible", "", "", "10.00", "100.00"],
+        ["Lee, Ann", "11", "A", "", ""],
+    ]
+    text = "\n".join(",".join(f'"{cell}"' for cell in row) for row in roster)
+    rows = gradebook(homework, tmp_path, {"leeann_11_5_lab.ipynb": submission(CORRECT)}, text)
+    assert rows == [*roster[:2], ["Lee, Ann", "11", "A", "", "10"]]
+    assert "maximum is 100.00, but the tasks total 10" in capsys.readouterr().out
+
+
+def test_the_sandbox_has_only_the_student_version_of_a_course(homework):
+    read_assignment(homework)
+    imports = (("ds101.highest", "Highest", "Highest"), ("ds101.lab_50_highest.answers", "", "a"))
+    code = "found = ['a' in globals(), Highest.on_announce.__code__.co_names]"
+    with Learner(Source(imports, (("cell 1", code),), "found"), None, ()) as process:
+        assert decode(process.described["value"], {}) == [False, ()]
+
+
+def test_a_settings_file_can_define_exercises(homework, tmp_path, capsys):
+    package = homework.with_name("ds101")
+    protocol = (package / "highest.py").read_text()
+    checks = (package / "lab_50_highest" / "exercises.py").read_text().replace("from ds101", "#")
+    write(tmp_path, {"own.py": protocol + checks, "in/ann.ipynb": submission(CORRECT, "own")})
+    options = ["--with", tmp_path / "own.py", "--out", tmp_path / "graded", "--json"]
+    assert main(["grade", *map(str, (tmp_path / "in", *options))]) == 0
+    assert json.loads(capsys.readouterr().out)[0]["points"] == 1
+
+
+def test_a_change_to_the_course_changes_its_digest(tmp_path):
+    course = read_assignment(new_course(tmp_path) / "homework-1.toml").course
+    before = course.digest()
+    assert EXERCISE in catalog.exercises_in(course)
+    assert course.digest() == before  # Python's cache files don't count
+    write(course.code, {"highest.py": ""})
+    assert course.digest() != before
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "leeann_LATE_11_5_store-2.py",
+        "Ann Lee_1_assignsubmission_file_store.py",
+        "Project_alee_attempt_2030-01-31-12-00-00_store.py",
+        "store.py",
+    ],
+)
+def test_a_file_gets_back_the_name_that_the_student_chose(name):
+    assert original_name(name) == "store.py"
+
+
+def test_gradescope_shows_students_no_result_until_the_grades_are_published(homework, tmp_path):
+    metadata = {"created_at": "2030-02-01T10:00:00.5-07:00", "users": [{"name": "Ann"}]}
+    files = {"submission/lab.ipynb": submission("super().on_announce(src, m)")}
+    write(tmp_path, files | {"submission_metadata.json": json.dumps(metadata)})
+    results = grade_submission(tmp_path, read_assignment(homework), "after_published")
+    assert results["output"] == f"Answers found: {EXERCISE}.\nSubmitted after the due date."
+    (test,) = results["tests"]
+    assert "can't call Highest.on_announce" in test.pop("output")
+    assert test == {"name": EXERCISE, "score": 0, "max_score": 10, "visibility": "after_published"}
+
+
+@pytest.mark.skipif(not THOROUGH, reason="compiles a second copy of the package")
+def test_the_autograder_zip_grades_a_submission(homework, tmp_path):
+    write_autograder(homework, tmp_path / "autograder.zip", "visible")
+    with zipfile.ZipFile(tmp_path / "autograder.zip") as archive:
+        assert archive.getinfo("run_autograder").external_attr >> 16 & 0o111
+        archive.extractall(tmp_path / "source")
+    (tmp_path / "source" / "environment").symlink_to(sys.prefix)  # instead of running setup.sh
+    write(tmp_path, {"submission/lab.ipynb": submission(CORRECT), "results/stdout": ""})
+    subprocess.run(["bash", "source/run_autograder"], cwd=tmp_path, check=True)
+    assert json.loads((tmp_path / "results" / "results.json").read_text())["score"] == 10
