@@ -85,7 +85,8 @@ def main() -> None:
         linecache.cache[file] = (sum(map(len, lines)), None, lines, file)
     for location in request["courses"]:
         use_course(location)
-    exercise = request["exercise"] and find_exercise(request["exercise"])
+    exercise = find_exercise(request["exercise"]) if request["exercise"] else None
+    assert isinstance(exercise, Exercise | None)
     forbid_side_effects(folder)
     verdict = _judge(exercise, folder)
     verdict["printed"] = printed.told()

@@ -125,7 +125,7 @@ def _read_submission(folder: Path, assignment: Assignment) -> Work:
         work = read_work(
             student.name, student, files, None, exercise_shapes(), needs=assignment.needs
         )
-    created = metadata.get("created_at")
+    created = metadata.get("created_at", "")
     return work._replace(late=bool(created) and assignment.is_late(datetime.fromisoformat(created)))
 
 

@@ -62,7 +62,7 @@ class Task(ABC):
 
     def earned(self, verdict: Verdict) -> float:
         """The points for a verdict. A verdict with a `share` from 0 to 1 gets partial credit."""
-        share = float(verdict.get("share", verdict["passed"]))
+        share = float(verdict["share" if "share" in verdict else "passed"])
         return self.points if share == 1 else round(self.points * share, 2)
 
     def secret_number(self, *purpose: str) -> int:
