@@ -11,9 +11,11 @@ from clusterlab.check.properties import sometimes
 from clusterlab.check.world import World
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import would_agree
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.searches import STATES_MAX, finding_of, without
 from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_every_case
@@ -142,8 +144,31 @@ def _every_request() -> Iterator[Try]:
             yield Try("", _acceptor, events, answers, says)
 
 
+def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
+    """Return a slow cluster in which two proposers start at once with different values."""
+    proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in ("p1", "p2")]
+    return Demo(
+        [*proposers, *(acceptor(name, learners=("p1", "p2")) for name in ACCEPTORS)],
+        invoke=[("p1", Propose("red")), ("p2", Propose("green"))],
+        every_ms=300,
+        speed=0.1,
+        network=Network(delay_ms=(20, 60)),
+        invitation=invitation,
+    )
+
+
+def _acceptor_demo(answer: Answer) -> Demo:
+    return _contest(
+        Proposer,
+        answer,
+        "p1 wants red and p2 wants green. Once a value is chosen, crash and restart every node by "
+        "clicking it twice. Do the proposers arrive at the same value again?",
+    )
+
+
 ACCEPTOR = Exercise(
     name="14/acceptor",
+    demo=_acceptor_demo,
     base=Acceptor,
     writes=("on_prepare", "on_accept"),
     survives=True,
@@ -251,8 +276,18 @@ def _every_report() -> Iterator[Case]:
             yield from (((*propose, *some), PROPOSES) for some in (arrive[:2], arrive))
 
 
+def _proposer_demo(answer: Answer) -> Demo:
+    return _contest(
+        answer,
+        Acceptor,
+        "p1 wants red and p2 wants green. Once a value is chosen, crash one acceptor. Then crash "
+        "and restart the proposer that lost. Does it adopt the chosen value in its new ballot?",
+    )
+
+
 PROPOSER = Exercise(
     name="14/proposer",
+    demo=_proposer_demo,
     base=Proposer,
     writes=("on_promise",),
     hides=("pick_value",),

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from clusterlab.check.search.report import Report
+from clusterlab.notebook.network_game import NetworkGame
 
 
 def second_wish(chosen: str) -> str | None:
@@ -31,15 +32,19 @@ def skip_phase_1(found: Report) -> str:
     return "two-values" if found.verdict == "violated" else "no-effect"
 
 
-def volatile(found: Report) -> str:
+def volatile(found: Report | NetworkGame) -> str | None:
+    if isinstance(found, NetworkGame):
+        return "breaks-promise" if found.reached else None
     return "breaks-promise" if found.verdict == "violated" else "safe-on-disk"
 
 
-def duel(chosen: Mapping[Any, int]) -> str:
+def duel(chosen: Mapping[Any, int] | NetworkGame) -> str | None:
     """Report whether a livelock occurred.
 
-    `chosen` contains the number of successful runs for each backoff policy.
+    `chosen` is the duel puzzle, or the number of successful runs for each backoff policy.
     """
+    if isinstance(chosen, NetworkGame):
+        return "livelock" if chosen.reached else None
     return "livelock" if min(chosen.values()) == 0 else "higher-ballot-wins"
 
 
@@ -47,3 +52,9 @@ def how_many_prepares(sent: Mapping[str, int]) -> str:
     """Report the number of Prepare messages per write, based on the message counts by type."""
     writes = sent["Accept"] / 4
     return "none" if sent["Prepare"] < writes else "four" if sent["Prepare"] > 3 * writes else "one"
+
+
+def half_accepted(game: NetworkGame) -> str | None:
+    """Report the value that p2 proposed after promises from a1 and a2."""
+    proposed = game.state("p2")["proposed"]
+    return proposed.value if game.reached and proposed else None

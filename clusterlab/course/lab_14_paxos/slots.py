@@ -7,14 +7,16 @@ from typing import Any
 
 from clusterlab.check.invariants import multi_paxos as promises
 from clusterlab.check.search.moves import arrives, asked, fires
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, restart
 from clusterlab.core.spec import Put
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards
 from clusterlab.exercises.wants import sends, sends_no
 from clusterlab.fuzz.targets import SUBJECTS
-from clusterlab.protocols.client import Client, Request
+from clusterlab.protocols.client import Client, Request, counting_writes
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (
     Accept,
@@ -95,8 +97,23 @@ def _three_and_a_client(answer: Answer) -> list[Node]:
     return [*answer.group(3), Client("c1", servers=("n1",))]
 
 
+def _demo(answer: Answer) -> Demo:
+    servers = ("n1", "n2", "n3")
+    return Demo(
+        answer.group(3),
+        [
+            Client(name, servers=servers, workload=counting_writes(name), retry_ms=200)
+            for name in "ab"
+        ],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash the leader while Accept messages are in flight, and restart it after "
+        "the election. Do all three logs end up with the same command in every slot?",
+    )
+
+
 SLOTS = Exercise(
     name="14/slots",
+    demo=_demo,
     base=MultiPaxos,
     writes=("pick_command",),
     source="Lamport 2001, section 3",

@@ -23,6 +23,7 @@ from clusterlab.experiments.raft.worlds import (
     up_to,
 )
 from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.raft import (
     AppendEntries,
     AppendReply,
@@ -159,8 +160,19 @@ STEP_DOWN = Exercise(
     ),
 )
 
+
+def _voting_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(5),
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash each new leader as soon as it gets its crown. After how many crashes can "
+        "no candidate win? Restart one server, and watch the next election.",
+    )
+
+
 REQUEST_VOTE = Exercise(
     name="15/request-vote",
+    demo=_voting_demo,
     base=Raft,
     writes=("on_request_vote",),
     survives=True,
@@ -239,8 +251,21 @@ REQUEST_VOTE = Exercise(
     ),
 )
 
+
+def _restriction_demo(answer: Answer) -> Demo:
+    writer = Client("writer", servers=("n1", "n2", "n3"), workload=counting_writes(), retry_ms=200)
+    return Demo(
+        answer.group(3),
+        [writer],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash a follower and let it miss a few writes. Then crash the leader and "
+        "restart the follower. Can the server with the shorter log ever win the election?",
+    )
+
+
 RESTRICTION = Exercise(
     name="15/election-restriction",
+    demo=_restriction_demo,
     base=Raft,
     writes=("is_up_to_date",),
     source="Ongaro and Ousterhout 2014, section 5.4.1",

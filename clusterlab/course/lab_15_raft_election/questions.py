@@ -8,6 +8,8 @@ from collections.abc import Sequence
 
 from clusterlab.check.search.report import Report
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.notebook.network_game import NetworkGame
+from clusterlab.protocols.raft import VoteReply
 
 
 def next_leader(cluster: BaseCluster) -> str | None:
@@ -25,8 +27,17 @@ def same_timeout(cluster: BaseCluster) -> str:
     return "never" if cluster.leader() is None else "first-timeout"
 
 
-def stale_log(run: tuple[Sequence[int], bool]) -> str:
+def stale_log(run: tuple[Sequence[int], bool] | NetworkGame) -> str | None:
     """Report whether the candidate got the vote, and whether the voter adopted its term."""
+    if isinstance(run, NetworkGame):
+        if not run.reached:
+            return None
+        reply = next(
+            event.data["msg"]
+            for event in run.trace.of("deliver")
+            if event.node == "n3" and isinstance(event.data["msg"], VoteReply)
+        )
+        return "wins" if reply.granted else "term-adopted" if reply.term > 1 else "term-ignored"
     terms, granted = run
     return "wins" if granted else "term-adopted" if len({*terms}) == 1 else "term-ignored"
 
@@ -36,5 +47,7 @@ def comes_back(terms: tuple[int, int]) -> str:
     return "leader-steps-down" if terms[1] > terms[0] else "leader-stays"
 
 
-def no_restriction(found: Report) -> str:
+def no_restriction(found: Report | NetworkGame) -> str | None:
+    if isinstance(found, NetworkGame):
+        return "overwritten" if found.reached else None
     return "overwritten" if found.verdict == "violated" else "safe"

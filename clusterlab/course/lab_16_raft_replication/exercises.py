@@ -11,14 +11,17 @@ from clusterlab.check.invariants.raft import (
     LOG_MATCHING,
     QUORUM_LOG_INV,
 )
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.quorum import majority
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import ByHand, Try
 from clusterlab.exercises.wants import has, same, sends
 from clusterlab.experiments.raft.worlds import FIGURE_8, firing, server_with, servers, up_to
 from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.raft import (
     LEADER,
     AppendEntries,
@@ -96,8 +99,26 @@ CUT = (
     "delete the existing entry and all that follow it”. Keep all other entries."
 )
 
+
+def _with_a_writer(answer: Answer, invitation: str) -> Demo:
+    servers = ("n1", "n2", "n3")
+    writer = Client("writer", servers=servers, workload=counting_writes("w"), retry_ms=200)
+    return Demo(
+        answer.group(3), [writer], network=Network(delay_ms=(10, 30)), invitation=invitation
+    )
+
+
+def _follower_demo(answer: Answer) -> Demo:
+    return _with_a_writer(
+        answer,
+        "Use Partition to separate the leader and the writer from the other two servers. Wait for "
+        "a new leader, and then click Heal. Does the old leader replace its uncommitted entry?",
+    )
+
+
 APPEND_ENTRIES = Exercise(
     name="16/append-entries",
+    demo=_follower_demo,
     base=Raft,
     writes=("has_entry", "take_over"),
     survives=True,
@@ -181,8 +202,18 @@ RULE = (
     "the commands."
 )
 
+
+def _leader_demo(answer: Answer) -> Demo:
+    return _with_a_writer(
+        answer,
+        "Crash one follower, and then the other. When does the leader stop committing? Restart a "
+        "follower, and watch the commit index move again.",
+    )
+
+
 COMMIT_RULE = Exercise(
     name="16/commit-rule",
+    demo=_leader_demo,
     base=Raft,
     writes=("advance_commit_index",),
     hides=("held_by_quorum", "may_commit"),

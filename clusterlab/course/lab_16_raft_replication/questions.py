@@ -6,13 +6,23 @@ the run doesn't answer the question.
 
 from collections.abc import Collection, Mapping
 
+from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
+from clusterlab.notebook.network_game import NetworkGame
 
 
-def cut_off(run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]]) -> str | None:
+def _count_writes(cluster: BaseCluster) -> dict[NodeId, int]:
+    logs = {node: cluster.state(node)["log"] for node in cluster.servers}
+    return {node: sum(entry.command is not None for entry in log) for node, log in logs.items()}
+
+
+def cut_off(run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]] | BaseCluster) -> str | None:
     """Report which logs contain the writes after the partition has healed."""
-    before, after = run
-    if not any(before.values()):
+    if isinstance(run, BaseCluster):
+        is_ready, after = bool(run.history.operations and run.trace.of("heal")), _count_writes(run)
+    else:
+        is_ready, after = any(run[0].values()), dict(run[1])
+    if not is_ready:
         return None
     if not any(after.values()):
         return "no-log"
@@ -31,7 +41,14 @@ def long_away(run: tuple[int, int]) -> str:
     return "binary-search"
 
 
-def quiet_leader(run: tuple[Collection[Mapping[str, int]], Collection[int]]) -> str:
+def quiet_leader(run: tuple[Collection[Mapping[str, int]], Collection[int]] | BaseCluster) -> str:
     """Report whether the write is committed, uncommitted or lost on the running servers."""
+    if isinstance(run, BaseCluster):
+        states = [run.state(node) for node in run.servers if run.health(node) == "up"]
+        run = [state["machine"] for state in states], [len(state["log"]) for state in states]
     stores, logs = run
     return "committed" if any(stores) else "uncommitted" if all(logs) else "lost"
+
+
+def figure_8(game: NetworkGame) -> str | None:
+    return "overwritten" if game.reached else None

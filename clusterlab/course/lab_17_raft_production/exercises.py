@@ -11,20 +11,22 @@ from clusterlab.check.invariants.raft import (
     MONOTONIC_ACROSS_RESTARTS,
 )
 from clusterlab.core.effects import Effect, Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, restart
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get
 from clusterlab.course.planted_bugs import raft_membership as members
 from clusterlab.course.planted_bugs import raft_snapshots as bugs
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try
 from clusterlab.exercises.wants import Want
 from clusterlab.experiments.raft import worlds
-from clusterlab.protocols.client import Reply, Request
+from clusterlab.protocols.client import Client, Reply, Request, Workload, counting_writes
 from clusterlab.protocols.raft import LEADER
 from clusterlab.protocols.raft.configuration import Configuration
-from clusterlab.protocols.raft.membership import Membership
+from clusterlab.protocols.raft.membership import ChangeMembers, Membership
 from clusterlab.protocols.raft.reads import HeartbeatReply, ReadIndex
 from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, Snapshots
 
@@ -115,8 +117,24 @@ MEND = (
     "Committing an entry from the current term ensures that such a change can never be committed."
 )
 
+
+def _client(name: str, workload: Workload) -> Client:
+    return Client(name, servers=("n1", "n2", "n3"), workload=workload, every_ms=100, retry_ms=200)
+
+
+def _read_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3),
+        [_client("writer", counting_writes("x")), _client("reader", lambda _: Get("x"))],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Use Partition to separate the leader and the reader from the other nodes. Does "
+        "the old leader answer any more reads? What happens after you click Heal?",
+    )
+
+
 READ_INDEX = Exercise(
     name="17/read-index",
+    demo=_read_demo,
     base=ReadIndex,
     writes=("may_read", "on_heartbeat_reply"),
     source="Ongaro 2014, Consensus: Bridging Theory and Practice, section 6.4",
@@ -215,8 +233,19 @@ def _every_rest() -> Iterator[Ask]:
         )
 
 
+def _snapshot_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3, snapshot_entries=5),
+        [_client("writer", counting_writes("x"))],
+        network=Network(delay_ms=(10, 30)),
+        invitation="These servers take a snapshot every five entries. Crash a follower for ten "
+        "seconds, and then restart it. Does it catch up in one jump?",
+    )
+
+
 SNAPSHOT = Exercise(
     name="17/snapshot",
+    demo=_snapshot_demo,
     base=Snapshots,
     writes=("needs", "entries_behind"),
     source="Ongaro and Ousterhout 2014, section 7 and Figure 13",
@@ -300,8 +329,22 @@ def _every_change() -> Iterator[Ask]:
             )
 
 
+def _members_demo(answer: Answer) -> Demo:
+    three, five = ("n1", "n2", "n3"), ("n1", "n2", "n3", "n4", "n5")
+    return Demo(
+        answer.group(5, voters=three),
+        # Only the leader accepts a change, so each request goes to all three.
+        invoke=[(node, ChangeMembers(voters)) for voters in (five, three) for node in three],
+        every_ms=300,
+        network=Network(delay_ms=(10, 30)),
+        invitation="A user keeps asking n1, n2 and n3 to switch between three voters and five. "
+        "Crash the leader in the middle of a change. Does the next leader carry on from there?",
+    )
+
+
 MEMBERS = Exercise(
     name="17/members",
+    demo=_members_demo,
     base=Membership,
     writes=("transition", "has_committed"),
     source="Ongaro 2014, sections 4.1 and 4.3; Ongaro 2015, raft-dev, bug in membership changes",

@@ -5,9 +5,11 @@ the run doesn't answer the question.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.plot import Plot
+from clusterlab.notebook.network_game import NetworkGame
 
 
 def away(cluster: BaseCluster) -> str | None:
@@ -27,3 +29,13 @@ def hand_over(pauses_ms: Mapping[str, float]) -> str | None:
     """Compare the longest pause in writes after a leadership transfer and after a leader crash."""
     killed, handed = pauses_ms["killed"], pauses_ms["handed over"]
     return "shorter" if handed < killed / 2 else "same" if handed < 2 * killed else "longer"
+
+
+def lease(reads: Callable[[float], Plot]) -> str:
+    """Report whether the simulation has stale reads with an accurate clock and with a slow one."""
+    accurate, slow = (reads(slowdown).dots["Stale read"] for slowdown in (1, 5))
+    return "always" if accurate else "slow-clock" if slow else "never"
+
+
+def three_to_five(game: NetworkGame) -> str | None:
+    return "two-leaders" if game.reached else None

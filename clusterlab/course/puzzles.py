@@ -1,0 +1,292 @@
+"""Puzzles for `be_the_network`, in which you drive Paxos or Raft into a particular state.
+
+Each function returns a game with a prepared starting position and a goal. The labs that use the
+puzzles (14 to 17, and 21) have hints and a solution for each one.
+
+>>> game = half_accepted()
+>>> for acceptor in ("a1", "a2"):
+...     game.deliver("p2", acceptor)
+...     game.deliver(acceptor, "p2")
+>>> game.reached
+True
+"""
+
+from collections.abc import Callable, Iterable
+
+from clusterlab.check.world import World
+from clusterlab.core.node import WORLD, Node, NodeId
+from clusterlab.core.spec import Get, Put
+from clusterlab.course.planted_bugs.raft_election import FreesItsVote
+from clusterlab.notebook.network_game import NetworkGame, be_the_network
+from clusterlab.protocols.client import Client
+from clusterlab.protocols.paxos import Accept, Accepted, Acceptor, Ballot, Nack, Propose, roles
+from clusterlab.protocols.raft import Raft
+from clusterlab.protocols.raft.membership import ChangeMembers, Membership
+from clusterlab.sim import Simulation
+
+__all__ = [
+    "choose_green",
+    "choose_two_values",
+    "duel",
+    "erase_a_write",
+    "figure_8",
+    "grow_to_five",
+    "half_accepted",
+    "stale_candidate",
+    "stale_read",
+    "vote_twice",
+]
+
+ACCEPTORS = ("a1", "a2", "a3")
+THREE = ("n1", "n2", "n3")
+FIVE = (*THREE, "n4", "n5")
+
+
+def _puzzle(
+    nodes: Iterable[Node],
+    setup: Callable[[Simulation], object],
+    is_solved: Callable[[Simulation], bool],
+    description: str,
+    *,
+    crashes: bool = False,
+) -> NetworkGame:
+    """Create a game whose goal can inspect the whole simulation, including its trace."""
+    current: list[Simulation] = []  # every undo creates a new simulation
+
+    def prepare(sim: Simulation) -> None:
+        current[:] = [sim]
+        setup(sim)
+
+    def goal(world: World) -> bool:
+        # A goal that reads the messages is checked after every step, even if no field has changed.
+        _ = world.messages
+        return is_solved(current[0])
+
+    return be_the_network(nodes, goal, description, setup=prepare, crashes=crashes)
+
+
+def _links(sim: Simulation) -> list[tuple[NodeId, NodeId]]:
+    return [(message.src, message.dst) for message in sim.pending()[0]]
+
+
+def _deliver_within(sim: Simulation, *nodes: NodeId) -> None:
+    """Deliver the messages among `nodes`, and their replies, until there are none left."""
+    while links := [link for link in _links(sim) if {*link} <= {*nodes, WORLD}]:
+        sim.deliver(*links[0])
+
+
+def _drop_all(sim: Simulation) -> None:
+    for link in _links(sim):
+        sim.drop(*link)
+
+
+# --- Paxos ---------------------------------------------------------------------------------------
+
+
+def _paxos(acceptor: type[Acceptor] = Acceptor) -> list[Node]:
+    proposers = roles(proposers=2, acceptors=3, learners=0)[:2]
+    return [*proposers, *(acceptor(name, learners=("p1", "p2")) for name in ACCEPTORS)]
+
+
+def _propose(sim: Simulation, proposer: NodeId, value: str) -> None:
+    sim.submit(proposer, Propose(value))
+    _deliver_within(sim, proposer)
+
+
+def _phase_1(sim: Simulation, proposer: NodeId, value: str, quorum: tuple[NodeId, ...]) -> None:
+    _propose(sim, proposer, value)
+    for acceptor in ACCEPTORS:
+        if acceptor in quorum:
+            sim.deliver(proposer, acceptor, "Prepare")
+            sim.deliver(acceptor, proposer, "Promise")
+        else:
+            sim.drop(proposer, acceptor, "Prepare")
+
+
+def _only_a1_accepts(sim: Simulation) -> None:
+    _phase_1(sim, "p1", "red", ("a1", "a2"))
+    sim.deliver("p1", "a1", "Accept")
+    _drop_all(sim)
+    _propose(sim, "p2", "green")
+
+
+def _chosen(sim: Simulation) -> set[str]:
+    voters: dict[Accepted, set[NodeId | None]] = {}
+    for event in sim.trace.of("send"):
+        if isinstance(event.data["msg"], Accepted):
+            voters.setdefault(event.data["msg"], set()).add(event.node)
+    return {accepted.value for accepted, who in voters.items() if len(who) >= 2}
+
+
+def half_accepted() -> NetworkGame:
+    """Only a1 has accepted red, and p2 wants green. Complete p2's phase 1 with a1 and a2."""
+    return _puzzle(
+        _paxos(),
+        _only_a1_accepts,
+        lambda sim: {*sim.state("p2")["promises"]} == {"a1", "a2"},
+        "Give p2 the promises of a1 and a2.",
+    )
+
+
+def choose_green() -> NetworkGame:
+    """Only a1 has accepted red, and p2 wants green. Get green chosen."""
+    goal = "Get green chosen."
+    return _puzzle(_paxos(), _only_a1_accepts, lambda sim: "green" in _chosen(sim), goal)
+
+
+def choose_two_values(acceptor: type[Acceptor]) -> NetworkGame:
+    """Both proposers have finished phase 1. Get both values chosen, if `acceptor` allows it."""
+
+    def setup(sim: Simulation) -> None:
+        _phase_1(sim, "p1", "red", ("a1", "a2"))
+        _phase_1(sim, "p2", "green", ("a2", "a3"))
+
+    goal = "Get both red and green chosen."
+    return _puzzle(_paxos(acceptor), setup, lambda sim: len(_chosen(sim)) > 1, goal, crashes=True)
+
+
+def duel() -> NetworkGame:
+    """Two proposers compete. Make each of them fail in phase 2."""
+
+    def setup(sim: Simulation) -> None:
+        _phase_1(sim, "p1", "red", ("a1", "a2"))
+        _propose(sim, "p2", "green")
+
+    def both_failed(sim: Simulation) -> bool:
+        rejecting: dict[Ballot, set[NodeId | None]] = {}
+        for event in sim.trace.of("send"):
+            if isinstance(nack := event.data["msg"], Nack) and event.cause is not None:
+                request = sim.trace[event.cause].data["msg"]
+                if isinstance(request, Accept):
+                    rejecting.setdefault(nack.ballot, set()).add(event.node)
+        return len({ballot.proposer for ballot, who in rejecting.items() if len(who) >= 2}) == 2
+
+    goal = "Make a majority reject an Accept from p1, and also one from p2."
+    return _puzzle(_paxos(), setup, both_failed, goal)
+
+
+# --- Raft ----------------------------------------------------------------------------------------
+
+
+def _elect(sim: Simulation, candidate: NodeId, voter: NodeId) -> None:
+    sim.fire(candidate, "ElectionTimeout")
+    sim.deliver(candidate, voter, "RequestVote")
+    sim.deliver(voter, candidate, "VoteReply")
+
+
+def _n1_leads(sim: Simulation) -> None:
+    _elect(sim, "n1", "n2")
+    _deliver_within(sim, *THREE)
+
+
+def _add_client(sim: Simulation, name: NodeId, server: NodeId) -> None:
+    sim.add_client(Client(name, servers=(server,)))
+
+
+def _holders(sim: Simulation) -> list[NodeId]:
+    """Return the servers that have a client's command in their logs."""
+    return [node for node in THREE if any(entry.command for entry in sim.state(node)["log"])]
+
+
+def _n3_misses_a_write(sim: Simulation) -> None:
+    _n1_leads(sim)
+    _add_client(sim, "client", "n1")
+    sim.submit("client", Put("x", 1))
+    _deliver_within(sim, "client", "n1", "n2")
+    _drop_all(sim)
+    sim.kill("n1")
+
+
+def stale_candidate() -> NetworkGame:
+    """The leader has crashed, and n3 lacks a committed write. Make n3 ask n2 for its vote."""
+
+    def has_reply(sim: Simulation) -> bool:
+        arrived = (event.data for event in sim.trace.of("deliver") if event.node == "n3")
+        return any(type(data["msg"]).__name__ == "VoteReply" for data in arrived)
+
+    goal = "Make n3 ask n2 for its vote, and deliver the reply."
+    return _puzzle(Raft.group(3), _n3_misses_a_write, has_reply, goal)
+
+
+def erase_a_write(server: type[Raft]) -> NetworkGame:
+    """Start as in `stale_candidate`, and erase the write from n2's log, if `server` allows it."""
+    goal = "Erase the acknowledged write from n2's log."
+    return _puzzle(server.group(3), _n3_misses_a_write, lambda sim: "n2" not in _holders(sim), goal)
+
+
+def vote_twice() -> NetworkGame:
+    """The servers clear their votes when they hear from a leader. Violate Election Safety."""
+    goal = "Get two leaders in the same term."
+    return be_the_network(FreesItsVote.group(3), "ElectionSafety", goal)
+
+
+def figure_8() -> NetworkGame:
+    """Replicate an entry to a majority and then overwrite it, as in the Raft paper's Figure 8."""
+    most_holders = 0
+
+    def setup(sim: Simulation) -> None:
+        nonlocal most_holders
+        most_holders = 0
+        _n1_leads(sim)
+        _add_client(sim, "client", "n1")
+        sim.submit("client", Put("x", 1))
+        _deliver_within(sim, "client", "n1")
+        _drop_all(sim)
+        _elect(sim, "n3", "n2")
+        sim.deliver("n3", "n1", "RequestVote")
+        _drop_all(sim)
+        _elect(sim, "n1", "n2")
+        sim.deliver("n1", "n3", "RequestVote")
+        sim.drop("n1", "n3")
+        sim.drop("n3", "n1")
+
+    def is_overwritten(sim: Simulation) -> bool:
+        nonlocal most_holders
+        holders = len(_holders(sim))
+        most_holders = max(most_holders, holders)
+        return holders < 2 <= most_holders
+
+    goal = "Get x=1 onto a majority, and then get it overwritten."
+    return _puzzle(Raft.group(3, entries_max=1), setup, is_overwritten, goal)
+
+
+def stale_read(server: type[Raft]) -> NetworkGame:
+    """Without knowing it, n1 has been deposed. Cause a stale read, if `server` allows it."""
+
+    def setup(sim: Simulation) -> None:
+        _n1_leads(sim)
+        _add_client(sim, "writer", "n2")
+        _add_client(sim, "reader", "n1")
+        sim.submit("reader", Put("x", "old"))
+        _deliver_within(sim, "reader", *THREE)
+        _elect(sim, "n2", "n3")
+        _deliver_within(sim, "n2", "n3")
+        _drop_all(sim)
+        sim.submit("writer", Put("x", "new"))
+        _deliver_within(sim, "writer")
+        sim.submit("reader", Get("x"))
+
+    def is_stale(sim: Simulation) -> bool:
+        done = sim.history.ok()
+        written = [op.returned_ms or 0 for op in done if op.client == "writer"]
+        return any(op.value == "old" and op.invoked_ms > at_ms for op in done for at_ms in written)
+
+    goal = "Start a read after x='new' is acknowledged, and make it return 'old'."
+    return _puzzle(server.group(3), setup, is_stale, goal)
+
+
+def grow_to_five(server: type[Membership]) -> NetworkGame:
+    """The leader of three servers is adding two more. Violate Election Safety, if you can."""
+
+    def setup(sim: Simulation) -> None:
+        _n1_leads(sim)
+        sim.submit("n1", ChangeMembers(FIVE))
+        _deliver_within(sim, "n1")
+        sim.fire("n1", "HeartbeatDue")
+        while len(sim.state("n1")["log"]) == 1:  # until the new servers have caught up
+            sim.deliver(*_links(sim)[0])
+        sim.drop("n2", "n1")  # a reply that would only distract
+
+    nodes = server.group(5, voters=THREE)
+    goal = "Get two leaders in the same term."
+    return be_the_network(nodes, "ElectionSafety", goal, setup=setup, crashes=False)

@@ -1,0 +1,95 @@
+"""The labs' "be the network" puzzles can be solved with the moves that their hints list."""
+
+import json
+import re
+from itertools import pairwise, product
+
+import pytest
+
+from clusterlab.course import puzzles
+from clusterlab.notebook.network_game import Move
+from clusterlab.notebook.questions import find_question
+from clusterlab.protocols import paxos, raft
+from tests.labs.notebooks import NAMES, path_of
+
+LABS = ("14", "15", "16", "17", "21")
+MOVES_MAX = 12
+DELIVER = re.compile(r"Deliver (the newest )?`(\w+)\S*` from (.+?) to (.+?)[.,]")
+
+
+def puzzles_of(lab):
+    """Yield the name, code and solution of each puzzle, and the question that follows it."""
+    cells = json.loads(path_of("solutions", lab).read_text(encoding="utf-8"))["cells"]
+    sources = ["".join(cell["source"]) for cell in cells]
+    imports = next(source for source in sources if source.startswith("from clusterlab"))
+    for index, (code, hints) in enumerate(pairwise(sources)):
+        if re.search(r"(?m)^game = (puzzles\.|be_the_network)", code):
+            steps = re.findall(r"(?m)^\d+\. (.*)", hints.partition("<summary>Solution")[2])
+            asked = re.match(r'observe\("(.+)", game\)', sources[index + 2])
+            program = f"{imports}\n{code.replace('cluster.stop()', '')}"
+            yield pytest.param(program, steps, asked and asked[1], id=f"{lab}-{cells[index]['id']}")
+
+
+PUZZLES = [puzzle for lab in NAMES if lab[:2] in LABS for puzzle in puzzles_of(lab)]
+
+
+def start(code):
+    names = {"__name__": __name__}
+    exec(code, names)  # noqa: S102
+    return names["game"]
+
+
+def play(game, step):
+    if found := DELIVER.match(step):
+        newest, kind, sources, targets = found.groups()
+        for src, dst in product(sources.split(" and "), targets.split(" and ")):
+            numbers = [
+                message["number"]
+                for message in game.position()["messages"]
+                if (message["src"] or "the user", message["dst"]) == (src, dst)
+                and message["text"].startswith(kind)
+            ]
+            assert len(numbers) == 1 or (numbers and newest), f"{step} matches {numbers}"
+            game.play(Move("deliver", numbers[-1]))
+    elif found := re.match(r"Fire `(\w+)` at (\w+)", step):
+        game.fire(found[2], found[1])
+    else:
+        node = re.match(r"Kill (\w+) and restart it", step)[1]
+        game.kill(node)
+        game.restart(node)
+
+
+@pytest.mark.parametrize(("code", "steps", "asked"), PUZZLES)
+def test_the_solution_reaches_the_goal_with_its_last_step(code, steps, asked):
+    game = start(code)
+    for step in steps:
+        assert not game.reached
+        play(game, step)
+    assert game.reached
+    assert len(game.moves) <= MOVES_MAX
+    if asked:
+        assert find_question(asked).shown_by(game) == find_question(asked).answer
+    game.reset()
+    assert not game.reached
+    assert not asked or find_question(asked).shown_by(game) is None
+
+
+@pytest.mark.parametrize(
+    ("puzzle", "correct"),
+    [
+        ("choose_two_values", paxos.Acceptor),
+        ("erase_a_write", raft.Raft),
+        ("stale_read", raft.ReadIndex),
+        ("grow_to_five", raft.Membership),
+    ],
+)
+def test_the_solution_does_not_work_against_the_correct_protocol(puzzle, correct):
+    (steps,) = [one.values[1] for one in PUZZLES if f"puzzles.{puzzle}(" in one.values[0]]
+    game = getattr(puzzles, puzzle)(correct)
+    for step in steps:
+        try:
+            play(game, step)
+        except AssertionError:  # the correct protocol never sends that message
+            break
+    assert game.moves
+    assert not game.reached
