@@ -6,4 +6,7 @@
 | `interview_topics/` | interview questions, one file per topic |
 | `incidents/` | outages for learners to diagnose |
 | `planted_bugs/` | protocols with a deliberate bug, for the bug hunt and for testing the checkers |
+| `puzzles.py` | ready-made games for `be_the_network` |
 """
+
+__all__ = ["puzzles"]

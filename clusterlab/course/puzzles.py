@@ -284,8 +284,7 @@ def grow_to_five(server: type[Membership]) -> NetworkGame:
         _deliver_within(sim, "n1")
         sim.fire("n1", "HeartbeatDue")
         while len(sim.state("n1")["log"]) == 1:  # until the new servers have caught up
-            sim.deliver(*_links(sim)[0])
-        sim.drop("n2", "n1")  # a reply that would only distract
+            sim.deliver(*min(_links(sim)))  # in the same order, whatever the seed
 
     nodes = server.group(5, voters=THREE)
     goal = "Get two leaders in the same term."

@@ -145,7 +145,7 @@ def _every_request() -> Iterator[Try]:
 
 
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
-    """Return a slow cluster in which two proposers start at once with different values."""
+    """Return a slow cluster in which a user keeps asking two proposers for different values."""
     proposers = [proposer(name, acceptors=ACCEPTORS, retry_ms=(400, 800)) for name in ("p1", "p2")]
     return Demo(
         [*proposers, *(acceptor(name, learners=("p1", "p2")) for name in ACCEPTORS)],

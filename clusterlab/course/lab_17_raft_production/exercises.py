@@ -334,11 +334,11 @@ def _members_demo(answer: Answer) -> Demo:
     return Demo(
         answer.group(5, voters=three),
         # Only the leader accepts a change, so each request goes to all three.
-        invoke=[(node, ChangeMembers(voters)) for voters in (five, three) for node in three],
+        invoke=[(node, ChangeMembers(five)) for node in three],
         every_ms=300,
         network=Network(delay_ms=(10, 30)),
-        invitation="A user keeps asking n1, n2 and n3 to switch between three voters and five. "
-        "Crash the leader in the middle of a change. Does the next leader carry on from there?",
+        invitation="A user asks the leader to grow the cluster from three voters to five. Once n4 "
+        "and n5 have joined, crash two of the original three. Can the rest still elect a leader?",
     )
 
 
