@@ -62,7 +62,7 @@ def replica_of(node: Node, before: Replica | None = None) -> Replica | None:
     if not isinstance(state, ReplicaState):
         raise _invalid(node, f"returned {state!r}. Return a ReplicaState or None")
     role, epoch, log, commit_index, start, group = state
-    if not (isinstance(commit_index, int) and isinstance(start, int) and start >= 0):
+    if not all(isinstance(count, int) for count in (commit_index, start)) or start < 0:
         raise _invalid(
             node,
             f"returned commit_index={commit_index!r} and snapshot_index={start!r}. Both must be "

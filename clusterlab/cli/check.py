@@ -87,6 +87,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--address", help="run the seeds on the Ray cluster at this address (local starts one here)"
     )
+    _add_output_arguments(parser)
+    plain_help = parser.format_help
+
+    def help_with_protocols() -> str:
+        from clusterlab.fuzz import targets
+
+        return targets.table(plain_help())
+
+    parser.format_help = help_with_protocols  # type: ignore[method-assign]
+
+
+def _add_output_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--pairs",
         action="store_true",
@@ -104,14 +116,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="shrink the first failure to a short counterexample and explain it",
     )
-    plain_help = parser.format_help
-
-    def help_with_protocols() -> str:
-        from clusterlab.fuzz import targets
-
-        return targets.table(plain_help())
-
-    parser.format_help = help_with_protocols  # type: ignore[method-assign]
 
 
 def run(options: argparse.Namespace) -> int:

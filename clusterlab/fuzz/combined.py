@@ -67,7 +67,7 @@ def check_trial(
         raise ScenarioError("There are no trials to check. Pass a Trial or a tuple of trials.")
     if runs is not None and seconds is not None:
         raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
-    if runs is not None and not (isinstance(runs, int) and runs >= 1):
+    if runs is not None and (runs < 1 or type(runs) is not int):
         raise ScenarioError(f"runs={runs!r} is not valid. Use a whole number of at least 1.")
     if seconds is not None and not seconds > 0:
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
