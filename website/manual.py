@@ -25,6 +25,7 @@ SECTIONS = {
         "own-store",
         "faults",
         "checking",
+        "isolation",
         "debugging",
         "engines",
         "pictures",

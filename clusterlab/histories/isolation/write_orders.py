@@ -130,7 +130,8 @@ class WriteOrderSearch:
 
     def _on_a_cycle(self, graph: Adjacency, choices: list[Choice]) -> list[Choice]:
         """Return the choices that have an edge in the smallest cyclic component."""
-        nodes = set(min(cyclic_components(graph), key=len))
+        smallest = min(cyclic_components(graph), key=len)
+        nodes = set(smallest)
         return [c for c in choices if any(nodes.issuperset(edge) for edge in self._edges(c))]
 
     def _extended(self, graph: Adjacency, choices: Iterable[Choice]) -> Adjacency:
