@@ -176,7 +176,8 @@ class Replica(Node):
             self.advance_commit_index()
 
     def on_rejected(self, src, m):
-        if self.role == "leader" and m.term == self.term:
+        # From stage 8 on, a removed server may reject a late message from an earlier term.
+        if self.role == "leader" and m.term == self.term and src in self.next_index:
             resume = max(self.match_index.get(src, 0), m.index) + 1
             if resume < self.next_index[src]:
                 self.next_index[src] = resume
