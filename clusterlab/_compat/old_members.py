@@ -194,6 +194,7 @@ def _exercise(module: Any) -> None:
     )
     module.Mistake.__new__.__defaults__ = ("",)
     allow_unpacking(module.Mistake, 2)
+    allow_unpacking(module.Exercise, 9)
 
 
 @restores("lessons.labs")

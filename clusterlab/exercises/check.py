@@ -25,9 +25,9 @@ _verdicts: WeakKeyDictionary[Answer, dict[str, bool]] = WeakKeyDictionary()
 """For each class that has been checked, whether it passed each exercise."""
 
 
-def check(named: str | Exercise | Quiz, answer: Any) -> Any:
+def check(name: str | Exercise | Quiz, answer: Any) -> Any:
     """Check an answer. If it passes, update the learner's progress. See `check_exercise`."""
-    exercise = exercise_for(named, answer)
+    exercise = exercise_for(name, answer)
     name = exercise.name
     if isinstance(exercise, Quiz):
         feedback = exercise.ask() if answer is None else exercise.judge(answer)

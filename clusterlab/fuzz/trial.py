@@ -201,8 +201,8 @@ class Trial:
     features: tuple[tuple[str, str], ...] = ()
     for_leaders: bool = False
     hygiene_ignore: tuple[str, ...] = ()
-    down_max: int | None = None
-    recovering: Callable[[Any], bool] | None = None
+    down_max: int | None = field(default=None, kw_only=True)
+    recovering: Callable[[Any], bool] | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:
         check_properties(self.properties)
