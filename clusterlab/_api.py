@@ -25,6 +25,7 @@ PUBLIC_MODULES = (
     "clusterlab.experiments.explorables",
     "clusterlab.experiments.raft.scenarios",
     "clusterlab.experiments.raft.worlds",
+    "clusterlab.experiments.systems.explorables",
     "clusterlab.course",
     "clusterlab.course.puzzles",
     "clusterlab.exercises",

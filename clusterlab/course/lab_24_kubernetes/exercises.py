@@ -7,12 +7,21 @@ from typing import Any
 from clusterlab.check.properties import always, sometimes
 from clusterlab.check.world import World
 from clusterlab.core.effects import Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Case, Try, in_every_case
 from clusterlab.exercises.wants import sends, sends_only
-from clusterlab.protocols.systems.controller import Controller, Create, Delete, Pods, PodStore
+from clusterlab.protocols.systems.controller import (
+    Controller,
+    Create,
+    Delete,
+    PodCrash,
+    Pods,
+    PodStore,
+)
 
 API = "api"
 SAID = ("Create", "Delete", "Pods")
@@ -103,10 +112,31 @@ def _repeated_changes() -> Iterator[Case]:
             yield [Deliver(API, pods) for pods in seen[:length]], wants
 
 
+class _FailingPods(PodStore):
+    """An API server that loses a pod every three seconds."""
+
+    def on_pod_crash(self, t: PodCrash) -> None:
+        super().on_pod_crash(t)
+        self.set_timer(t, 3_000)
+
+
+def _demo(answer: Answer) -> Demo:
+    store = _FailingPods(API, watchers=("k1", "k2"), wanted=4)
+    return Demo(
+        [store, answer("k1", api=API), answer("k2", api=API)],
+        network=Network(delay_ms=(300, 500)),
+        speed=1,
+        invitation="A pod fails every three seconds, and both replicas ask for a replacement. "
+        "Crash one replica, and then the other. When do the pods start to disappear? Restart a "
+        "replica, and watch it repair everything that it missed.",
+    )
+
+
 CONTROLLER = Exercise(
     name="24/controller",
     base=Controller,
     writes=("reconcile",),
+    demo=_demo,
     source="kubernetes.io, Controllers",
     tries=(
         Try(

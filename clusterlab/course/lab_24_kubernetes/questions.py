@@ -42,3 +42,28 @@ def no_api(cluster: BaseCluster) -> str | None:
         elif name == "api" and killed_ms is not None and event.at_ms - killed_ms > OUTAGE_MS:
             return "pods-keep-running" if sum(runs.values()) == before > 0 else "pods-stop"
     return None
+
+
+def _running(cluster: BaseCluster, prefix: str) -> int:
+    """Count the containers with this prefix that are running, on reachable nodes or not."""
+    hosts = [name for name in cluster.servers if name != "api" and cluster.health(name) != "dead"]
+    names = [pod[0] for host in hosts for pod in cluster.state(host)["running"].values()]
+    return sum(name.startswith(prefix) for name in names)
+
+
+def stateful(cluster: BaseCluster) -> str | None:
+    """Report which evicted pods have a replacement."""
+    pods = cluster.state("api")["units"]
+    if {pod.owner for pod in pods if pod.deleting} != {"web", "db"}:
+        return None
+    replaced = {
+        name
+        for name, workload in cluster.state("api")["workloads"].items()
+        if sum(pod.owner == name for pod in pods) > workload.replicas
+    }
+    return "both" if "db" in replaced else "deployment-only" if replaced else "neither"
+
+
+def forced(cluster: BaseCluster) -> str | None:
+    """Report whether two processes are running as db-0."""
+    return "two-pods" if _running(cluster, "db-0") > 1 else None

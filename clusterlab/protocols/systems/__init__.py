@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from clusterlab.core.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.core.history import Apply
+    from clusterlab.core.history import Apply, ForceDelete
     from clusterlab.protocols.systems.cassandra import CassandraNode, Repair, WriteOverdue
     from clusterlab.protocols.systems.controller import (
         Controller,
@@ -54,6 +54,7 @@ __all__ = [
     "Create",
     "Delete",
     "EcsScheduler",
+    "ForceDelete",
     "Host",
     "Manager",
     "PodCrash",

@@ -47,6 +47,11 @@ class ControlPlane(Manager):
 
     workloads: dict[str, Workload] = durable({})
 
+    def on_start(self) -> None:
+        """Restart every node's grace period, since no lease could be renewed during an outage."""
+        self.heard = dict.fromkeys(self.heard, self.now_ms)
+        super().on_start()
+
     def on_apply(self, src: NodeId, m: Apply) -> None:
         """Record a workload's desired state."""
         self.workloads[m.name] = Workload(m.kind, m.replicas, m.version)
