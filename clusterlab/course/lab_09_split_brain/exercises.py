@@ -13,7 +13,9 @@ from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import always, sometimes
 from clusterlab.check.world import NodeView, World
 from clusterlab.core.effects import Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import (
@@ -25,9 +27,17 @@ from clusterlab.exercises.steps import (
 )
 from clusterlab.exercises.wants import has, same, sends, sends_only
 from clusterlab.experiments.split_brain.worlds import LEASES, NOTHING_CORRUPTED, TWO_SERVED, holders
+from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.primary_backup import Claim, Deposed, Granted, Vouch, Witness, Witnessed
 from clusterlab.protocols.records import PRIMARY, Record
 from clusterlab.protocols.shared_storage import BlockWritten, Fenced, ReadAll, Storage, WriteBlock
+
+
+def _writer() -> Client:
+    work = counting_writes("x")
+    return Client("c1", servers=("n1", "n2"), workload=work, every_ms=100, retry_ms=300)
+
 
 # --- fencing tokens ------------------------------------------------------------------------------
 
@@ -53,11 +63,24 @@ def _every_token() -> Iterator[Case]:
         yield (*mounted, written, late), (*refuses, after)
 
 
+def _leased_disk(answer: Answer) -> Demo:
+    """Create two servers that take turns leasing the learner's disk."""
+    return Demo(
+        Leased.with_disk(answer),
+        clients=[_writer()],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Right-click the server with the crown and pause it, ideally while it is "
+        "writing. Resume it after the other server has taken over. The disk's newest "
+        "token should go up, and no record should be corrupted.",
+    )
+
+
 FENCE = Exercise(
     name="09/fencing",
     base=Storage,
     writes=("on_write_block",),
     survives=True,
+    demo=_leased_disk,
     source="Kleppmann 2016; Burrows 2006, section 2.4",
     tries=(
         Try(
@@ -162,11 +185,24 @@ def _every_claim() -> Iterator[Case]:
                 yield (Deliver("n2", one), Deliver("n1", later)), like_reference
 
 
+def _witnessed_pair(answer: Answer) -> Demo:
+    """Create two servers, the learner's witness and a client."""
+    return Demo(
+        trio(answer),
+        clients=[_writer()],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash the backup, and let the primary's log grow. Then crash the primary and "
+        "restart the backup. It lacks acknowledged writes, so your witness should "
+        "keep it from taking over.",
+    )
+
+
 WITNESS = Exercise(
     name="09/witness",
     base=Witness,
     writes=("on_claim",),
     survives=True,
+    demo=_witnessed_pair,
     source="Paris 1986; Ongaro and Ousterhout 2014, section 5.4.1",
     tries=(
         Try(

@@ -4,7 +4,7 @@ Each public function returns the name of the option that matches a run. A result
 the run doesn't answer the question.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 from typing import Any
 
 from clusterlab.check.search.report import Report
@@ -41,7 +41,7 @@ def late_fence(found: Report) -> str:
     return "unsafe" if found.verdict == "violated" else "safe"
 
 
-def the_cable(acknowledged: Sequence[int]) -> str:
+def the_cable(acknowledged: Iterable[int]) -> str:
     """Report which offices were served.
 
     `acknowledged` contains each office's number of acknowledged writes, starting with the primary's

@@ -10,9 +10,11 @@ from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import always, sometimes
 from clusterlab.check.world import NodeView, World
 from clusterlab.core.message import Message
+from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.course.lab_12_cap.histories import QUIZ
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import ByHand, in_a_step
@@ -193,11 +195,32 @@ def _held(**keys: tuple[Version, ...]) -> Registers:
 ALL_UNSEEN = "each key keeps every version that isn't superseded, sorted by tag"
 
 
+def _write_cart(who: NodeId, serial: int) -> Put:
+    return Put("cart", f"{who}:{serial}")
+
+
+def _shared_cart(answer: Answer) -> Demo:
+    """Create two of the learner's replicas, each with a client that writes to the same key."""
+    clients = [
+        Client(who, servers=(server,), workload=partial(_write_cart, who), every_ms=every_ms)
+        for who, server, every_ms in (("west", "n1", 300), ("east", "n2", 470))
+    ]
+    return Demo(
+        answer.group(2),
+        clients=clients,
+        network=Network(delay_ms=(10, 30)),
+        invitation="Partition n1 from n2, and watch their carts diverge. Then click both clients "
+        "to stop them, and press Heal. Both replicas should end up with the same two "
+        "siblings.",
+    )
+
+
 MERGE = Exercise(
     name="12/merge",
     base=ConvergentStore,
     writes=("merge",),
     hides=(merged,),
+    demo=_shared_cart,
     source="Shapiro, Preguiça, Baquero and Zawirski 2011; DeCandia et al. 2007, section 4.4",
     tries=(
         Merged(

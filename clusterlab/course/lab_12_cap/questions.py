@@ -6,6 +6,7 @@ the run doesn't answer the question.
 
 from collections.abc import Mapping, Sequence
 
+from clusterlab.core.plot import Plot
 from clusterlab.core.tables import Table
 from clusterlab.exercises.feedback import Feedback
 
@@ -38,6 +39,18 @@ def without_a_cut(dial: Table) -> str:
     if min(reads, key=lambda store: reads[store] or 0) == "quorum":
         return "quorum-store"
     return "local-reads"
+
+
+def far_replicas(latencies: Plot) -> str | None:
+    """Report which stores' reads took much longer than the 2 ms round trip to their server."""
+    slow = {store for store, reads in latencies.lines.items() if min(ms for _, ms in reads) > 10}
+    options = {
+        "none": set(),
+        "round-trips": {"raft", "quorum"},
+        "linearizable": {"raft", "lease", "quorum"},
+        "all": set(latencies.lines),
+    }
+    return next((option for option, stores in options.items() if stores == slow), None)
 
 
 def one_winner(feedback: Feedback) -> str:
