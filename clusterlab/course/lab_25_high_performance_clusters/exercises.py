@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import product
+from itertools import cycle, product
 from random import Random
 from typing import Any
 
 from clusterlab.check.properties import always_step
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, Start
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
@@ -30,6 +32,17 @@ def _second(members: int = 4, numbers: int = 4) -> Any:
     )
 
 
+def _ring_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(4, compute_ms=(200, 600), timeout_ms=3_000, rounds=None),
+        network=Network(delay_ms=(400, 600)),
+        speed=1,
+        invitation="Watch the chunks fill up. Then right-click a member and pause it. How many "
+        "more steps can each of the others take? Resume it, or crash and restart a member, and "
+        "check that the round still finishes.",
+    )
+
+
 LAST_STEP = 4
 """The last step of a round with three members."""
 
@@ -37,6 +50,7 @@ RING = Exercise(
     name="25/ring",
     base=Ring,
     writes=("go_on", "use"),
+    demo=_ring_demo,
     source="Patarasuk and Yuan 2009, section 4",
     tries=(
         Try(
@@ -181,10 +195,26 @@ def _line(answer: Answer) -> Trial:
     )
 
 
+def _backfill_demo(answer: Answer) -> Demo:
+    sizes = cycle(((3, 4_000), (4, 1_500), (1, 1_500), (1, 5_000)))
+    jobs = tuple(
+        (3_000 * (n // 4 * 4) + 200 * (n % 4), Job(n + 1, *next(sizes))) for n in range(100)
+    )
+    return Demo(
+        batch_cluster(4, answer),
+        [Submitter("users", jobs=jobs)],
+        speed=1,
+        invitation="Four jobs arrive every 12 seconds, for five minutes. Watch the third one "
+        "start before the second, while the fourth waits although a machine is free. Then crash "
+        "a machine. What happens to the jobs that need all four?",
+    )
+
+
 BACKFILL = Exercise(
     name="25/backfill",
     base=Backfill,
     writes=("pick",),
+    demo=_backfill_demo,
     source="Lifka 1995, The ANL/IBM SP Scheduling System",
     tries=(
         _situation([(4, 100)], [(2, 100), (1, 50)]),

@@ -20,3 +20,8 @@ def dead_member(cluster: BaseCluster) -> str | None:
     ended = [one for one in cluster.trace.notes("task counts") if crash.seq < one.seq < end]
     rounds = {one.data["data"][0] for one in ended}
     return "all-wait" if len(rounds) < 2 else "slower"
+
+
+def half_gangs(cluster: BaseCluster) -> str | None:
+    """Report whether the two jobs behind the first one finished."""
+    return {1: "deadlock", 3: "in-turn"}.get(len(cluster.history.ok()))
