@@ -28,6 +28,7 @@ PUBLIC_MODULES = (
     "clusterlab.experiments.quorums.scenarios",
     "clusterlab.experiments.raft.scenarios",
     "clusterlab.experiments.raft.worlds",
+    "clusterlab.experiments.operating.explorables",
     "clusterlab.experiments.computing.explorables",
     "clusterlab.experiments.systems.explorables",
     "clusterlab.experiments.replication.scenarios",

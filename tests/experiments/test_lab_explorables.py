@@ -4,6 +4,7 @@ import pytest
 
 from clusterlab import Cluster
 from clusterlab.experiments.computing import explorables as hpc
+from clusterlab.experiments.operating.explorables import alert_window
 from clusterlab.experiments.systems.explorables import pod_recovery, rollout_errors
 from clusterlab.protocols.systems import Apply, ControlPlane, Host
 
@@ -58,3 +59,10 @@ def test_youngs_interval_is_close_to_the_top_of_the_curve(machines):
     plot = hpc.useful_work(machines)
     ((_, young),) = plot.dots["Young's interval"]
     assert young == pytest.approx(max(percent for _, percent in plot.points), abs=1)
+
+
+@pytest.mark.parametrize(("minutes", "is_quiet"), [(1, False), (5, True)])
+def test_a_longer_window_ignores_restarts_and_still_detects_outages(minutes, is_quiet):
+    caption = alert_window(minutes).caption
+    assert ("nights: 0." in caption) == is_quiet
+    assert "5 of 5" in caption

@@ -32,3 +32,11 @@ def restarts(cluster: BaseCluster) -> str | None:
     )
     missed = served.offered - served.answered
     return "no-failures" if missed == 0 else "some-fail" if served.share > 0.5 else "most-fail"
+
+
+def gray(cluster: BaseCluster) -> str | None:
+    """Report whether requests still fail after the load balancer has had two seconds to react."""
+    served = Served.of(cluster.history, since_ms=2_000, until_ms=cluster.now_ms - 500)
+    if not served.offered:
+        return None
+    return "server-removed" if served.share > 0.95 else "one-fifth-fail"
