@@ -10,9 +10,10 @@ from clusterlab.core.errors import OperationFailed, OperationUnknown
 from clusterlab.core.message import Message
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.lab_20_real_systems.histories import QUIZ
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.steps import in_a_step
-from clusterlab.protocols.client import Client
+from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.systems.cassandra import LEVELS, CassandraNode
 from clusterlab.sim import Simulation
 
@@ -126,12 +127,33 @@ def _whole(shop: Shop) -> str:
     return "" if shop.put("c1", "new") else "A write fails although all three replicas are up"
 
 
+def _demo(answer: Answer) -> Demo:
+    clients = [
+        Client(
+            table,
+            servers=("n1",),
+            workload=counting_writes(f"{table}/pen"),
+            every_ms=600,
+            give_up_ms=LIMIT_MS,
+        )
+        for table in TABLES
+    ]
+    return Demo(
+        answer.group(3),
+        clients,
+        speed=0.5,
+        invitation="Each client writes to one table through n1. Crash n3, and then n2. Which "
+        "client's writes start to fail after the first crash, and which after the second?",
+    )
+
+
 NEWEST = "a read returns the latest acknowledged write"
 
 SHOP = Exercise(
     name="20/levels",
     base=CassandraNode,
     writes=("level",),
+    demo=_demo,
     source="cassandra.apache.org, Dynamo, Tunable Consistency",
     tries=(Named(),),
     looks=(

@@ -35,3 +35,13 @@ def the_map(dial: Table) -> str | None:
     """Report whether every non-linearizable store kept serving the minority side."""
     alone = [row[SERVED] for row in dial.rows.values() if row["linearizable"] is False]
     return "keeps-answering" if alone and all(alone) else None
+
+
+def cassandra(cluster: BaseCluster) -> str | None:
+    """Report which clients had writes acknowledged during the partition."""
+    partitions = cluster.trace.of("partition")
+    if not partitions:
+        return None
+    counts = cluster.history.acknowledged(partitions[-1].at_ms)
+    served = tuple(client for client, count in counts.items() if count)
+    return {("ann", "bob"): "both", ("bob",): "majority", (): "neither"}.get(served)
