@@ -33,6 +33,7 @@ PUBLIC_MODULES = (
     "clusterlab.experiments.systems.explorables",
     "clusterlab.experiments.replication.scenarios",
     "clusterlab.experiments.split_brain.scenarios",
+    "clusterlab.experiments.services",
     "clusterlab.course",
     "clusterlab.course.puzzles",
     "clusterlab.exercises",

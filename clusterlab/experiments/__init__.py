@@ -10,6 +10,7 @@ subclass is discovered automatically.
 | Terminal output of `clusterlab run` | `printing` |
 | Multiple-choice questions | `question` |
 | Ready-made simulations for `explorable` | `explorables` |
+| Plots and measurements of a service, for notebooks | `services` |
 | Bounded models for `--engine check` | `small_world`, and `worlds` in each folder |
 | Helpers that send requests and check the history | `asking` |
 | Finding and running an experiment by name | `catalogue` |

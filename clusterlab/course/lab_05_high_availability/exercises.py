@@ -5,7 +5,9 @@ from itertools import permutations, product
 from typing import Any
 
 from clusterlab.core.effects import Effect, Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import (
@@ -18,6 +20,7 @@ from clusterlab.exercises.steps import (
 )
 from clusterlab.exercises.wants import Want, has, same, sends, sends_no
 from clusterlab.experiments.failover.worlds import DEATH, return_of_the_leader, servers_and_client
+from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.copies import Replicate, ReplicateAck
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.records import Record
@@ -83,10 +86,26 @@ def three_and_a_manager(answer: Answer) -> list[Node]:
     return servers_and_client(3, SemiSynchronous, by=answer)
 
 
+def _shop(*servers: NodeId) -> Client:
+    return Client("shop", servers=servers, workload=counting_writes(), every_ms=100, retry_ms=200)
+
+
+def _manager_demo(answer: Answer) -> Demo:
+    return Demo(
+        SemiSynchronous.group(3, by=answer),
+        [_shop("n1", "n2", "n3")],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash the primary, and watch your manager promote a standby. Restart it, wait "
+        "until it has caught up, and then crash the new primary too. Do the shop's writes resume "
+        "each time, with no entry missing from the new primary's log?",
+    )
+
+
 MANAGER = Exercise(
     name="05/manager",
     base=FailoverManager,
     writes=("has_heard_enough", "pick"),
+    demo=_manager_demo,
     source="Budhiraja et al. 1993; Oki and Liskov 1988, section 4",
     tries=(
         Try(
@@ -194,10 +213,22 @@ def _every_leader() -> Iterator[Case]:
 
 RETURN = return_of_the_leader(Asynchronous)
 
+
+def _catch_up_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(2, lag_ms=400),
+        [_shop("n1", "n2")],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash the primary while its log is ahead of the standby's. After the "
+        "failover, restart it. Does your code replace the records that were never replicated?",
+    )
+
+
 CATCH_UP = Exercise(
     name="05/catch-up",
     base=Asynchronous,
     writes=("keep",),
+    demo=_catch_up_demo,
     survives=True,
     source="Budhiraja et al. 1993; PostgreSQL manual, pg_rewind",
     tries=(

@@ -6,6 +6,8 @@ the run doesn't answer the question.
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.experiments.failover.recovery import first_note
+from clusterlab.experiments.services import failovers
+from clusterlab.histories.durability import lost_writes
 
 
 def how_long(cluster: BaseCluster) -> str | None:
@@ -33,7 +35,7 @@ def comes_back(cluster: BaseCluster) -> str | None:
     return "discarded" if first_note(cluster.trace, "given up", back[-1], -1.0) > 0 else "diverge"
 
 
-def hasty(run: tuple[int, int]) -> str:
-    """Classify a run by its number of promotions and its number of lost writes."""
-    promotions, lost = run
+def hasty(run: BaseCluster | tuple[int, int]) -> str:
+    """Classify a run, given as a cluster or as its numbers of promotions and lost writes."""
+    promotions, lost = run if isinstance(run, tuple) else (failovers(run), len(lost_writes(run)))
     return "no-effect" if not promotions else "writes-lost" if lost else "failovers-only"

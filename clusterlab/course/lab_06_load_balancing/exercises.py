@@ -8,11 +8,13 @@ from itertools import product
 from typing import Any
 
 from clusterlab.core.effects import Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, restart, step
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.recording import Drawn
 from clusterlab.exercises.steps import Ask, ByHand, afterwards
-from clusterlab.protocols.load import Balancer, Work
+from clusterlab.protocols.load import Balancer, Users, Work, behind_balancer
 from clusterlab.protocols.load.policies import BoundedLoads
 from clusterlab.protocols.load.ring import clockwise
 
@@ -77,10 +79,21 @@ def _describe_loads(loads: Mapping[str, int]) -> str:
     return ", ".join(f"{count} on {server}" for server, count in loads.items())
 
 
+def _two_choices_demo(answer: Answer) -> Demo:
+    return Demo(
+        behind_balancer(answer, servers=4, service_ms=(40, 80)),
+        [Users("users", to=("lb",), per_s=35)],
+        network=Network(delay_ms=(10, 20)),
+        invitation="This balancer has no health checks. Right-click a server and pause it, so "
+        "that its requests stay in flight. Why does it still get a request now and then?",
+    )
+
+
 TWO = Exercise(
     name="06/two-choices",
     base=Balancer,
     writes=("pick",),
+    demo=_two_choices_demo,
     source="Mitzenmacher 2001",
     tries=(
         Ask(
@@ -136,10 +149,21 @@ def _every_load() -> Iterator[Ask]:
                 yield _pick_test(loads, key, cap, points=100 if cap == 2 else 9)
 
 
+def _hot_key_demo(answer: Answer) -> Demo:
+    return Demo(
+        behind_balancer(answer, servers=4, service_ms=(40, 80), balancer={"check_ms": 500}),
+        [Users("users", to=("lb",), per_s=35, keys=100, popular=0.8)],
+        network=Network(delay_ms=(10, 20)),
+        invitation="Four requests in five are for one hot key, which is more than one server can "
+        "handle. Find the busiest server and crash it. Which servers take over its requests?",
+    )
+
+
 BOUNDED = Exercise(
     name="06/bounded-loads",
     base=BoundedLoads,
     writes=("pick",),
+    demo=_hot_key_demo,
     source="Mirrokni, Thorup and Zadimoghaddam 2018",
     tries=(
         _pick_test(dict.fromkeys(SERVERS, 0), "ann", 1.25),

@@ -4,7 +4,9 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import product
 from typing import Any
 
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import (
@@ -18,7 +20,7 @@ from clusterlab.exercises.steps import (
 )
 from clusterlab.exercises.wants import has, same
 from clusterlab.experiments.computing.worlds import BOUNDS, small_job
-from clusterlab.protocols.computing import JobLeader
+from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.leader import Silence
 from clusterlab.protocols.computing.messages import Fetched
 from clusterlab.protocols.load import Work
@@ -78,10 +80,26 @@ def _every_loss() -> Iterator[Try]:
 
 LOST = "only the failed worker's tasks and results are discarded"
 
+
+def _endless_jobs() -> JobClient:
+    return JobClient("user", job="to be or not to be " * 10, again=True, timeout_ms=10_000)
+
+
+def _retry_demo(answer: Answer) -> Demo:
+    return Demo(
+        computing_cluster(4, word_ms=(80, 120), pieces=12, leader=answer),
+        [_endless_jobs()],
+        network=Network(delay_ms=(10, 20)),
+        invitation="Crash a worker halfway through a job. Does the leader's count of finished "
+        "tasks drop a second later? Does the job still finish with only one worker left?",
+    )
+
+
 RETRY = Exercise(
     name="07/retry",
     base=JobLeader,
     writes=("lost", "add"),
+    demo=_retry_demo,
     source="Dean and Ghemawat 2004, section 3.3",
     tries=(
         Try(
@@ -146,10 +164,21 @@ def _pick_tests() -> Iterator[Ask]:
             yield _pick_test(doing, kept)
 
 
+def _backup_demo(answer: Answer) -> Demo:
+    return Demo(
+        computing_cluster(4, word_ms=(80, 120), pieces=6, speeds=(0.1,), leader=answer),
+        [_endless_jobs()],
+        network=Network(delay_ms=(10, 20)),
+        invitation="n1 is ten times slower than the other workers. Watch an idle worker back up "
+        "its task near the end of the job. Then crash n1. Do the jobs get any slower?",
+    )
+
+
 COPIES = Exercise(
     name="07/copies",
     base=JobLeader,
     writes=("pick",),
+    demo=_backup_demo,
     source="Dean and Ghemawat 2004, section 3.6",
     tries=(
         _pick_test({"n1": 6}, {}),

@@ -6,8 +6,10 @@ from itertools import product
 from typing import Any
 
 from clusterlab.core.effects import Effect, Send
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId, Start
 from clusterlab.core.spec import Get
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_a_step, in_every_case
@@ -15,8 +17,8 @@ from clusterlab.exercises.wants import same
 from clusterlab.experiments.sharding.worlds import BACK, BOUNDS, DIES, THERE, one_slot
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.histories.verdict import count_of
-from clusterlab.protocols.client import Request
-from clusterlab.protocols.sharding import SlotServer
+from clusterlab.protocols.client import Request, counting_writes
+from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer, moves
 from clusterlab.protocols.sharding.messages import Answers, Freeze, Install, Pairs
 from clusterlab.protocols.sharding.slots import Planner, held_by
 
@@ -109,10 +111,37 @@ def _every_beginning() -> Iterator[Joined]:
 
 SIX = ("n1", "n1", "n1", "n2", "n2", "n2")
 
+
+def _rebalancing(server: type[SlotServer], planner: Planner) -> tuple[list[Node], list[Node]]:
+    """Create four servers, two users, and a mover that follows the planner's plan."""
+    names = ("n1", "n2", "n3", "n4")
+    before = {slot: names[slot // 4] for slot in range(12)}
+    plan = moves(2, before, planner.plan(before, names))
+    users = [
+        SlotClient(user, servers=names, workload=counting_writes(user), every_ms=200)
+        for user in ("pat", "sam")
+    ]
+    mover = Mover("mover", plan=plan, copy_ms=2_000)
+    return [*server.group(4, slots=12, serving=3)], [*users, mover]
+
+
+def _plan_demo(answer: Answer) -> Demo:
+    planner = answer("planner")
+    servers, clients = _rebalancing(SlotServer, planner)
+    return Demo(
+        servers,
+        [*clients, planner],
+        network=Network(delay_ms=(10, 30)),
+        invitation="The mover is carrying out your plan. Crash n4 during a move, and restart it "
+        "a little later. Does every server still end up with three slots?",
+    )
+
+
 PLAN = Exercise(
     name="18/plan",
     base=Planner,
     writes=("plan",),
+    demo=_plan_demo,
     source="MIT 6.5840, lab 5; Karger et al. 1997 (balance and monotonicity)",
     tries=(
         Joined("a third server joins a cluster of two", SIX, ("n1", "n2", "n3")),
@@ -173,10 +202,20 @@ def _cases(*commands: Event) -> Iterator[Case]:
     return (([Start(), *order], same()) for order in _orders(commands, 4))
 
 
+def _hand_over_demo(answer: Answer) -> Demo:
+    return Demo(
+        *_rebalancing(answer, Planner("planner")),
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash the mover during a move, and restart it. It sends the same Freeze "
+        "again. Does your server hand over the data a second time, so that the move finishes?",
+    )
+
+
 HAND_OVER = Exercise(
     name="18/hand-over",
     base=SlotServer,
     writes=("on_freeze", "on_install"),
+    demo=_hand_over_demo,
     survives=True,
     source="MIT 6.5840, lab 5: FreezeShard and InstallShard",
     tries=(

@@ -6,7 +6,9 @@ from itertools import product
 from typing import Any
 
 from clusterlab.core.history import Invoke
+from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Event, Fire, restart
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.steps import (
     Ask,
@@ -17,7 +19,7 @@ from clusterlab.exercises.steps import (
     in_every_case,
 )
 from clusterlab.exercises.wants import same
-from clusterlab.protocols.load import Done, Users, Visit, Work
+from clusterlab.protocols.load import Done, Users, Visit, Work, behind_balancer
 from clusterlab.protocols.load.asking import RETRY_TOKENS_MAX, Overdue
 from clusterlab.protocols.load.server import AdmissionControl
 
@@ -91,10 +93,22 @@ def _try(says: str, tokens: float, happens: str, because: str) -> Try:
     return Try(says, _users(tokens), (*events,), wants, because, HAPPENS)
 
 
+def _budget_demo(answer: Answer) -> Demo:
+    return Demo(
+        behind_balancer("two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}),
+        [answer("users", to=("lb",), per_s=40, attempts=4, budget=0.1)],
+        network=Network(delay_ms=(10, 20)),
+        speed=1,
+        invitation="Repeat the outage: crash a server, and restart it five seconds later. Do the "
+        "queues drain this time?",
+    )
+
+
 BUDGET = Exercise(
     name="23/retry-budget",
     base=Users,
     writes=("earn", "may_retry"),
+    demo=_budget_demo,
     acts=("may_retry",),
     source="Brooker 2022",
     tries=(
@@ -180,10 +194,28 @@ def _every_queue() -> Iterator[Ask]:
                             yield _comes(work, working, *waiting, deadline_ms=deadline_ms)
 
 
+def _admission_demo(answer: Answer) -> Demo:
+    return Demo(
+        behind_balancer(
+            servers=2,
+            server=answer,
+            service_ms=(20, 60),
+            deadline_ms=400,
+            balancer={"check_ms": 500},
+        ),
+        [Users("users", to=("lb",), per_s=40)],
+        network=Network(delay_ms=(10, 20)),
+        speed=0.5,
+        invitation="Crash one server, which overloads the other. Its deadline is 400 ms, and a "
+        "request takes 40 ms on average. At what length does its queue stop growing?",
+    )
+
+
 ADMISSION = Exercise(
     name="23/admission",
     base=AdmissionControl,
     writes=("is_in_time",),
+    demo=_admission_demo,
     source="Beyer et al. 2016, chapter 21",
     tries=(_comes(1.0, None), _comes(1.0, 1.0, *[1.0] * 9), _comes(1.0, 1.0, 1.0, 1.0, 0.5)),
     looks=(ByHand(IN_TIME, _every_queue),),

@@ -1,0 +1,133 @@
+"""Plots and measurements of a service, for notebooks that set up their own experiments.
+
+The functions whose names end in `_plot` return a `Plot`, which `explorable` can draw.
+"""
+
+from collections.abc import Sequence
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.node import NodeId
+from clusterlab.core.plot import Plot
+from clusterlab.experiments.failover.recovery import first_note, recovery_of
+from clusterlab.histories.durability import lost_writes
+from clusterlab.histories.load import Served
+
+__all__ = [
+    "describe_failover",
+    "failovers",
+    "goodput_plot",
+    "mean_latency_ms",
+    "queue_plot",
+    "writes_plot",
+]
+
+SAMPLES = 100
+"""The number of times that `queue_plot` samples each queue."""
+RECENT_S = 3
+"""The length of the period that the caption of `goodput_plot` summarizes."""
+
+
+def mean_latency_ms(cluster: BaseCluster) -> float:
+    """Return the mean latency of the requests that have been answered."""
+    return Served.of(cluster.history).mean_ms
+
+
+def failovers(cluster: BaseCluster) -> int:
+    """Count the failover manager's promotions, apart from that of the initial primary."""
+    return max(0, len(cluster.trace.notes("names")) - 1)
+
+
+def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
+    """List the phases of the failover that followed a crash, and the number of lost writes.
+
+    Raises:
+        ScenarioError: No new primary has acknowledged a write since `crash_ms`.
+    """
+    ready_ms = first_note(cluster.trace, "leader", crash_ms, float("inf"))
+    if not any((op.returned_ms or 0) > ready_ms for op in cluster.history.ok()):
+        raise ScenarioError(
+            "No new primary has acknowledged a write since the crash. Crash the primary, and "
+            "keep the standby, the manager and the client running."
+        )
+    recovery = recovery_of(cluster, "", crash_ms)
+    phases = {
+        "detect the crash": recovery.notice_ms,
+        "decide on a new primary": recovery.decide_ms,
+        "warm it up": recovery.warm_up_ms,
+        "redirect the client": recovery.redirect_ms,
+        "total downtime": recovery.without_service_ms,
+    }
+    lines = [f"{ms:6,.0f} ms  {phase}" for phase, ms in phases.items()]
+    return "\n".join([*lines, f"Acknowledged writes lost: {recovery.lost}"])
+
+
+def writes_plot(cluster: BaseCluster) -> Plot:
+    """Plot the acknowledged writes of a primary-backup store, and mark those that were lost."""
+    lost = lost_writes(cluster)
+    writes = cluster.history.ok()
+    dots: dict[str, list[tuple[float, float]]] = {"Kept": [], "Lost": []}
+    for number, write in enumerate(writes, 1):
+        dots["Lost" if write in lost else "Kept"].append(((write.returned_ms or 0) / 1000, number))
+    return Plot(
+        dots=dots,
+        x_label="Time (s)",
+        y_label="Acknowledged writes",
+        caption=(
+            f"Failovers: {failovers(cluster)}. Acknowledged writes: {len(writes)}, "
+            f"of which {len(lost)} were lost."
+        ),
+    )
+
+
+def queue_plot(cluster: BaseCluster, ms: float, servers: Sequence[NodeId] = ()) -> Plot:
+    """Run the cluster for `ms` milliseconds, and plot the queue lengths of up to four servers.
+
+    Without `servers`, the plot shows the longest queue in the cluster at each moment.
+    """
+    groups = {server: [server] for server in servers} or {"Longest queue": [*cluster.servers]}
+    lines: dict[str, list[tuple[float, float]]] = {name: [] for name in groups}
+    for _ in range(SAMPLES):
+        cluster.run(ms / SAMPLES)
+        for name, group in groups.items():
+            longest = max(len(cluster.state(server).get("queue", ())) for server in group)
+            lines[name].append((cluster.now_ms / 1000, longest))
+    peak = max(length for points in lines.values() for _, length in points)
+    return Plot(
+        lines,
+        x_label="Time (s)",
+        y_label="Requests waiting",
+        caption=(
+            f"The longest queue shown peaks at {peak:.0f}. The mean latency of the answered "
+            f"requests is {mean_latency_ms(cluster):,.0f} ms."
+        ),
+        y_max=60,
+    )
+
+
+def goodput_plot(cluster: BaseCluster, settle_s: int = 1) -> Plot:
+    """Plot the requests that were sent in each second, and how many of them succeeded.
+
+    Args:
+        cluster: A cluster that has been running for a few seconds.
+        settle_s: How many seconds to omit at the end, because their requests may be in flight.
+    """
+    end = int(cluster.now_ms / 1000) - settle_s
+
+    def served(since_s: int, until_s: int) -> Served:
+        return Served.of(cluster.history, since_ms=since_s * 1000, until_ms=until_s * 1000)
+
+    seconds = {second + 0.5: served(second, second + 1) for second in range(end)}
+    recent = served(end - RECENT_S, end)
+    return Plot(
+        {
+            "Offered load": [(at, one.offered) for at, one in seconds.items()],
+            "Goodput": [(at, one.good) for at, one in seconds.items()],
+        },
+        x_label="Time when the request was sent (s)",
+        y_label="Requests per second",
+        caption=(
+            f"In the last {RECENT_S} seconds shown, {recent.good} of {recent.offered} "
+            "requests succeeded."
+        ),
+    )
