@@ -4,18 +4,23 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import combinations, permutations, product
 
+from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
 from clusterlab.core.spec import Get, Put
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import has, same
 from clusterlab.experiments.failover.worlds import DEATH, servers_and_client
+from clusterlab.experiments.replication.reading import refreshing
 from clusterlab.experiments.replication.worlds import read_from_copies, write_then_read
+from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record
 from clusterlab.protocols.replication import ReadReplicas, SemiSynchronous, WithToken
 from clusterlab.protocols.replication.reads import Stamped
 
+SERVERS = ("n1", "n2", "n3")
 LOG = (Record(1), *(Record(1, "c1", serial, Put("x", serial)) for serial in range(1, 7)))
 
 # --- semi-synchronous replication ----------------------------------------------------------------
@@ -55,10 +60,24 @@ def _every_list() -> Iterator[Ask]:
     yield _safe_length_test(STANDBYS, {}, "No standby has acknowledged anything yet.")
 
 
+def _shop(answer: Answer) -> Demo:
+    """Create three of the learner's servers, and a client that writes continuously."""
+    work = counting_writes("sale")
+    return Demo(
+        answer.group(3),
+        clients=[Client("shop", servers=SERVERS, workload=work, every_ms=100, retry_ms=300)],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash a follower: the primary's log should keep growing without a pause. "
+        "Restart it, and then crash the primary. The new primary should have every "
+        "acknowledged write.",
+    )
+
+
 SEMI_SYNCHRONOUS = Exercise(
     name="10/semi-synchronous",
     base=SemiSynchronous,
     writes=("safe_length",),
+    demo=_shop,
     source="MySQL manual, Semisynchronous Replication",
     tries=(
         _safe_length_test(
@@ -104,10 +123,24 @@ def _every_position() -> Iterator[Ask]:
 
 COPIES = read_from_copies(ReadReplicas)
 
+
+def _learners_replicas(answer: Answer) -> Demo:
+    """Create three of the learner's servers, and a client with a session token."""
+    return Demo(
+        answer.group(3),
+        clients=[WithToken("ann", servers=SERVERS, workload=refreshing, every_ms=100)],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Right-click the link between the primary and a follower, and slow it down. "
+        "After Ann's next write, that follower should redirect her reads instead of "
+        "serving them.",
+    )
+
+
 FRESH = Exercise(
     name="10/fresh",
     base=ReadReplicas,
     writes=("is_fresh",),
+    demo=_learners_replicas,
     source="Terry et al. 1994, section 4",
     tries=(
         Ask(
@@ -165,10 +198,24 @@ STAYS = "The token is the highest position in any reply so far, whether to a rea
 ASKS = "reads carry the token, and writes are sent unchanged"
 READS = write_then_read(WithToken)
 
+
+def _learners_client(answer: Answer) -> Demo:
+    """Create three lagging replicas, and the learner's client."""
+    return Demo(
+        ReadReplicas.group(3, lag_ms=600),
+        clients=[answer("ann", servers=SERVERS, workload=refreshing, every_ms=100)],
+        network=Network(delay_ms=(10, 30)),
+        invitation="The followers lag by 600 ms, so they redirect Ann after each write. Open "
+        "State of the nodes, and watch her token while you crash and restart servers. "
+        "It should never decrease.",
+    )
+
+
 TOKEN = Exercise(
     name="10/token",
     base=WithToken,
     writes=("remember", "request_payload"),
+    demo=_learners_client,
     source="Terry et al. 1994, section 4",
     tries=(
         Try(

@@ -8,8 +8,10 @@ from clusterlab.check.invariants.clients import ALL_ANSWERED, HISTORY, history, 
 from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import always, sometimes
 from clusterlab.check.world import World
+from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand
@@ -23,6 +25,7 @@ from clusterlab.experiments.cap.worlds import (
     reads_late,
     two_readers,
 )
+from clusterlab.protocols.client import Client
 from clusterlab.protocols.dynamo.contexts import ContextStore, Shopper, together
 from clusterlab.protocols.dynamo.coordinator import NOTHING, Coordinator, ReadRepair
 from clusterlab.protocols.dynamo.versions import Version, descends, merged
@@ -142,10 +145,27 @@ def _write_then_read(r: int, w: int) -> Look:
     )
 
 
+def _client(workload: Callable[[int], Get | Put]) -> Client:
+    return Client("c1", servers=HOMES, workload=workload, every_ms=150, retry_ms=300)
+
+
+def _writes_and_reads(answer: Answer) -> Demo:
+    """Create three of the learner's servers, and a client that alternates writes and reads."""
+    return Demo(
+        answer.group(3),
+        clients=[_client(lambda n: Put("x", n) if n % 2 else Get("x"))],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Crash one server: the value of x should keep growing. Crash a second one, "
+        "and your coordinator should stop acknowledging writes until you restart "
+        "either of them.",
+    )
+
+
 COORDINATOR = Exercise(
     name="11/coordinator",
     base=Coordinator,
     writes=("newest", "is_written"),
+    demo=_writes_and_reads,
     source="Gifford 1979",
     tries=(
         _newest_test(2, ("n1", OLD)),
@@ -205,10 +225,23 @@ def _may_answer_tests() -> Iterator[Ask]:
             yield _may_answer(r, w, n, *replicas)
 
 
+def _mostly_reads(answer: Answer) -> Demo:
+    """Create three of the learner's servers, and a client that rarely writes."""
+    return Demo(
+        answer.group(3),
+        clients=[_client(lambda n: Put("x", n) if n % 6 == 1 else Get("x"))],
+        network=Network(delay_ms=(10, 30)),
+        invitation="The client writes once and then reads five times. Crash a server until it "
+        "has missed a write, and restart it. Your read repair should update its value "
+        "without waiting for the next write.",
+    )
+
+
 READ_REPAIR = Exercise(
     name="11/read-repair",
     base=ReadRepair,
     writes=("behind", "may_answer"),
+    demo=_mostly_reads,
     source="Attiya, Bar-Noy and Dolev 1995; Cassandra manual, Read repair",
     tries=(_repairs(NEW, OLD, None),),
     looks=(
@@ -361,10 +394,33 @@ ONE_AGAIN = sometimes(
 SHOPPING: Mapping[str, Any] = {"network": "multiset", "timers": no_timers(), "ticks": 0}
 PEN, INK, NIB = (Put("cart", item) for item in ("pen", "ink", "nib"))
 
+
+def _adds_items(name: NodeId) -> Callable[[int], Put]:
+    """Return a workload that adds items such as `a1`, of which there are at most 20."""
+    return lambda serial: Put("cart", f"{name[0]}{serial % 20}")
+
+
+def _two_shoppers(answer: Answer) -> Demo:
+    """Create three of the learner's servers, and two clients that share a cart."""
+    shoppers = [
+        Shopper(name, servers=(server,), workload=_adds_items(name), every_ms=(100, 400))
+        for name, server in (("ann", "n1"), ("bob", "n2"))
+    ]
+    return Demo(
+        answer.group(3, r=1, w=1),
+        clients=shoppers,
+        network=Network(delay_ms=(10, 30)),
+        invitation="Partition Ann and n1 from Bob and the other servers, and watch the carts "
+        "diverge. After you press Heal, siblings should appear, and the next write "
+        "should merge them.",
+    )
+
+
 SIBLINGS = Exercise(
     name="11/siblings",
     base=ContextStore,
     writes=("add", "context"),
+    demo=_two_shoppers,
     source="DeCandia et al. 2007, section 4.4",
     tries=(_adds((), CARTS[0]), _adds((CARTS[0],), CARTS[3]), _context((CARTS[0],))),
     looks=(

@@ -10,14 +10,16 @@ from clusterlab.check.properties import Ghost, Property, always, sometimes
 from clusterlab.check.world import NodeView, World
 from clusterlab.core.effects import Deliver, Event, Start
 from clusterlab.core.message import Message
+from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId, step
 from clusterlab.core.spec import Add
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Crash, Try, afterwards
 from clusterlab.exercises.wants import comes_to, joined
 from clusterlab.protocols.active_active import AddItem
-from clusterlab.protocols.client import Request
+from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.crdt.counters import Counter
 from clusterlab.protocols.crdt.replica import Merge
 from clusterlab.protocols.crdt.sets import ObservedRemoveSet, RemoveItem
@@ -181,11 +183,27 @@ def _sum(updates: Collection[Update]) -> int:
     return sum(one.operation.amount for one in updates if isinstance(one.operation, Add))
 
 
+def _up_and_down(answer: Answer) -> Demo:
+    """Create two of the learner's counters, one that is incremented and one that is decremented."""
+    return Demo(
+        answer.group(2),
+        clients=[
+            Client("up", servers=("n1",), workload=lambda _: Add(2), every_ms=300),
+            Client("down", servers=("n2",), workload=lambda _: Add(-1), every_ms=300),
+        ],
+        network=Network(delay_ms=(10, 30)),
+        invitation="One client keeps adding 2, and the other keeps subtracting 1. Partition n1 "
+        "from n2, and watch their values drift apart. After you press Heal, they "
+        "should converge again.",
+    )
+
+
 COUNTER = Exercise(
     name="13/counter",
     base=Counter,
     writes=("add", "merge", "value"),
     survives=True,
+    demo=_up_and_down,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 7",
     tries=(
         _value_test("increments are counted", Add(2), Add(3)),
@@ -216,11 +234,31 @@ def _items(updates: Collection[Update]) -> tuple[str, ...]:
 
 MILK, TEA, NO_MILK = AddItem("milk"), AddItem("milk tea"), RemoveItem("milk")
 
+
+def _shopping_list(answer: Answer) -> Demo:
+    """Create two of the learner's sets. One client adds items, and another removes them."""
+    items = ("milk", "tea", "bread")
+    return Demo(
+        answer.group(2),
+        clients=[
+            Client("ann", servers=("n1",), workload=lambda n: AddItem(items[n % 3]), every_ms=400),
+            Client(
+                "bob", servers=("n2",), workload=lambda n: RemoveItem(items[n % 3]), every_ms=500
+            ),
+        ],
+        network=Network(delay_ms=(10, 30)),
+        invitation="Ann keeps adding items, and Bob keeps removing them. Partition n1 from n2 "
+        "until Bob's list is empty, and then press Heal. The adds that Bob hadn't "
+        "seen should win.",
+    )
+
+
 SET = Exercise(
     name="13/set",
     base=ObservedRemoveSet,
     writes=("add", "remove", "merge", "value"),
     survives=True,
+    demo=_shopping_list,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 15",
     tries=(
         _value_test("added items are in the set", MILK, TEA),

@@ -54,6 +54,6 @@ def _reads(name: str, delay_ms: int) -> list[float]:
         cluster.link(src, dst, delay_ms=(delay_ms, delay_ms))
     cluster.add_client(Client("reader", servers=(server,), retry_ms=2_000))
     cluster.invoke("reader", Put("cart", "a book"))
-    for _ in range(READS):
+    for _ in range(1 + READS):  # the first read acquires the lease, so it isn't measured
         cluster.invoke("reader", Get("cart"))
-    return [op.latency_ms or 0.0 for op in cluster.history.ok()[1:]]
+    return [op.latency_ms or 0.0 for op in cluster.history.ok()[-READS:]]
