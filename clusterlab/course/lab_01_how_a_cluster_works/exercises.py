@@ -6,11 +6,13 @@ from itertools import combinations
 from typing import Any
 
 from clusterlab.core.effects import Effect, Send
-from clusterlab.core.node import Deliver, Event, Fire
+from clusterlab.core.network import Network
+from clusterlab.core.node import Deliver, Event, Fire, Node
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.steps import ByHand, Case, Try, in_every_case, in_every_order
 from clusterlab.exercises.wants import comes_to
-from clusterlab.protocols.load import Coordinator, Done, Work
+from clusterlab.protocols.load import Coordinator, Done, Server, Users, Work
 from clusterlab.protocols.load.gather import DeadlineOver, HedgeDue
 from clusterlab.protocols.load.server import Finished
 
@@ -82,9 +84,28 @@ def _other_sizes() -> Iterator[Try]:
             yield Try("", node, events, TELLS, f"The number of workers is {size}.", HAPPENS)
 
 
+def _four_workers(answer: Answer, **options: Any) -> list[Node]:
+    names = ("n1", "n2", "n3", "n4")
+    workers = [Server(name, service_ms=(60, 120), slots=4) for name in names]
+    return [answer("leader", workers=names, **options), *workers]
+
+
+def _deadline_demo(answer: Answer) -> Demo:
+    return Demo(
+        _four_workers(answer, deadline_ms=400),
+        clients=[Users("users", to=("leader",), per_s=2)],
+        network=Network(delay_ms=(20, 40)),
+        invitation=(
+            "Crash a worker. Your leader should still respond to the users, at its deadline. Then "
+            "crash the leader. Does any request get a response now?"
+        ),
+    )
+
+
 DEADLINE = Exercise(
     name="01/deadline",
     base=Coordinator,
+    demo=_deadline_demo,
     writes=("on_done", "on_deadline_over"),
     source="Dean and Barroso 2013, “good enough” results",
     tries=(
@@ -152,9 +173,22 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
             yield (*_scattered(2), *parts, *others, Fire(HedgeDue(number))), ASKS
 
 
+def _hedge_demo(answer: Answer) -> Demo:
+    return Demo(
+        _four_workers(answer, hedge_ms=250),
+        clients=[Users("users", to=("leader",), per_s=2)],
+        network=Network(delay_ms=(20, 40)),
+        invitation=(
+            "Crash n1, and watch your leader send its part to n2. Which second worker can you "
+            "crash without stopping the responses, and which two can't you?"
+        ),
+    )
+
+
 HEDGE = Exercise(
     name="01/hedge",
     base=Coordinator,
+    demo=_hedge_demo,
     writes=("on_hedge_due",),
     source="Dean and Barroso 2013, “hedged requests”",
     tries=(

@@ -5,6 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.experiments.load.searches import slow_share, throughput
 
 
 def worker_dies(cluster: BaseCluster) -> str | None:
@@ -26,3 +27,22 @@ def good_enough(cluster: BaseCluster) -> str | None:
         return None
     share = 1 - sum(parts for parts, _ in values) / sum(of for _, of in values)
     return "1-percent" if share < 0.1 else "one-third" if share < 0.4 else "half"
+
+
+def bottleneck(cluster: BaseCluster) -> str:
+    """Report the throughput of eight workers."""
+    per_s = throughput(cluster)
+    return "forty" if per_s < 50 else "sixty" if per_s < 70 else "eighty"
+
+
+def fan_out(cluster: BaseCluster) -> str:
+    """Report how many requests were slow."""
+    share = slow_share(cluster, 100)
+    if share < 0.3:
+        return "1-percent" if share < 0.04 else "10-percent"
+    return "60-percent" if share < 0.95 else "always"
+
+
+def hedge_at_once(cluster: BaseCluster) -> str | None:
+    """Report whether hedging every part overloaded the workers."""
+    return "overload" if slow_share(cluster, 500) > 0.5 else None

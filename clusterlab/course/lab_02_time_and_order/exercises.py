@@ -6,8 +6,10 @@ from typing import Any
 
 from clusterlab.core.effects import Deliver, Effect, Event, Start
 from clusterlab.core.history import Invoke
+from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Put
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, Words, lived_through
@@ -23,6 +25,7 @@ from clusterlab.experiments.clocks.causes import (
 from clusterlab.protocols.clocks import LamportStore, VectorStore, Written
 
 MEMBERS = ("n1", "n2", "n3")
+ALTERNATING_WRITES = (("n1", Put("x", "red")), ("n2", Put("x", "blue")))
 HERE = Deliver(WORLD, Invoke(Put(KEY, "here")))
 """A client's write at the node under test."""
 
@@ -106,9 +109,23 @@ def _times() -> Iterator[Try]:
             yield Try(says, _at(own), (message,), (_more_than(max(own, sent)),), "", HAPPENS)
 
 
+def _lamport_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3),
+        invoke=ALTERNATING_WRITES,
+        every_ms=400,
+        network=Network(delay_ms=(50, 80)),
+        invitation=(
+            "A user writes red on n1 and blue on n2, in turn. Right-click n2 and set its clock "
+            "ahead. With wall clocks, blue would now always win. Does x still alternate?"
+        ),
+    )
+
+
 LAMPORT = Exercise(
     name="02/lamport",
     base=LamportStore,
+    demo=_lamport_demo,
     writes=("tick", "hear"),
     survives=True,
     source="Lamport 1978, rules IR1 and IR2",
@@ -171,9 +188,23 @@ def _vectors() -> Iterator[Try]:
             yield Try(says, _with(own), (message,), (_knows(own, heard),), "", HAPPENS)
 
 
+def _vector_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3),
+        invoke=ALTERNATING_WRITES,
+        every_ms=400,
+        network=Network(delay_ms=(50, 80)),
+        invitation=(
+            "A user writes on n1 and n2 in turn. Crash n3 for a few writes, and then restart it. "
+            "How many messages does its vector clock need to catch up with the other two?"
+        ),
+    )
+
+
 VECTOR = Exercise(
     name="02/vector",
     base=VectorStore,
+    demo=_vector_demo,
     writes=("tick", "hear"),
     survives=True,
     source="Fidge 1988; Mattern 1989",
@@ -214,9 +245,24 @@ def _pairs() -> Iterator[Ask]:
         yield Ask(says, node, "is_before", (one, other), because, setup)
 
 
+def _siblings_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3),
+        invoke=ALTERNATING_WRITES,
+        every_ms=400,
+        network=Network(delay_ms=(50, 80)),
+        invitation=(
+            "A user writes red on n1 and blue on n2, in turn. Partition n1 from the others for a "
+            "few writes, and then heal the network. Look for a node that holds both values. Which "
+            "write removes the conflict?"
+        ),
+    )
+
+
 CONCURRENT = Exercise(
     name="02/concurrent",
     base=VectorStore,
+    demo=_siblings_demo,
     writes=("is_before",),
     source="Mattern 1989",
     tries=(),
