@@ -195,8 +195,9 @@ def _vector_demo(answer: Answer) -> Demo:
         every_ms=400,
         network=Network(delay_ms=(50, 80)),
         invitation=(
-            "A user writes on n1 and n2 in turn. Crash n3 for a few writes, and then restart it. "
-            "How many messages does its vector clock need to catch up with the other two?"
+            "A user writes on n1 and n2 in turn. Open State of the nodes to see the counts. Crash "
+            "n3 for a few writes, and restart it. How many messages does its vector clock need to "
+            "catch up with the other two?"
         ),
     )
 

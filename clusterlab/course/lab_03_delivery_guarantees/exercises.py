@@ -5,7 +5,9 @@ from typing import Any
 
 from clusterlab.core.effects import Effect
 from clusterlab.core.history import Invoke, Returned
+from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Fire, Node, NodeId
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import (
@@ -86,9 +88,23 @@ def _every_order() -> Iterator[Case]:
     )
 
 
+def _shop_demo(answer: Answer) -> Demo:
+    return Demo(
+        [IdempotentBank("bank")],
+        clients=[answer("shop", sales=None, every_ms=600, timeout_ms=400)],
+        network=Network(delay_ms=(40, 80), loss=0.2, duplicate=0.2),
+        speed=0.5,
+        invitation=(
+            "The link loses and duplicates messages. Crash the bank for a few seconds, and then "
+            "restart it. Does its total catch up with the payments that it missed?"
+        ),
+    )
+
+
 RETRY = Exercise(
     name="03/retry",
     base=Shop,
+    demo=_shop_demo,
     writes=("pay", "on_payment_overdue", "on_paid"),
     survives=True,
     source="Birrell and Nelson 1984",
@@ -190,9 +206,24 @@ def _duplicate_cases() -> Iterator[Case]:
     yield from ((some, made_once) for some in (many, many * 2))
 
 
+def _bank_demo(answer: Answer) -> Demo:
+    return Demo(
+        [answer("bank")],
+        clients=[Shop("shop", sales=None, every_ms=600, timeout_ms=400)],
+        network=Network(delay_ms=(40, 80), loss=0.2, duplicate=0.2),
+        speed=0.5,
+        invitation=(
+            'Open "State of the nodes" and watch the field made, which should stay small. Then '
+            "crash the bank for a few seconds and restart it. Why does made grow now, and when "
+            "does it shrink again?"
+        ),
+    )
+
+
 REMEMBER = Exercise(
     name="03/remember",
     base=IdempotentBank,
+    demo=_bank_demo,
     writes=("on_pay",),
     survives=True,
     source="Lee et al. 2015 (RIFL), sections 3 and 4",

@@ -5,6 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.trace import Trace
 from clusterlab.protocols.delivery import deliveries
 
 ENOUGH = 20
@@ -32,3 +33,12 @@ def ask_again(cluster: BaseCluster) -> str | None:
     if seen["payments"] < ENOUGH:
         return None
     return "fewer" if seen["never"] else "more" if seen["twice or more"] else "exact"
+
+
+def reliable(trace: Trace) -> str | None:
+    """Report whether a customer was charged twice although every message arrived at most once."""
+    delivered = [event for event in trace.of("deliver") if event.node == "bank"]
+    sent = [event for event in trace.of("send") if event.node == "shop"]
+    if trace.of("drop") or len(delivered) > len(sent):
+        return None
+    return "slow-reply" if len(trace.notes("made")) > 1 else None

@@ -9,6 +9,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.effects import Effect, Send, SetTimer
 from clusterlab.core.faults import Fault, Kill, Pause, Resume, Skew
 from clusterlab.core.node import Deliver, Event, Fire, NodeId, Start
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Case, Crash, Try, afterwards, in_every_case, in_every_order
@@ -117,9 +118,21 @@ def _violation(cluster: BaseCluster) -> tuple[str, str] | None:
     return None
 
 
+def _detector_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3, timeout_ms=200, timeout_increment_ms=300),
+        invitation=(
+            "Right-click a node and pause it. Resume it as soon as the others suspect it, and "
+            "repeat this a few times. Does it take longer each time? Then crash the same node. "
+            "What does the longer timeout cost you?"
+        ),
+    )
+
+
 DETECTOR = Exercise(
     name="04/detector",
     base=HeartbeatDetector,
+    demo=_detector_demo,
     writes=("on_heartbeat", "on_heartbeat_timeout"),
     source="Chandra and Toueg 1996, Figure 10",
     tries=(
@@ -269,9 +282,21 @@ def _restart_cases() -> Iterator[Case]:
 
 WORLD = one_accusation(Swim)
 
+
+def _member_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(5),
+        invitation=(
+            "Right-click a member and pause it until the others declare it dead. Then resume it. "
+            "Can it convince them that it is alive? Try a crash and a restart as well."
+        ),
+    )
+
+
 SUSPICION = Exercise(
     name="04/suspicion",
     base=Swim,
+    demo=_member_demo,
     writes=("hear",),
     source="Das, Gupta and Motivala 2002, section 4.2",
     tries=(

@@ -4,8 +4,12 @@ Each public function returns the name of the option that matches a run. A result
 the run doesn't answer the question.
 """
 
+from collections.abc import Sequence
+
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
+from clusterlab.core.plot import Plot
+from clusterlab.experiments.detection.plots import wrongly_suspected
 from clusterlab.experiments.detection.watched import accusations
 from clusterlab.protocols.membership import Swim
 
@@ -55,3 +59,18 @@ def gossip(cluster: BaseCluster) -> str | None:
         return None
     periods = (known[-1].at_ms - known[0].at_ms) / Swim.period_ms
     return "4-periods" if periods < 12 else "25-periods" if periods < 37 else "49-periods"
+
+
+def half_the_timeout(plots: Sequence[Plot]) -> str:
+    """Compare the plots that `false_positives` returns for a long and a short timeout."""
+    long, short = (len(list(plot.dots["False positive"])) for plot in plots)
+    ratio = short / max(1, long)
+    return "same" if ratio < 1.5 else "twice" if ratio <= 5 else "many-times"
+
+
+def slow_member(cluster: BaseCluster) -> str | None:
+    """Report how many healthy members n1 suspected."""
+    count = len({suspect for _, suspect in wrongly_suspected(cluster, "n1")})
+    if count == len(cluster.servers) - 1:
+        return "everybody"
+    return {0: "nobody", 1: "one-or-two", 2: "one-or-two"}.get(count)

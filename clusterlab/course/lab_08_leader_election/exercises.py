@@ -9,6 +9,7 @@ from clusterlab.core.effects import Effect, SetTimer
 from clusterlab.core.errors import LimitReached
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node
+from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Say
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import (
@@ -98,9 +99,21 @@ def _crash_after_reply(answer: Answer, _: Say) -> Finding:
     )
 
 
+def _bully_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(5),
+        network=Network(delay_ms=(10, 30)),
+        invitation=(
+            "Crash n5. Then try to crash n4 in the middle of the election, just after it has "
+            "replied Alive. Does n3 still become the leader?"
+        ),
+    )
+
+
 BULLY = Exercise(
     name="08/bully",
     base=Bully,
+    demo=_bully_demo,
     writes=("on_election", "on_alive"),
     source="Garcia-Molina 1982, section 3",
     tries=(
@@ -203,9 +216,23 @@ FREE = "a lease expires once its full duration has passed on the local clock"
 
 TICK = lease_of_a_tick(LeaseCandidate)
 
+
+def _lease_demo(answer: Answer) -> Demo:
+    return Demo(
+        answer.group(3),
+        speed=0.5,
+        invitation=(
+            "Right-click a follower and set its clock 500 ms ahead. Can it steal a lease "
+            "that is being renewed? Then crash the store. What does the leader do when it can't "
+            "renew?"
+        ),
+    )
+
+
 LEASE = Exercise(
     name="08/lease",
     base=LeaseCandidate,
+    demo=_lease_demo,
     writes=("is_over", "on_lease_is"),
     source="client-go, tools/leaderelection; Gray and Cheriton 1989",
     tries=(

@@ -6,6 +6,9 @@ the run doesn't answer the question.
 
 from collections.abc import Mapping
 
+from clusterlab.core.trace import Trace
+from clusterlab.experiments.election.measures import stale_actions
+
 
 def comes_back(roles: Mapping[str, str]) -> str | None:
     """Report which servers are leaders after n5 has restarted."""
@@ -27,3 +30,13 @@ def whose_number(hops: Mapping[int, int]) -> str | None:
 
 def how_soon(took_ms: float) -> str:
     return "at-once" if took_ms < 150 else "after-timeout" if took_ms < 900 else "lease-expiry"
+
+
+def paused_leader(trace: Trace) -> str | None:
+    """Report whether a replaced leader ran its task when it resumed."""
+    return "acts-anyway" if stale_actions(trace) else None
+
+
+def partition(roles: Mapping[str, str]) -> str | None:
+    """Report how many servers are leaders during a partition."""
+    return {0: "none", 1: "one", 2: "two"}.get(list(roles.values()).count("leader"))
