@@ -182,6 +182,7 @@ class Sight(Asked):
 
     def _answered(self, index: int) -> None:
         self._tries += 1
+        self._save_first_answer(index)
         if self._shown is None:
             self.said = _paragraph(NOT_YET)
         elif index == self._shown or self._tries > 1:
@@ -194,6 +195,12 @@ class Sight(Asked):
                 escape(f"Not quite. {hint}" if hint else self.question.hint or HINT)
             )
             self.hinted = True
+
+    def _save_first_answer(self, index: int) -> None:
+        """Record the answer for the class summary, unless a hint or the result came before it."""
+        is_first = all(progress.last(kind, self.name) is None for kind in ("reported", "saw"))
+        if is_first and self._shown is not None:
+            progress.note("reported", self.name, self.question.option_names[index])
 
     def tell(self) -> None:
         """Show the result of the run, its explanation and the earlier prediction."""

@@ -36,7 +36,7 @@ BROWSER_DRIVE = Path("/drive")
 """Where JupyterLite mounts the browser's storage. All other folders are lost on a reload."""
 FIRST = datetime(2025, 1, 1, tzinfo=UTC)
 """The earliest valid time for a record. clusterlab didn't exist before this time."""
-Kind: TypeAlias = Literal["guessed", "saw", "passed", "answered", "incident"]
+Kind: TypeAlias = Literal["guessed", "reported", "saw", "passed", "answered", "incident"]
 
 _unsaved: list[dict[str, Any]] = []
 """Records that couldn't be written to the file. They are kept in memory instead."""
@@ -60,8 +60,9 @@ def note(kind: Kind, name: str, value: Any = None) -> None:
     """Append a record to the progress file. If that fails, print a warning to standard error.
 
     Args:
-        kind: `guessed` for a prediction, `saw` for an observation, `passed` for an exercise,
-            `answered` for an interview question, or `incident`.
+        kind: `guessed` for a prediction, `reported` for the learner's first answer after the run,
+            `saw` for the run's actual result, `passed` for an exercise, `answered` for an interview
+            question, or `incident`.
         name: The name of the question, exercise or incident.
         value: For a question, the name of the option (a position is converted to its name). For an
             interview question, the points scored and the points possible. For an incident, the

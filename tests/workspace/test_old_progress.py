@@ -25,7 +25,7 @@ def test_predictions_and_observations_are_stored_by_name():
     predict("14/second-wish").choose(0)
     observe("14/second-wish", "red").choose(1)
     lines = progress.file().read_text(encoding="utf-8").splitlines()
-    assert [json.loads(line)["value"] for line in lines] == ["green", "red"]
+    assert [json.loads(line)["value"] for line in lines] == ["green", "red", "red"]
 
 
 @pytest.mark.parametrize("value", [0, "green"], ids=["position", "name"])

@@ -16,7 +16,7 @@ from clusterlab.notebook.questions import find_question, option_texts
 from clusterlab.workspace.progress import done_in
 
 Guesses = dict[str, dict[str, tuple[str, str | None]]]
-"""For each question and student: the first prediction, and the last answer after the run."""
+"""For each question and student: the prediction, and the answer after the run."""
 
 
 def passed_exercises(text: str) -> set[str]:
@@ -29,14 +29,20 @@ def guesses(records: Mapping[str, str]) -> Guesses:
     found: Guesses = {}
     for learner, text in records.items():
         saw = set[str]()
+        reported: dict[str, str] = {}
         for done in done_in(text):
             name, value = done["name"], done.get("option")
             if done["did"] == "saw":
                 saw.add(name)
+            elif done["did"] == "reported" and isinstance(done["value"], str):
+                reported.setdefault(name, done["value"])
             elif done["did"] == "guessed" and isinstance(value, str):
                 mine = found.setdefault(name, {})
                 first = mine[learner][0] if learner in mine else value
                 mine[learner] = (value, None) if name not in saw else (first, value)
+        for name, answer in reported.items():
+            if learner in found.get(name, {}):
+                found[name][learner] = (found[name][learner][0], answer)
     return dict(sorted(found.items()))
 
 
@@ -59,7 +65,8 @@ def _questions(found: Guesses) -> Iterable[str]:
         )
         return
     yield "<h2>Predictions</h2><p>Each percentage is a share of the students who answered. "
-    yield "An arrow leads to their answers after the run. The correct option is in bold.</p>"
+    yield "An arrow leads to their first answers after the run. "
+    yield "The correct option is in bold.</p>"
     for name, mine in found.items():
         try:
             question = find_question(name)
