@@ -183,9 +183,11 @@ h1 {{ margin: 0 0 16px; font-size: 20px; font-weight: 600; }}
 </style>
 </head>
 <body>
+<main>
 <h1>{escape(title)}</h1>
 <div id="clusterlab"></div>
 <noscript>{still}</noscript>
+</main>
 <script type="application/json" id="clusterlab-data">{inside}</script>
 <script type="module">
 {script("page")}

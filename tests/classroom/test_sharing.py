@@ -2,6 +2,7 @@
 
 import json
 import socket
+import threading
 from collections.abc import Iterator
 from typing import Any
 from urllib.parse import urlsplit
@@ -9,11 +10,15 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 
-from clusterlab import Cluster, Raft, share
+from clusterlab import Cluster, Raft, observe, predict, share, use_course
+from clusterlab.classroom.grading import beliefs
 from clusterlab.classroom.sharing.panel import bars, panel
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
-from tests.browser import browser
+from clusterlab.notebook.questions import find_question
+from clusterlab.workspace import progress
+from tests.browser import LIMIT_MS, browser
+from tests.own_course import forgetting_courses, new_course
 
 COLOURS = "Which colour has the leader?", ["blue", "<b>orange</b>"]
 
@@ -60,6 +65,74 @@ def test_bars_appear_when_the_teacher_closes_the_question(room: Room) -> None:
     room.hear(tabs[2].guest, {"do": "vote", "option": 0})
     assert room.close_vote() == {"blue": 0, "<b>orange</b>": 2}
     assert "&lt;b&gt;orange" in bars(room.votes[-1], 2)
+
+
+@pytest.mark.parametrize("name", ["00/leader-dies", "raft-failover"])
+def test_guests_get_the_answer_only_when_it_is_revealed(room, name):
+    question, tab = find_question(name), Tab(room, "a")
+    room.ask(name)
+    room.close_vote()
+    for message in tab.heard[1:]:
+        assert message["question"]["correct"] is None
+        assert message["question"]["explanation"] == ""
+        assert "answer" not in message["question"]
+    assert "Correct" not in bars(room.votes[-1], 0)
+    assert room.reveal() == question.options[question.answer]
+    for seen in (tab.last("room")["question"], Tab(room, "late").last("room")["question"]):
+        assert seen["options"][seen["correct"]] == question.options[question.answer]
+        assert seen["explanation"] == question.because
+    assert "Correct" in bars(room.votes[-1], 0)
+
+
+def test_an_unusual_answer_is_revealed_without_the_usual_explanation(room):
+    tab = Tab(room, "a")
+    room.ask("00/leader-dies")
+    room.reveal(find_question("00/leader-dies").options[0])
+    seen = tab.last("room")["question"]
+    assert seen["options"][seen["correct"]].startswith("No change")
+    assert (seen["open"], seen["explanation"]) == (False, "")
+
+
+@pytest.mark.parametrize("answer", [None, "green", 0])
+def test_revealing_an_unknown_option_leaves_the_poll_open(room, answer):
+    room.ask(*COLOURS)
+    with pytest.raises(ScenarioError, match="correct option: 'blue'"):
+        room.reveal(answer)
+    assert room.votes[-1].open
+
+
+def test_a_repeated_question_shows_both_votes(room):
+    tab = Tab(room, "a")
+    for option in (0, 1):
+        room.ask(*COLOURS)
+        room.hear(tab.guest, {"do": "vote", "option": option})
+    room.hear(tab.guest, {"do": "vote", "option": 0, "poll": 1})  # too late for the first poll
+    room.close_vote()
+    seen = tab.last("room")["question"]
+    assert (seen["earlier"], seen["counts"]) == ([1, 0], [0, 1])
+    assert "1 → 0" in bars(room.votes[-1], 1)
+
+
+def test_a_room_asks_the_questions_of_a_lecturers_course(room, tmp_path):
+    with pytest.raises(ScenarioError, match="call use_course"):
+        room.ask("50/latest")
+    with forgetting_courses():
+        use_course(new_course(tmp_path))
+        assert "50/latest" in panel(room).children[1].children[1].options
+        room.ask("50/latest")
+        assert room.reveal() == "No, they swap their numbers."
+
+
+def test_the_class_summary_counts_the_first_answer_after_the_run():
+    question = find_question("14/second-wish")
+    predict("14/second-wish").choose(0)
+    observe("14/second-wish", None).choose(0)  # nothing has run yet
+    for index in (2, question.answer):
+        observe("14/second-wish", "red").choose(index)
+    files = {"ann": progress.file().read_text(encoding="utf-8")}
+    names = question.option_names
+    assert beliefs.guesses(files) == {"14/second-wish": {"ann": (names[0], names[2])}}
+    assert "0% → 100%" in beliefs.page([], files, names=False)
 
 
 def test_a_closed_room_shows_the_last_answers_and_takes_no_question(room: Room) -> None:
@@ -139,22 +212,49 @@ def test_the_teacher_sees_link_code_and_answers(cluster: Any) -> None:
         assert line.connect_ex(("127.0.0.1", port)) != 0
 
 
+def votes_arrived(room, votes):
+    """Wait until the guests' votes have reached the room."""
+    arrived = threading.Event()
+
+    def check():
+        if [guest.vote for guest in room.present] == votes:
+            arrived.set()
+
+    room.changed = check
+    check()
+    return arrived.wait(LIMIT_MS / 1000)
+
+
 @pytest.mark.browser
 @pytest.mark.slow
-def test_five_join_and_vote_one_kills_the_leader_and_one_is_refused(cluster: Any) -> None:
+def test_guests_vote_see_the_answer_and_inject_faults_if_allowed(cluster: Any) -> None:
     room = share(cluster, speed=0.1)
     room.ask("00/leader-dies")
     with browser() as running:
         pages: list[Page] = [
-            running.new_context(reduced_motion="reduce").new_page() for _ in range(5)
+            running.new_context(reduced_motion="reduce", viewport=size).new_page()
+            for size in (None, None, {"width": 375, "height": 667})
         ]
+        phone = pages[2]
+        assert phone.goto(f"{room.link}x").status == 404
+        expect(phone.get_by_text("ask your teacher for the link")).to_be_visible()
         for number, page in enumerate(pages):
             page.goto(room.link)
             page.get_by_label("Your name").fill(f"<i>{number}</i>")
-            page.get_by_role("radio").nth(number % 2).click()
-            expect(page.get_by_role("radio").nth(number % 2)).to_be_checked()
-        assert sorted(room.close_vote().values()) == [0, 0, 2, 3]
-        expect(pages[4].locator(".cl-votes b")).to_have_text(["3", "2", "0", "0"])
+            page.get_by_role("radio").first.click()
+        announcement = phone.locator("main > [aria-live]")
+        expect(announcement).to_contain_text("Question 1: The leader")
+        phone.keyboard.press("ArrowDown")
+        assert votes_arrived(room, [0, 0, 1])
+        expect(phone.get_by_role("radio").nth(1)).to_be_focused()
+        assert list(room.close_vote().values()) == [2, 1, 0, 0]
+        expect(pages[0].locator(".cl-votes b")).to_have_text(["2", "1", "0", "0"])
+        expect(phone.locator("#poll-summary")).to_be_focused()
+        answer = room.reveal()
+        expect(announcement).to_contain_text(answer)
+        expect(pages[0].locator("[data-correct]")).to_contain_text(answer)
+        for node in cluster.servers:
+            expect(phone.locator(f'.cl-node[data-node="{node}"]')).to_be_in_viewport(ratio=1)
 
         room.let("act", "<i>1</i>")
         for number, fate in ((0, "hasn't allowed faults"), (1, "kill")):
@@ -164,7 +264,7 @@ def test_five_join_and_vote_one_kills_the_leader_and_one_is_refused(cluster: Any
             expect(pages[number].locator(".cl-status")).to_contain_text(fate)
         expect(pages[0].locator(".cl-room-said")).to_contain_text("hasn't allowed faults")
         dead = f'[data-node="{name}"][data-health="dead"]'
-        expect(pages[3].locator(dead)).to_have_count(1)
+        expect(phone.locator(dead)).to_have_count(1)
         assert cluster.trace.fired()["kill"] == 1
 
         room.close()

@@ -12,6 +12,7 @@ from clusterlab.exercises.catalog import questions
 
 NAMES_MAX = 30
 BAR = "height: 10px; background: #0072b2"
+COUNT = "padding: 0 10px; white-space: nowrap"
 ONLY_HERE = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
 
 
@@ -23,18 +24,22 @@ def qr_code(link: str) -> str:
 def bars(vote: Vote, voted: int) -> str:
     """The votes as an HTML bar chart.
 
-    While the poll is open, only the total number of votes is shown.
+    While the poll is open, only the total number of votes is shown. The panel may be on a
+    projector, so the correct option isn't marked until it is revealed.
     """
     asked = f"<p><b>{escape(vote.question)}</b></p>"
     if vote.open:
         return f"{asked}<p>{voted} have answered.</p>"
     most = max(1, *vote.counts)
-    rows = "".join(
-        f'<tr><td style="text-align: left">{escape(option)}</td><td>{count}</td>'
-        f'<td><div style="width: {160 * count // most}px; {BAR}"></div></td></tr>'
-        for option, count in zip(vote.options, vote.counts, strict=True)
-    )
-    return f"{asked}<table>{rows}</table>"
+    rows = ""
+    for place, (option, count) in enumerate(zip(vote.options, vote.counts, strict=True)):
+        text = f"<b>✓ Correct: {escape(option)}</b>" if place == vote.revealed else escape(option)
+        earlier = f"{vote.earlier_counts[place]} → " if vote.earlier_counts else ""
+        rows += (
+            f'<tr><td style="text-align: left">{text}</td><td style="{COUNT}">{earlier}{count}</td>'
+            f'<td><div style="width: {160 * count // most}px; {BAR}"></div></td></tr>'
+        )
+    return f"{asked}<table>{rows}</table><p>{escape(vote.for_guests()['explanation'])}</p>"
 
 
 def display_panel(room: Room) -> None:
@@ -58,7 +63,9 @@ def panel(room: Room) -> widgets.Widget:
     choice = widgets.Combobox(
         options=list(questions()), placeholder="00/leader-dies", description="Question"
     )
-    ask, show, end = (widgets.Button(description=text) for text in ("Ask", "Show answers", "Close"))
+    labels = ("Ask", "Show votes", "Reveal answer", "Close room")
+    buttons = [widgets.Button(description=text) for text in labels]
+    ask, show, reveal, _ = buttons
     status = widgets.HTML()
 
     def draw() -> None:
@@ -67,7 +74,7 @@ def panel(room: Room) -> widgets.Widget:
         seen = f"<p>{len(here)} in the room{': ' if names else ''}{names}</p>"
         if not room.link:
             seen = "<p>The room is closed. Run the cell again to open another.</p>"
-            for control in (may, choice, ask, show, end):
+            for control in (may, choice, *buttons):
                 control.disabled = True
         html = seen + (bars(room.votes[-1], room.voted) if room.votes else "")
         if html != status.value:
@@ -81,16 +88,18 @@ def panel(room: Room) -> widgets.Widget:
                 room.ask(choice.value or choice.placeholder)
             elif button is show:
                 room.close_vote()
+            elif button is reveal:
+                room.reveal()
             else:
                 room.close()
         except ClusterlabError as error:
             status.value = f"<p>{escape(str(error))}</p>"
 
-    for button in (ask, show, end):
+    for button in buttons:
         button.on_click(do)
     room.changed = draw
     draw()
     return widgets.HBox(
-        [code, widgets.VBox([may, choice, widgets.HBox([ask, show, end]), status])],
+        [code, widgets.VBox([may, choice, widgets.HBox(buttons), status])],
         layout=widgets.Layout(flex_flow="row wrap"),
     )

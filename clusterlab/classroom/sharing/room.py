@@ -9,6 +9,7 @@ from typing import Any, Literal, get_args
 from urllib.parse import urlsplit
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.content import ContentError
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.questions import find_question, order
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
@@ -60,13 +61,33 @@ class Vote:
     open: bool = True
     counts: list[int] = field(default_factory=list)
     """The number of votes for each option, once the question is closed."""
+    earlier_counts: list[int] = field(default_factory=list)
+    """If the previous poll asked the same question, its votes."""
+    answer: int | None = None
+    """The position of the option that usually turns out to be correct, if it is known."""
+    explanation: str = ""
+    revealed: int | None = None
+    """The position of the option that the teacher has marked as correct."""
+
+    def for_guests(self) -> dict[str, Any]:
+        """The poll as guests may see it. This never includes an answer that isn't revealed."""
+        is_explained = self.revealed is not None and self.revealed == self.answer
+        return {
+            "asked": self.question,
+            "options": self.options,
+            "open": self.open,
+            "counts": list(self.counts),
+            "earlier": [] if self.open else self.earlier_counts,
+            "correct": self.revealed,
+            "explanation": self.explanation if is_explained else "",
+        }
 
 
 class Room:
     """A cluster that guests watch in their browsers. Create one with `share`.
 
-    `ask` starts a poll, `close_vote` shows its results, `let` sets the guests' permissions, and
-    `close` ends the session.
+    `ask` starts a poll, `close_vote` shows its results, `reveal` marks the correct option, `let`
+    sets the guests' permissions, and `close` ends the session.
     """
 
     def __init__(self, may: Right = "vote", acts: int = 10) -> None:
@@ -141,8 +162,12 @@ class Room:
     def ask(self, question: str, options: Sequence[str] = ()) -> None:
         """Start a poll. If another poll is still open, it is closed first.
 
+        If you ask the same question twice in a row, such as before and after a run, the results
+        show both votes.
+
         Args:
             question: The name of a lab's question, such as `"00/leader-dies"`, or your own text.
+                After `use_course`, the questions of your own course work too.
             options: If you write your own question, a list of 2 to 12 possible answers.
 
         Raises:
@@ -154,11 +179,12 @@ class Room:
                 raise ScenarioError(f"Pass a list of 2 to {OPTIONS_MAX} options.")
             vote = Vote(str(question), tuple(map(str, options)))
         else:
-            found = find_question(question)
-            shown = tuple(found.options[place] for place in order(question))
-            vote = Vote(found.question, shown, question)
+            vote = _named_vote(question)
         with self._changing():
             self._close_vote()
+            for last in self.votes[-1:]:
+                if (last.question, last.options) == (vote.question, vote.options):
+                    vote.earlier_counts = last.counts
             self.votes.append(vote)
             for guest in self.guests.values():
                 guest.vote = None
@@ -166,10 +192,33 @@ class Room:
     def close_vote(self) -> dict[str, int]:
         """Close the poll, show its results to the guests, and return the votes per option."""
         with self._changing():
-            if not self.votes:
-                raise ScenarioError("There is no poll yet. Start one with room.ask(...).")
+            vote = self._latest_vote()
             self._close_vote()
-            return dict(zip(self.votes[-1].options, self.votes[-1].counts, strict=True))
+            return dict(zip(vote.options, vote.counts, strict=True))
+
+    def reveal(self, answer: str | None = None) -> str:
+        """Close the poll, mark the correct option on every screen, and return that option.
+
+        Args:
+            answer: The text of the correct option. For a lab's question, the default is the usual
+                result, which is shown with its explanation.
+
+        Raises:
+            ScenarioError: There is no poll, or the answer is missing or isn't one of the options.
+        """
+        self._check_open()
+        with self._changing():
+            vote = self._latest_vote()
+            if answer is None and vote.answer is not None:
+                correct = vote.answer
+            elif answer is not None and str(answer) in vote.options:
+                correct = vote.options.index(str(answer))
+            else:
+                options = ", ".join(map(repr, vote.options))
+                raise ScenarioError(f"Call room.reveal(...) with the correct option: {options}.")
+            self._close_vote()
+            vote.revealed = correct
+            return vote.options[correct]
 
     def close(self) -> None:
         """Close the room and its server. The cluster keeps running.
@@ -236,7 +285,7 @@ class Room:
                 with self._changing():
                     guest.name = " ".join(name.split())[:NAME_MAX]
             case {"do": "vote", "option": int(option)}:
-                self._take_vote(guest, option)
+                self._take_vote(guest, option, content.get("poll"))
             case {"do": "bye", "view": str(view)} if self._feed is not None:
                 self._views.pop(view, None)
                 self._feed.leave(view)
@@ -251,8 +300,10 @@ class Room:
             case {"do": str(action)} if self._feed is not None:
                 self._act(guest, action, content)
 
-    def _take_vote(self, guest: Guest, option: int) -> None:
+    def _take_vote(self, guest: Guest, option: int, poll: object) -> None:
         with self._changing():
+            if poll not in (None, len(self.votes)):
+                return  # the next question was asked while this vote was in flight
             vote = self.votes[-1] if self.votes else None
             may = RIGHTS.index(guest.may or self.may) >= RIGHTS.index("vote")
             if may and vote and vote.open and 0 <= option < len(vote.options):
@@ -279,6 +330,11 @@ class Room:
     def _check_open(self) -> None:
         if self._feed is None:
             raise ScenarioError("This room is closed. Open a new one with `room = share(cluster)`.")
+
+    def _latest_vote(self) -> Vote:
+        if not self.votes:
+            raise ScenarioError("There is no poll yet. Start one with room.ask(...).")
+        return self.votes[-1]
 
     def _close_vote(self) -> None:
         vote = self.votes[-1] if self.votes else None
@@ -308,13 +364,7 @@ class Room:
             "guest": str(guest),
             "question": None
             if vote is None
-            else {
-                "asked": vote.question,
-                "options": vote.options,
-                "open": vote.open,
-                "chosen": guest.vote,
-                "counts": list(vote.counts),
-            },
+            else {**vote.for_guests(), "number": len(self.votes), "chosen": guest.vote},
         }
 
     def _send_to_views(self, content: dict[str, Any]) -> None:
@@ -330,6 +380,23 @@ class Room:
         for guest in self.present:
             if guest.send is not None:
                 guest.send(text)
+
+
+def _named_vote(name: str) -> Vote:
+    """Build a poll from the question of a lab or an experiment."""
+    try:
+        found = find_question(name)
+    except ContentError:
+        raise
+    except ScenarioError as error:
+        raise ScenarioError(
+            f"{error} For a question from your own course, call use_course(folder) first. "
+            "For a new question, also pass a list of options."
+        ) from error
+    places = order(name)
+    options = tuple(found.options[place] for place in places)
+    answer = places.index(found.answer)
+    return Vote(found.question, options, name, answer=answer, explanation=found.because)
 
 
 def _send(guest: Guest, content: Mapping[str, Any]) -> None:

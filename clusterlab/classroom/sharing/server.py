@@ -1,6 +1,6 @@
 """The web server for a room: one page, and a WebSocket for each guest.
 
-The server runs in its own thread and stops when the process exits. It answers only requests that
+The server runs in its own thread and stops when the process exits. It admits only requests that
 include the room's token. The page is self-contained, and its content security policy blocks all
 connections except the WebSocket.
 """
@@ -30,6 +30,16 @@ MESSAGE_BYTES_MAX = 20_000
 """The maximum size of a message from a page."""
 BEHIND_MAX = 100
 """A page with more unsent messages than this is disconnected. It then reconnects and reloads."""
+NOT_FOUND = """<!DOCTYPE html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>clusterlab: room not found</title>
+<main style="font-family: system-ui, sans-serif">
+<h1>Room not found</h1>
+<p>This link is mistyped or out of date. Scan the QR code, or ask your teacher for the link again.
+</main>
+</html>
+"""
 
 
 class Server:
@@ -71,7 +81,10 @@ class Server:
         lines: set[Line] = set()
         given = {"room": self._room, "worker": self._worker, "lines": lines}
         routes: list[Any] = [(f"/{self._token}", Page), (f"/{self._token}/socket", Line, given)]
-        server = HTTPServer(Application(routes, websocket_ping_interval=20))
+        application = Application(
+            routes, websocket_ping_interval=20, default_handler_class=NotFound
+        )
+        server = HTTPServer(application)
         server.add_socket(self._socket)
         self._ready.set()
         await self._over.wait()
@@ -96,6 +109,15 @@ class Page(RequestHandler):
         self.finish(page())
 
 
+class NotFound(RequestHandler):
+    """Answers requests whose link is mistyped or belongs to an earlier room."""
+
+    def prepare(self) -> None:
+        """Tell the visitor how to get the correct link."""
+        self.set_status(404)
+        self.finish(NOT_FOUND)
+
+
 def page() -> str:
     """The HTML page for guests, with the view of the cluster and the question."""
     return f"""<!DOCTYPE html>
@@ -105,10 +127,10 @@ def page() -> str:
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <title>clusterlab: shared cluster</title>
-<style>{style()}{style("question", "guest")}</style>
+<style>{style()}{style("guest")}</style>
 </head>
 <body>
-<main id="clusterlab"></main>
+<main id="clusterlab"><h1 class="cl-spoken">Shared cluster</h1></main>
 <noscript>This page needs JavaScript to draw the running cluster.</noscript>
 <script type="module">
 {script("guest")}

@@ -17,7 +17,7 @@ from clusterlab.experiments.base import Experiment, RunContext
 
 
 def run(name: str, host: str, port: int, may: Right, seed: int = 0, speed: float = 0.2) -> None:
-    """Poll the class, run the experiment, and then let the guests inject faults.
+    """Poll the class, run the experiment, reveal the answer, and let the guests inject faults.
 
     Raises:
         ScenarioError: The experiment doesn't run on a single cluster.
@@ -40,8 +40,13 @@ def run(name: str, host: str, port: int, may: Right, seed: int = 0, speed: float
             _wait(console, "When everyone has voted, press Enter to run the experiment.")
             for option, count in room.close_vote().items():
                 console.print(f"{count:4} {escape(option)}")
-            for check in experiment.results(cluster, RunContext(Random(seed), say))[0]:
+            checks, _ = experiment.results(cluster, RunContext(Random(seed), say))
+            for check in checks:
                 console.print(f"{'' if check.holds else 'Not this time: '}{escape(check.name)}")
+            if all(check.holds for check in checks):
+                console.print(f"Correct answer: {escape(room.reveal())}")
+            else:
+                console.print("This run had an unusual result, so no option is marked as correct.")
             room.let("act")
             _wait(console, "Guests can now inject faults. Press Enter to close the room.")
         finally:

@@ -3,9 +3,10 @@
 
 import { channelTo } from "./channel.js";
 import { render } from "./cluster_view.js";
-import { html, pushButton, putText } from "./dom.js";
+import { html, putText } from "./dom.js";
 
 const RECONNECT_MS = 1500; // the delay before reconnecting
+const LARGE_SCREEN = "(min-width: 700px) and (min-height: 600px)"; // fits both the results and the cluster
 const RIGHTS = {
   look: "You are watching.",
   vote: "Watch the cluster, and answer questions when they appear.",
@@ -39,42 +40,67 @@ const name = html("input", {
   onchange: () => send({ do: "name", name: name.value }),
 });
 const said = html("p", { class: "cl-room-said", role: "status" });
-const question = html("div", { class: "cl-question" });
+const announcement = html("p", { class: "cl-spoken", "aria-live": "polite" });
+const pollSummary = html("summary", { id: "poll-summary" });
+const pollBody = html("div", {});
+const poll = html("details", { class: "cl-poll", hidden: true }, pollSummary, pollBody);
 const picture = html("div", {});
-document
-  .getElementById("clusterlab")
-  .append(html("header", {}, html("label", { for: "name", text: "Your name: " }), name), said, question, picture);
+const nameRow = html("header", {}, html("label", { for: "name", text: "Your name: " }), name);
+document.getElementById("clusterlab").append(nameRow, said, announcement, poll, picture);
 
-let asked = "";
-function drawQuestion(vote, may) {
-  const text = JSON.stringify([vote, may]);
-  if (text === asked) return;
-  asked = text;
-  question.hidden = !vote;
-  if (!vote) return;
+function pollOptions(vote) {
+  const options = vote.options.map((option, place) => {
+    const onchange = () => send({ do: "vote", option: place, poll: vote.number });
+    return html("label", {}, html("input", { type: "radio", name: "option", onchange }), option);
+  });
+  return [html("div", { role: "radiogroup", "aria-labelledby": pollSummary.id }, ...options)];
+}
+
+function pollResults(vote) {
   const most = Math.max(1, ...vote.counts);
-  const options = vote.options.map((option, place) =>
-    vote.open
-      ? pushButton({
-          text: option,
-          class: "cl-option",
-          role: "radio",
-          "aria-checked": String(place === vote.chosen),
-          disabled: may === "look",
-          onclick: () => send({ do: "vote", option: place }),
-        })
-      : html(
-          "div",
-          { class: "cl-votes", "data-mine": place === vote.chosen },
-          html("span", { text: option }),
-          html("b", { text: vote.counts[place] }),
-          html("i", { style: `width: ${(100 * vote.counts[place]) / most}%` }),
-        ),
-  );
-  question.replaceChildren(
-    html("p", { id: "asked" }, html("b", { text: vote.asked })),
-    html("div", { role: vote.open ? "radiogroup" : "group", "aria-labelledby": "asked" }, ...options),
-  );
+  const rows = vote.options.map((option, place) => {
+    const isCorrect = place === vote.correct;
+    const earlier = vote.earlier.length ? `${vote.earlier[place]} → ` : "";
+    return html(
+      "li",
+      { class: "cl-votes", "data-correct": isCorrect },
+      html("span", { text: `${isCorrect ? "✓ Correct: " : ""}${option}${place === vote.chosen ? " (you)" : ""}` }),
+      html("b", { text: `${earlier}${vote.counts[place]}` }),
+      html("i", { style: `width: ${(100 * vote.counts[place]) / most}%` }),
+    );
+  });
+  return [html("p", { text: vote.asked }), html("ul", {}, ...rows), html("p", { text: vote.explanation })];
+}
+
+// The text that stays visible when the poll is collapsed.
+function pollHeadline({ open, asked, options, counts, chosen, correct }) {
+  if (open) return asked;
+  if (correct !== null) return `${chosen === correct ? "✓ You were right" : "Correct answer"}: ${options[correct]}`;
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  if (chosen === null) return `Results: ${total} voted`;
+  return `Results: your answer got ${counts[chosen]} of ${total}`;
+}
+
+// Rebuild the poll only when it opens, closes or is revealed, so that voting doesn't move the keyboard focus.
+let pollPhase = "";
+function drawPoll(vote, may) {
+  if (!vote) return;
+  const phase = JSON.stringify([vote.number, vote.open, vote.correct]);
+  if (phase !== pollPhase) {
+    pollPhase = phase;
+    const hadFocus = pollBody.contains(document.activeElement);
+    putText(pollSummary, pollHeadline(vote));
+    announcement.textContent = `${vote.open ? `Question ${vote.number}: ` : ""}${pollHeadline(vote)}`;
+    pollBody.replaceChildren(...(vote.open ? pollOptions(vote) : pollResults(vote)));
+    poll.hidden = false;
+    poll.open = vote.open || matchMedia(LARGE_SCREEN).matches;
+    if (hadFocus) pollSummary.focus({ preventScroll: true });
+    if (vote.open) poll.scrollIntoView({ block: "nearest" });
+  }
+  for (const [place, radio] of pollBody.querySelectorAll("input").entries()) {
+    radio.checked = place === vote.chosen;
+    radio.disabled = may === "look";
+  }
 }
 
 let rights = "";
@@ -92,7 +118,7 @@ function hear(content) {
     rights = RIGHTS[content.may];
     putText(said, rights);
     picture.classList.toggle("cl-looks-on", content.may !== "act");
-    drawQuestion(content.question, content.may);
+    drawPoll(content.question, content.may);
     if (!close) draw();
   } else if (content.type === "again") {
     if (close) draw();

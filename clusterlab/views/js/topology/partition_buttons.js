@@ -37,7 +37,7 @@ export class Cuts {
     const where = leader ? "the leader is on the side with" : "neighboring nodes form a group of";
     for (const [side, size] of Object.entries({ majority: large, minority: small })) {
       const title = `Partition the network into ${small} and ${large} nodes: ${where} ${size}`;
-      putAll(this.cuts[side], { title, "aria-label": title });
+      putAll(this.cuts[side], { title, "aria-label": `${small} | ${large}: ${title}` });
     }
   }
 }
