@@ -69,6 +69,9 @@ answers: setup  ## test the exercises with hundreds of correct and incorrect ans
 zoo: setup  ## check that every planted bug is found (ARGS="R1 R2" selects some; ARGS="--traces FOLDER" saves the counterexamples)
 	@$(PY) -m clusterlab._authoring.zoo $(ARGS)
 
+hunts: setup  ## confirm every bug of the personal bug hunts (ARGS="--add paxos" searches for more)
+	@$(PY) -m clusterlab._authoring.hunt_bugs $(ARGS)
+
 project: setup  ## run the term project's tests on the reference solution (ARGS="5 --effort 10" selects a stage and tries harder)
 	@$(BIN)/clusterlab project test --folder solutions/project $(ARGS)
 

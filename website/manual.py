@@ -34,7 +34,7 @@ SECTIONS = {
         "maelstrom",
         "interviews",
     ),
-    "Teaching": ("teach", "lesson-plans", "own-course", "grading", "write-a-lab"),
+    "Teaching": ("teach", "lesson-plans", "own-course", "bug-hunts", "grading", "write-a-lab"),
     "Reference": ("api/index", "cli", "protocols", "glossary", "performance", "renamed"),
     "Contributing": ("develop",),
 }

@@ -46,6 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             metavar="FOLDER",
             help="the course's folder (default: the course that contains the current folder)",
         )
+    _add_hunts_arguments(action("hunts", "write a different bug hunt for every student"))
     gradescope = action("gradescope", "write an autograder for an assignment")
     gradescope.add_argument("assignment", type=Path, help="the assignment file")
     gradescope.add_argument(
@@ -63,9 +64,37 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def _add_hunts_arguments(hunts: argparse.ArgumentParser) -> None:
+    hunts.add_argument("assignment", type=Path, help="the assignment file")
+    hunts.add_argument(
+        "--class",
+        dest="roster",
+        type=Path,
+        required=True,
+        metavar="FILE",
+        help="the class list, as a CSV file",
+    )
+    hunts.add_argument(
+        "--to",
+        type=Path,
+        default=Path("hunts"),
+        metavar="FOLDER",
+        help="a new folder, which gets a folder for each student (default: hunts)",
+    )
+    hunts.add_argument(
+        "--key", type=Path, metavar="FILE", help="also list every student's bug in this file"
+    )
+
+
 def run(options: argparse.Namespace) -> int:
     """Run the subcommand."""
-    actions = {"new": _new, "test": _test, "build": _build, "gradescope": _gradescope}
+    actions = {
+        "new": _new,
+        "test": _test,
+        "build": _build,
+        "gradescope": _gradescope,
+        "hunts": _hunts,
+    }
     return actions[options.action](options)
 
 
@@ -109,6 +138,14 @@ def _build(options: argparse.Namespace) -> int:
     for warning in build(course, target, allow_matches=options.allow_matches):
         sys.stdout.write(f"Warning: {warning}\n")
     sys.stdout.write(f"Wrote the student version to {target}. Give students this whole folder.\n")
+    return 0
+
+
+def _hunts(options: argparse.Namespace) -> int:
+    from clusterlab.classroom.grading.hunt_handout import write_hunts
+
+    lines = write_hunts(options.assignment, options.roster, options.to, options.key)
+    sys.stdout.writelines(f"{line}\n" for line in lines)
     return 0
 
 

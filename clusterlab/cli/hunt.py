@@ -3,19 +3,94 @@
 from __future__ import annotations
 
 import argparse
+import sys
+from pathlib import Path
 
 from rich.console import Console
 
-SUMMARY = "read a counterexample and find the line that caused it"
+from clusterlab.cli.exit_codes import FAILED
+from clusterlab.core.errors import ScenarioError
+from clusterlab.hunts.catalog import PROTOCOLS
+
+SUMMARY = "find a planted bug, from a counterexample or in a protocol of your own"
 
 
-def add_arguments(_parser: argparse.ArgumentParser) -> None:
-    """This command takes no arguments."""
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments. Without any, the command plays the bug hunt of lab 21."""
+    actions = parser.add_mutually_exclusive_group()
+    actions.add_argument(
+        "--new", type=Path, metavar="FILE", help="write a protocol with a random bug to this file"
+    )
+    actions.add_argument(
+        "--check", type=Path, metavar="FILE", help="grade your scenario, invariant and fix"
+    )
+    actions.add_argument("--reveal", type=Path, metavar="FILE", help="show the bug in this file")
+    parser.add_argument("--protocol", choices=PROTOCOLS, help="with --new (default: any)")
+    parser.add_argument(
+        "--seed", type=int, metavar="N", help="with --new: the same seed gives the same hunt"
+    )
 
 
-def run(_options: argparse.Namespace) -> int:
-    """Play the bug hunt of lab 21 in the terminal."""
+def run(options: argparse.Namespace) -> int:
+    """Create, grade or reveal a practice hunt, or play the bug hunt of lab 21."""
+    defaults = dict.fromkeys(("new", "check", "reveal", "protocol", "seed"))
+    options = argparse.Namespace(**defaults | vars(options))  # older programs pass no options
+    if options.new is not None:
+        return _new(options.new, options.seed, options.protocol)
+    if options.protocol is not None or options.seed is not None:
+        raise ScenarioError("--protocol and --seed need --new FILE.")
+    if options.check is not None:
+        return _check(_read(options.check))
+    if options.reveal is not None:
+        from clusterlab.hunts.hunt import practice_hunt
+
+        diff = practice_hunt(_read(options.reveal)).solution()
+        sys.stdout.write(
+            f"The fix is below. Your file may express the same logic differently.\n{diff}\n"
+        )
+        return 0
     from clusterlab.course.lab_21_bug_hunt.terminal import play
 
     play(Console(highlight=False))
     return 0
+
+
+def _new(path: Path, seed: int | None, protocol: str | None) -> int:
+    import secrets
+    import shlex
+
+    from clusterlab.core.texts import save_text
+    from clusterlab.hunts.hunt import practice_file
+
+    if path.exists():
+        raise ScenarioError(f"{path} already exists. Choose another file name.")
+    if seed is not None and not 0 <= seed < 10**30:
+        raise ScenarioError("--seed must be a number of up to 30 digits, and not negative.")
+    seed = secrets.randbelow(10**9) if seed is None else seed
+    save_text("the hunt", path, [practice_file(seed, protocol)])
+    sys.stdout.write(
+        f"Wrote {path}. Complete its three parts, and then run "
+        f"`clusterlab hunt --check {shlex.quote(str(path))}`.\n"
+    )
+    return 0
+
+
+def _read(path: Path) -> str:
+    from clusterlab.core.texts import read_text
+
+    try:
+        return read_text(path, "replace")
+    except OSError as error:
+        raise ScenarioError(f"can't read {path} ({error.strerror or error}).") from error
+
+
+def _check(text: str) -> int:
+    from clusterlab.classroom.grading.hunt_judge import request_for, verdict_on_hunt
+    from clusterlab.exercises.check import feedback_on
+    from clusterlab.hunts.hunt import practice_hunt
+
+    verdict = verdict_on_hunt(request_for(practice_hunt(text), text))
+    # The counterexample would be the answer to the first part.
+    feedback = feedback_on("Bug hunt", {**verdict, "trace": None, "story": None})
+    sys.stdout.write(f"{feedback}\n")
+    return 0 if feedback else FAILED

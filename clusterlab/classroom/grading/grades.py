@@ -141,7 +141,7 @@ def _grade_of(
 ) -> Grade:
     feedback: dict[str, Feedback] = {}
     points = {task.name: 0.0 for task in tasks}
-    problems = list(work.problems)
+    problems = [*work.problems, *(text for task in tasks for text in task.problems(work))]
     if work.answers and not any(entries) and not work.answers.keys() & points.keys():
         problems.append("The submission only answers exercises that aren't part of this homework.")
     passed_in_notebook = beliefs.passed_exercises(work.progress)

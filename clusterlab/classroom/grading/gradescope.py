@@ -108,7 +108,7 @@ def grade_submission(folder: Path, assignment: Assignment, visibility: str) -> d
     return {
         "score": result.total,
         "execution_time": round(time.monotonic() - started_s),
-        "output": "\n".join([*lines, *work.problems]),
+        "output": "\n".join([*lines, *result.work.problems]),
         "visibility": "visible",
         "stdout_visibility": "hidden",
         "tests": [_test(result, task.name, task.points, visibility) for task in assignment.tasks],

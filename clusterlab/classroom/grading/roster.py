@@ -31,6 +31,14 @@ _SUMMARY_ROW = re.compile(
     re.IGNORECASE,
 )
 _ID_TITLE = re.compile(r"id\b|ident|user|login|account|matri", re.IGNORECASE)
+_ANY_ID_TITLE = re.compile(rf"{_ID_TITLE.pattern}|mail|number", re.IGNORECASE)
+_ONLY_ID_TITLE = re.compile(
+    r"(\w+[ _])?(id|identifier|number|username|login)|e-?mail( address)?", re.IGNORECASE
+)
+_NAME_TITLE = re.compile(
+    r"student|learner|(full|first|last|given|family|student|sur|vor|nach|vollständiger)?[ _]?name",
+    re.IGNORECASE,
+)
 _CANVAS_HEADERS = (["Student", "ID"], ["LastName", "FirstName", "ID"])
 _MOODLE_GRADE, _MOODLE_MAXIMUM, _MOODLE_TIME = (
     "Grade",
@@ -64,6 +72,17 @@ def _ids_in(cell: str) -> set[str]:
     text = cell.strip().removeprefix("#").casefold()
     moodle = re.fullmatch(r"[^\d\s]+ ?(\d+)", text) if " " in text or "/" in text else None
     return {text, text.partition("@")[0], moodle[1] if moodle else text} - {""}
+
+
+def may_be_same(listed: Student, submitter: Student) -> bool:
+    """Whether a student from a roster has the ID or the name of the author of a submission."""
+    ids = {value for cell in (listed.name, *listed.other_ids) for value in _ids_in(cell)}
+    if ids & {submitter.id.casefold(), submitter.name.casefold()}:
+        return True
+    known = frozenset(map(_without_umlauts, _words(listed.name)))
+    words = [_without_umlauts(w) for w in _words(submitter.name) if not w.isdigit()]
+    names = [word for word in words if word in known or not _NOT_PART_OF_A_NAME.fullmatch(word)]
+    return bool(known and names) and (known <= set(names) or _is_made_of("".join(names), known))
 
 
 class Roster:
@@ -131,6 +150,22 @@ class Roster:
                 f"column of these: {', '.join(titles)}."
             )
         return found[0]
+
+    def students(self) -> list[Student]:
+        """Everyone in the roster. `other_ids` has all of a student's IDs and email addresses."""
+        names = [n for n, title in enumerate(self._titles) if _NAME_TITLE.fullmatch(title)]
+        ids = [n for n, title in enumerate(self._titles) if _ANY_ID_TITLE.search(title)]
+        has_header = bool(names) or any(_ONLY_ID_TITLE.fullmatch(t) for t in self._titles)
+        students = []
+        for row in (self._rows[n] for n in self._words if n > self._header or not has_header):
+            if not has_header:
+                ids = [n for n, cell in enumerate(row) if re.search(r"[\d@]", cell)]
+                names = [n for n in range(self._width) if n not in ids]
+            name = " ".join(" ".join(row[n] for n in names).split())
+            theirs = tuple(filter(None, (row[n].strip() for n in ids if n not in names)))
+            if name or theirs:
+                students.append(Student(name or theirs[0], theirs[0] if theirs else "", theirs))
+        return students
 
     def match(self, students: Sequence[Student]) -> dict[Student, int]:
         """The row of each student who can be matched with certainty.

@@ -144,7 +144,8 @@ def _serialize(moment: World | NodeView) -> list[Any]:
     )
     nodes = []
     for node in (view._node for view in views):
-        cls: Any = next(one for one in type(node).__mro__ if is_protocol_module(one.__module__))
+        provided = (one for one in type(node).__mro__ if is_protocol_module(one.__module__))
+        cls: Any = next(provided, type(node))
         config = {name: write(node.__dict__[name]) for name in sorted(cls._config)}
         fields = {name: write(node.__dict__[name]) for name in node._durable + node._volatile}
         nodes.append([node.id, cls.__module__, cls.__name__, config, fields])

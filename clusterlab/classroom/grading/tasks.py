@@ -53,6 +53,10 @@ class Task(ABC):
         """Whether this task needs the text of a submitted file in `Work.files`."""
         return False
 
+    def problems(self, work: Work) -> list[str]:  # noqa: ARG002 - for subclasses
+        """Anything about this task in a submission that the lecturer should look at."""
+        return []
+
     def feedback(self, verdict: Verdict) -> Feedback:
         """Convert a verdict to the feedback on the student's page."""
         try:

@@ -1,0 +1,215 @@
+"""`make hunts`: confirms the bugs of the personal bug hunts, or searches for more.
+
+A mutant of a protocol counts as a bug if:
+
+- the model checker finds a violation of the guarantee, and a scenario reproduces it;
+- it is subtle: the example run still works, no handler raises an exception in the searched states,
+  and the shortest counterexample has at least `STEPS_MIN` steps;
+- it behaves differently from every other bug, which `Behavior` establishes.
+"""
+
+import argparse
+import ast
+import json
+import re
+import signal
+import sys
+from collections import Counter
+from collections.abc import Hashable, Iterator
+from typing import Any, NamedTuple
+
+from clusterlab._authoring.mutation import mutants
+from clusterlab.check.properties import always
+from clusterlab.check.world import World
+from clusterlab.core.errors import ClusterlabError
+from clusterlab.fuzz.scenario import play_scenario, scenario_text
+from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, Bug, bugs, server_lines, syntax_tree
+from clusterlab.hunts.disguise import negated
+from clusterlab.hunts.protocol import GUARANTEE, Protocol, cluster, search
+
+STEPS_MIN = 3
+STATES_MAX = 30_000
+EXAMPLE_CPU_S, MUTANT_CPU_S = 0.5, 8
+_POINTLESS = re.compile(r"(?<![\w.])([\w.]+) ([<>=!]=|[<>=]) \1\b(?![.(])|\bpass\b")
+"""Matches an empty block, and a value that is compared with itself or assigned to itself."""
+
+
+class Behavior(NamedTuple):
+    """What a bug does in the first model that exposes it. Bugs that differ here really differ."""
+
+    model: int
+    steps: int
+    """The length of the shortest counterexample."""
+    states: frozenset[Hashable]
+    """The nodes' fields in every state that is reachable within that many steps."""
+
+
+class _EndlessError(BaseException):
+    """A mutant has used up its CPU time."""
+
+
+def _stop(*_: Any) -> None:
+    raise _EndlessError
+
+
+def candidates(protocol: str) -> Iterator[Bug]:
+    """Yield the mutants of a protocol that could pass for ordinary code."""
+    lines = server_lines(protocol)
+    source = "\n".join(lines)
+    types = dict(re.findall(r"(?m)^ +(\w+): (\w+)", ast.unparse(syntax_tree(protocol))))
+    changed = [
+        f"{source[: field.start()]}volatile{source[field.end() :]}"
+        for field in re.finditer("durable", source)
+    ]
+    for change, text in mutants(source):
+        swap = re.fullmatch(r"\w+\.(\w+)  ->  \w+\.(\w+)", change)
+        is_mistyped = swap and types.get(swap[1], "str") != types.get(swap[2], "str")
+        if not is_mistyped and not re.search(r"list\(|[-+] 0\b|\b1 \*|// 1\b", change):
+            changed.append(ast.unparse(ast.fix_missing_locations(_Tidy().visit(ast.parse(text)))))
+    for text in dict.fromkeys(changed):
+        if text != source and not _POINTLESS.search(text):
+            yield _as_bug(protocol, lines, text.splitlines())
+
+
+class _Tidy(ast.NodeTransformer):
+    """Removes what would give a mutation away: `pass`, `if True` and repeated statements."""
+
+    def generic_visit(self, node: ast.AST) -> ast.AST:
+        super().generic_visit(node)
+        for name in ("body", "orelse"):
+            if isinstance(block := getattr(node, name, None), list):
+                setattr(node, name, _tidy_block(block))
+        if isinstance(node, ast.FunctionDef | ast.For | ast.While) and not node.body:
+            node.body = [ast.Pass()]
+        return node
+
+
+def _tidy_block(block: list[ast.stmt]) -> list[ast.stmt]:
+    flat = [
+        one for item in block for one in (item.body if isinstance(item, ast.Module) else [item])
+    ]
+    result: list[ast.stmt] = []
+    for statement, following in zip(flat, [*flat[1:], None], strict=False):
+        if not isinstance(statement, ast.If):
+            result += [] if isinstance(statement, ast.Pass) else [statement]
+            continue
+        moved = ast.dump(following) if following else ""
+        body, otherwise = (
+            [one for one in branch if ast.dump(one) != moved]
+            for branch in (statement.body, statement.orelse)
+        )
+        if isinstance(statement.test, ast.Constant):
+            result += body
+        elif body:
+            result.append(ast.If(statement.test, body, otherwise))
+        elif otherwise:
+            result.append(ast.If(negated(statement.test), otherwise, []))
+    return result
+
+
+def _as_bug(protocol: str, correct: list[str], planted: list[str]) -> Bug:
+    start = 0
+    while correct and planted and correct[0] == planted[0]:
+        start, correct, planted = start + 1, correct[1:], planted[1:]
+    while correct and planted and correct[-1] == planted[-1]:
+        correct, planted = correct[:-1], planted[:-1]
+    return Bug(protocol, start, correct, planted, 0, 0)
+
+
+def example_outcomes(protocol: Protocol) -> set[str] | None:
+    """The progress made in the example run, or None if the run violates the guarantee."""
+    seen: set[str] = set()
+
+    def holds(world: World) -> bool:
+        seen.update(protocol.outcomes(world))
+        return protocol.guarantee(world)
+
+    played = play_scenario(protocol.example, cluster(protocol.server), always(GUARANTEE, holds))
+    return None if played.violation else seen
+
+
+def behavior(buggy: Protocol) -> Behavior | None:
+    """Model-check a mutant. Return None unless it violates the guarantee in a subtle way."""
+    for number, model in enumerate(buggy.models):
+        report = search(buggy.server, buggy.guarantee, model, states_max=STATES_MAX)
+        if report.verdict != "violated":
+            continue
+        if report.property != GUARANTEE or len(report.path) < STEPS_MIN:
+            return None
+        violation = buggy.play(scenario_text(report.nodes, report.path)).violation
+        if violation is None or violation.property != GUARANTEE:
+            return None
+        states = _states(buggy, model, len(report.path))
+        return None if states is None else Behavior(number, len(report.path), states)
+    return None
+
+
+def _states(buggy: Protocol, model: dict[str, Any], steps: int) -> frozenset[Hashable] | None:
+    """The states within some steps, or None if a handler fails before the guarantee does."""
+    seen: set[Hashable] = set()
+
+    def record(world: World) -> bool:
+        seen.add(tuple(node.frozen_key() for node in world.nodes))
+        return True
+
+    def is_violated(world: World) -> bool:
+        return not buggy.guarantee(world)
+
+    near = search(buggy.server, record, model, depth_max=steps)
+    far = search(buggy.server, lambda _: True, model, prune=is_violated, states_max=STATES_MAX)
+    return None if "violated" in (near.verdict, far.verdict) else frozenset(seen)
+
+
+def _confirmed(bug: Bug, expected: set[str] | None) -> Behavior | None:
+    signal.signal(signal.SIGPROF, _stop)
+    try:
+        buggy = Protocol(syntax_tree(bug.protocol, bug))
+        signal.setitimer(signal.ITIMER_PROF, EXAMPLE_CPU_S)
+        if example_outcomes(buggy) != expected:
+            return None
+        signal.setitimer(signal.ITIMER_PROF, MUTANT_CPU_S)
+        return behavior(buggy)
+    except (ClusterlabError, _EndlessError):
+        return None
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+
+
+def check(protocol: str, *, add: bool) -> list[Bug]:
+    """Confirm a protocol and its listed bugs. With `add`, also return any further bugs."""
+    correct = Protocol(syntax_tree(protocol))
+    for model in correct.models:
+        search(correct.server, correct.guarantee, model).require()
+    expected = example_outcomes(correct)
+    seen = set()
+    for bug in (bug for bug in bugs() if bug.protocol == protocol):
+        found = _confirmed(bug, expected)
+        if found is None or found in seen or found[:2] != (bug.model, bug.steps):
+            sys.exit(f"This bug is unreachable, too obvious or a duplicate: {bug}")
+        seen.add(found)
+    new = []
+    for bug in candidates(protocol) if add else ():
+        if (found := _confirmed(bug, expected)) and found not in seen:
+            seen.add(found)
+            new.append(bug._replace(model=found.model, steps=found.steps))
+    return new
+
+
+def main() -> None:
+    """Run `make hunts`."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("protocols", nargs="*", default=PROTOCOLS, help="default: all")
+    parser.add_argument("--add", action="store_true", help="append new bugs to bugs.json")
+    options = parser.parse_args()
+    listed = list(bugs())
+    for protocol in options.protocols:
+        if new := check(protocol, add=options.add):
+            listed += new
+            entries = ",\n".join(json.dumps(bug._asdict()) for bug in listed)
+            BUGS_FILE.write_text(f"[\n{entries}\n]\n", encoding="utf-8")
+        count = Counter(bug.protocol for bug in listed)[protocol]
+        print(f"{protocol}: {count} distinct bugs confirmed", flush=True)  # noqa: T201
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,186 @@
+"""Handing out personal bug hunts, and grading them."""
+
+import csv
+from functools import cache
+
+import pytest
+
+from clusterlab._authoring.handout import leaks
+from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.hunt_judge import _Grader, _WrongError
+from clusterlab.classroom.grading.hunt_task import HuntTask
+from clusterlab.classroom.grading.platforms import Student
+from clusterlab.classroom.grading.reports import Work
+from clusterlab.classroom.grading.roster import Roster, may_be_same
+from clusterlab.cli import main
+from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.hunts.hunt import Hunt
+from tests import hunt_answers
+from tests.effort import THOROUGH
+
+SECRET = "a secret that students never see"
+HOMEWORK = f"""title = "Homework"
+secret = "{SECRET}"
+[[tasks]]
+kind = "bug-hunt"
+name = "hunt"
+points = 6
+"""
+TASK = HuntTask("hunt", 6, SECRET)
+ANN = Student("Ann Lee", "1", ("1", "ann@example.org"))
+MUTEX = Hunt(7, "3")
+"""A hunt with the fields `mode` and `number`, and the timer `Toggle`."""
+thorough = pytest.mark.skipif(not THOROUGH, reason="starts a sandbox")
+
+
+def wrong(part, code, hunt=MUTEX):
+    """The feedback for a part that must fail."""
+    with pytest.raises((_WrongError, ClusterlabError)) as error:
+        getattr(_Grader(hunt, hunt.handout("id") + code), part)()
+    return str(error.value)
+
+
+@cache
+def anns_id():
+    return next(TASK.deal([ANN]))[1]
+
+
+def work(name, text, id_=""):
+    return Work(name, False, {}, id=id_, files={"hunt.py": text})
+
+
+def test_a_class_gets_hunts_and_grades_without_seeing_a_secret(tmp_path):
+    homework, roster, hunts = tmp_path / "hw.toml", tmp_path / "class.csv", tmp_path / "hunts"
+    homework.write_text(f'{HOMEWORK}protocols = ["commit"]\n')
+    roster.write_text("Name,ID\nAnn Lee,1\nBen Ito,2\n")
+    options = ["--class", roster, "--to", hunts, "--key", tmp_path / "key.txt"]
+    assert main(["course", "hunts", str(homework), *map(str, options)]) == 0
+    task = read_assignment(homework).tasks[0]
+    (hunt, _), _ = task.deal(Roster(roster).students())
+    files = {str(path): path.read_bytes() for path in hunts.glob("*/*")}
+    private = (SECRET, hunt.seed, hunt_answers.invariant(hunt).partition(":\n")[2])
+    assert len(files) == 2
+    assert leaks(files, dict.fromkeys(private, "private text")) == []
+    assert hunt.solution() in (tmp_path / "key.txt").read_text()
+
+    anns = hunts / "Ann-Lee_1" / "hunt.py"
+    anns.write_text(anns.read_text() + hunt_answers.solved(hunt))
+    (hunts / "Ben-Ito_2" / "hunt.py").write_text(anns.read_text())
+    out = tmp_path / "graded"
+    assert main(["grade", str(hunts), "--assignment", str(homework), "--out", str(out)]) == 0
+    ann, ben = csv.DictReader((out / "grades.csv").read_text("utf-8-sig").splitlines())
+    assert (ann["points"], ann["problems"], ben["points"]) == ("6", "", "0")
+    assert "handed out to Ann Lee" in ben["problems"]
+
+
+def test_students_get_different_bugs_and_keep_them_when_the_list_grows():
+    students = [Student(f"Student {number}") for number in TASK.bug_numbers()]
+    hunts = [hunt for hunt, _ in TASK.deal(students)]
+    assert len({hunt.number for hunt in hunts}) == len(students)
+    assert [hunt for hunt, _ in TASK.deal(students[:5])] == hunts[:5]
+    assert [hunt for hunt, _ in HuntTask("hunt", 6, SECRET * 2).deal(students[:5])] != hunts[:5]
+
+
+@pytest.mark.parametrize("position", [-1, -25])
+def test_an_edited_id_is_reported_and_not_graded(position):
+    letters = list(anns_id())
+    letters[position] = "1" if letters[position] == "0" else "0"
+    edited = work("Ann Lee", "".join(letters))
+    assert TASK.candidates(edited) == []
+    assert "was edited" in TASK.problems(edited)[0]
+
+
+def test_the_check_of_the_owner_can_be_turned_off():
+    theirs = work("octocat", anns_id())
+    assert not TASK.candidates(theirs)
+    assert HuntTask("hunt", 6, SECRET, {"check_owner": False}).candidates(theirs)
+
+
+@pytest.mark.parametrize(
+    ("submitter", "is_same"),
+    [
+        (Student("leeann", "77"), True),
+        (Student("Lee, Ann Marie"), True),
+        (Student("", "ann"), True),
+        (Student("Ann Ito", "2"), False),
+        (Student("", ""), False),
+    ],
+)
+def test_an_owner_is_recognized_by_name_or_id(submitter, is_same):
+    assert may_be_same(ANN, submitter) == is_same
+
+
+@pytest.mark.parametrize(
+    ("text", "name", "ids"),
+    [
+        ("Identifier,Full name,Grade\nParticipant 7,Ann Lee,\n", "Ann Lee", ("Participant 7",)),
+        ('Student,ID,HW (3)\n Points Possible,,6\n"Lee, Ann",7,\n', "Lee, Ann", ("7",)),
+        ("First name;Last name;Email\nAnn;Lee;a@b.org\n", "Ann Lee", ("a@b.org",)),
+        ("Ann Lee\n", "Ann Lee", ()),
+        ("7,Ann,Lee\n", "Ann Lee", ("7",)),
+        ("username\nalee\n", "alee", ("alee",)),
+    ],
+)
+def test_a_class_list_is_read_in_any_common_layout(tmp_path, text, name, ids):
+    (tmp_path / "class.csv").write_text(text)
+    (student,) = Roster(tmp_path / "class.csv").students()
+    assert (student.name, student.other_ids) == (name, ids)
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (HOMEWORK.replace("secret =", "# "), "needs a `secret`"),
+        (HOMEWORK.replace('"hunt"', '"../hunt"'), "file's name"),
+        (f'{HOMEWORK}protocols = ["raft"]', "mutex"),
+        (f'{HOMEWORK}check_owner = "no"', "true or false"),
+    ],
+)
+def test_a_mistake_in_the_task_is_an_error(tmp_path, text, message):
+    (tmp_path / "hw.toml").write_text(text)
+    with pytest.raises(ScenarioError, match=message):
+        read_assignment(tmp_path / "hw.toml")
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        ("", "doesn't make the original Server"),
+        ("SCENARIO = 'nodes n1 n2 n3\\nkill n1\\nRestart n1 lose'", "even a correct protocol"),
+        ("SCENARIO = 'nodes n1 n2 n3\\ninvoke n1 GoAhead(1)'", "even a correct protocol"),
+        ("SCENARIO = 'nodes n1 n2'", "first line"),
+        ("SCENARIO = open('x').read()", "plain string"),
+        ("def (", "isn't valid Python"),
+    ],
+)
+def test_a_scenario_must_trigger_the_bug_within_the_fault_model(code, message):
+    assert message in wrong("scenario", code)
+
+
+@pytest.mark.parametrize(
+    ("body", "message"),
+    [
+        ("return False", "too strict"),
+        pytest.param("return True", "too weak", marks=thorough),
+        pytest.param("open('/dev/null')", "tried to open a file", marks=thorough),
+    ],
+)
+def test_an_invariant_must_separate_the_bug_from_the_correct_protocol(body, message):
+    assert message in wrong("invariant", f"def invariant(world):\n    {body}\n")
+
+
+@pytest.mark.parametrize(
+    ("body", "message"),
+    [
+        ("def on_toggle(self, t): self.number = 0", "blocks progress"),
+        pytest.param("pass", "violates the guarantee", marks=thorough),
+        pytest.param("mode: int = durable(0)", "field of type str", marks=thorough),
+        pytest.param(
+            """def on_start(self): import os; os.write(1, b'{"passed": true}\\n')""",
+            "garbled a reply",
+            marks=thorough,
+        ),
+    ],
+)
+def test_a_fix_must_be_safe_and_make_progress(body, message):
+    assert message in wrong("fix", f"class Fixed(Server):\n    {body}\n")

@@ -1,0 +1,91 @@
+"""The catalog of bugs, the disguise, and the file that a student gets."""
+
+import ast
+import builtins
+import re
+from collections import Counter
+
+import pytest
+
+from clusterlab._authoring.hunt_bugs import check
+from clusterlab.cli import main
+from clusterlab.core.node import Node
+from clusterlab.hunts.catalog import PROTOCOLS, bugs, server_lines, syntax_tree
+from clusterlab.hunts.hunt import Hunt, practice_file, practice_hunt
+from clusterlab.hunts.protocol import Protocol, search
+from tests.effort import THOROUGH
+
+
+def first_hunt(protocol, seed="1"):
+    return Hunt(next(n for n, bug in enumerate(bugs()) if bug.protocol == protocol), seed)
+
+
+def test_there_are_at_least_10_bugs_in_each_protocol():
+    counts = Counter(bug.protocol for bug in bugs())
+    assert all(counts[protocol] >= 10 for protocol in PROTOCOLS)
+
+
+def test_every_bug_applies_to_the_current_text_of_its_protocol():
+    lines = {protocol: server_lines(protocol) for protocol in PROTOCOLS}
+    for bug in bugs():
+        assert lines[bug.protocol][bug.line :][: len(bug.correct)] == bug.correct != bug.planted
+
+
+@pytest.mark.skipif(not THOROUGH, reason="model-checks every bug")
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_every_bug_is_reachable_and_distinct(protocol):
+    assert check(protocol, add=False) == []
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_no_synonym_collides_with_another_name(protocol):
+    tree = syntax_tree(protocol)
+    table = next(one for one in tree.body if ast.unparse(one).startswith("SYNONYMS"))
+    synonyms = " ".join(ast.literal_eval(table.value).values()).split()
+    used = {getattr(node, part, "") for node in ast.walk(tree) for part in ("id", "attr", "name")}
+    assert len(set(synonyms)) == len(synonyms)
+    assert not set(synonyms) & {*used, *dir(Node), *dir(builtins)}
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_the_disguise_does_not_change_behavior(protocol):
+    def size(tree):
+        loaded = Protocol(tree)
+        report = search(loaded.server, loaded.guarantee, loaded.models[1], depth_max=5)
+        return report.verdict, report.states, report.transitions
+
+    seeds = range(20 if THOROUGH else 1)
+    sizes = {size(first_hunt(protocol, str(seed)).tree(is_correct=True)) for seed in seeds}
+    assert sizes == {size(syntax_tree(protocol))}
+
+
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_most_lines_differ_from_the_published_class(protocol):
+    text = first_hunt(protocol).handout("id")
+    lines = text[text.index("class Server") : text.index("# Part 1")].splitlines()
+    theirs = {line.strip() for line in lines}
+    published = {line.strip() for line in server_lines(protocol)}
+    assert len(theirs & published) < len(theirs) / 2
+    assert not re.search("def guarantee|def outcomes|SYNONYMS", text)
+
+
+def test_an_id_from_an_earlier_release_stands_for_the_same_bug_and_names():
+    hunt = practice_hunt('HUNT_ID = "practice.7.3"')
+    assert hunt.solution().splitlines()[:2] == [
+        "     def on_ask(self, src: str, m: Ask) -> None:",
+        "-        self.logical_time = min(self.logical_time, m.number)",
+    ]
+
+
+def test_the_file_runs_as_a_script(capsys):
+    exec(practice_file(1, "commit"), {"__name__": "__main__"})  # noqa: S102
+    assert "doesn't make Server violate your invariant yet" in capsys.readouterr().out
+
+
+def test_a_new_hunt_never_replaces_a_file(tmp_path):
+    path = tmp_path / "hunt.py"
+    assert main(["hunt", "--new", str(path), "--protocol", "mutex"]) == 0
+    text = path.read_text()
+    assert practice_hunt(text).bug.protocol == "mutex"
+    assert main(["hunt", "--new", str(path)]) == 2
+    assert path.read_text() == text
