@@ -8,6 +8,7 @@ from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
+from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import has_passed, require_subclass, unwritten
 from clusterlab.exercises.demo import Demo, User
@@ -17,6 +18,7 @@ from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
+from clusterlab.views.page import run_of
 
 CLIENT_PAUSE_MS = 600
 """The pause between a client's operations. A fuzzer's clients are too fast to watch."""
@@ -38,6 +40,10 @@ class AnswerRun:
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 - only IPython calls this
 
+        from clusterlab.views.cluster_view import before_display  # noqa: PLC0415 - slow to load
+
+        if _make_room not in before_display:
+            before_display.append(_make_room)
         html = f"<p style='max-width:56em;line-height:1.45'>{escape(self.message)}</p>"
         data: dict[str, Any] = {"text/plain": self.message, "text/html": html}
         display(data, raw=True)  # type: ignore[no-untyped-call]
@@ -45,11 +51,18 @@ class AnswerRun:
             display(watch(self.cluster))  # type: ignore[no-untyped-call]
 
 
+def _make_room(shown: Trace) -> None:
+    """Stop the answer's cluster, which closes its side panel, if `shown` is a different run."""
+    if _started and run_of(shown) != run_of(_started[-1].trace):
+        _started.pop().stop()
+
+
 def run_answer(name: str, answer: type[Node], *, engine: str | None = None) -> AnswerRun:
     """Start a cluster that runs your answer to an exercise, so that you can try to break it.
 
-    Make this call the last line of a cell to see the cluster. Each call stops the cluster that the
-    previous call started. If the answer hasn't passed yet, the result says so and nothing starts.
+    Make this call the last line of a cell to see the cluster. The cluster stops at the next call,
+    or when the notebook displays another cluster, replay or puzzle. If the answer hasn't passed
+    yet, the result says so and nothing starts.
 
     Args:
         name: The name of the exercise, such as `15/request-vote`.

@@ -33,6 +33,8 @@ FRESH_S = 15.0
 
 If the browser opens the view later than that, the notebook has been reopened and shouldn't scroll.
 """
+before_display: list[Callable[[Trace], None]] = []
+"""Functions to call with a view's trace, just before a notebook displays the view."""
 
 
 class Heard(anywidget.AnyWidget):
@@ -166,6 +168,8 @@ class ClusterView(Heard):
 
     def _ipython_display_(self) -> None:
         """Display the widget, followed by a static image for the saved notebook."""
+        for call in before_display:
+            call(self._trace)
         self._shown_at = time.monotonic()
         self._place.show()
 

@@ -2,7 +2,15 @@
 
 import pytest
 
-from clusterlab import Raft, ScenarioError, check_exercise, run_answer
+from clusterlab import (
+    Cluster,
+    Raft,
+    ScenarioError,
+    be_the_network,
+    check_exercise,
+    run_answer,
+    show,
+)
 from clusterlab._authoring.answers import solution
 from clusterlab.core.spec import Put
 from clusterlab.exercises import Demo, Exercise, check
@@ -54,6 +62,24 @@ def test_a_class_is_checked_only_once(checked):
 def test_a_second_call_stops_the_first_cluster():
     first, second = (run_answer(NAME, solved(NAME)).cluster for _ in range(2))
     assert (first.is_running, second.is_running) == (False, True)
+
+
+@pytest.mark.parametrize(
+    ("next_view", "keeps_running"),
+    [
+        (lambda _: be_the_network(Raft.group(3)), False),
+        (lambda _: show(Cluster(Raft.group(3)).trace), False),
+        (lambda cluster: show(cluster.trace), True),
+    ],
+    ids=["puzzle", "other replay", "own replay"],
+)
+def test_displaying_a_different_run_stops_the_cluster(next_view, keeps_running):
+    run = run_answer(NAME, solved(NAME))
+    run._ipython_display_()
+    assert run.cluster.is_running
+    next_view(run.cluster)._ipython_display_()
+    assert run.cluster.is_running is keeps_running
+    run.cluster.stop()
 
 
 def test_an_unfinished_or_failing_class_gets_a_message_and_no_cluster():
