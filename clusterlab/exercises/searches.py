@@ -115,18 +115,17 @@ class Storms:
             trial,
             self.seeds,
             until_violation=True,
-            progress=lambda now: say(f"{self.says}, {now.seeds:,} of {now.of:,} runs"),
+            progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.of:,}"),
             hygiene=False,
         )
         run = report.run
         if run is None:
             never = ", ".join(report.never)
+            runs = "1 run" if report.seeds == 1 else f"{report.seeds:,} runs"
             return Finding(
-                f"{report.seeds:,} runs: {self.says}",
+                f"{runs}: {self.says}",
                 IDLE if never else None,
-                f"None of {report.seeds:,} fuzz runs reached a state in which {never}"
-                if never
-                else "",
+                f"In {runs}, the fuzzer never reached a state in which {never}" if never else "",
             )
         first = run.violations[0]
         liveness = [prop.name for prop in trial.properties if prop.kind == "eventually"]

@@ -90,8 +90,12 @@ def label_of(entry: Any, depth: int = 0) -> str:
 
     >>> label_of((1, {"key": "x", "value": 5})), label_of([1, "add"]), label_of((1, None))
     ('x=5', 'add', 'no-op')
+    >>> label_of((1, {"voters": ["n1", "n2"]})), label_of((1, {"voters": ["n2"], "old": ["n1"]}))
+    ('config', 'joint')
     """
     parts = _parts(entry) if depth < DEPTH_MAX else {}
+    if "voters" in parts:
+        return "joint" if parts.get("old") else "config"
     if "key" in parts:
         key = short(parts["key"])
         if type(entry).__name__ == "Get":

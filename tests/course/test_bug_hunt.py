@@ -10,6 +10,7 @@ from clusterlab import Raft, check_exercise
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_21_bug_hunt import exercises
 from clusterlab.course.lab_21_bug_hunt.exercises import RUNS
+from clusterlab.views.chapters import find_chapters
 from clusterlab.views.finding import Finding
 from clusterlab.workspace import progress
 
@@ -303,3 +304,10 @@ def test_an_unfinished_scenario_is_told_about_double_and_rejected_votes():
 def test_a_bug_can_be_named_by_number_or_by_its_current_or_earlier_description(answer):
     feedback = check_exercise("21/runs", {"A": answer})
     assert feedback.covered == ("A shows that half of the servers count as a majority",)
+
+
+@pytest.mark.parametrize("letter", RUNS)
+def test_a_run_has_a_chapter_for_every_step(letter):
+    run = RUNS[letter]
+    steps = [e.seq for e in run.trace if e.kind in ("fire", "deliver", "kill", "restart")]
+    assert [chapter.seq for chapter in find_chapters(run.trace, run.chapters)] == steps

@@ -1,7 +1,7 @@
 """The third exercise of lab 14: how a new Multi-Paxos leader fills unfinished log slots."""
 
 from collections.abc import Iterator
-from functools import cache
+from functools import cache, partial
 from itertools import product
 from typing import Any
 
@@ -16,7 +16,7 @@ from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards
 from clusterlab.exercises.wants import sends, sends_no
 from clusterlab.fuzz.targets import SUBJECTS
-from clusterlab.protocols.client import Client, Request, counting_writes
+from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (
     Accept,
@@ -101,10 +101,7 @@ def _demo(answer: Answer) -> Demo:
     servers = ("n1", "n2", "n3")
     return Demo(
         answer.group(3),
-        [
-            Client(name, servers=servers, workload=counting_writes(name), retry_ms=200)
-            for name in "ab"
-        ],
+        [Client(name, servers=servers, workload=partial(Put, name), retry_ms=200) for name in "ab"],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the leader while Accept messages are in flight, and restart it after "
         "the election. Do all three logs end up with the same command in every slot?",

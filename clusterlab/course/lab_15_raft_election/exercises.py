@@ -1,12 +1,14 @@
 """Exercises for lab 15: stepping down, granting votes and the election restriction."""
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import product
 
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.search.moves import arrives
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
+from clusterlab.core.spec import Put
 from clusterlab.course.planted_bugs.raft_election import COMPLETE, R8_PREFIX, R9_PREFIX
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -23,7 +25,7 @@ from clusterlab.experiments.raft.worlds import (
     up_to,
 )
 from clusterlab.fuzz.targets import SUBJECTS
-from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
     AppendEntries,
     AppendReply,
@@ -253,7 +255,7 @@ REQUEST_VOTE = Exercise(
 
 
 def _restriction_demo(answer: Answer) -> Demo:
-    writer = Client("writer", servers=("n1", "n2", "n3"), workload=counting_writes(), retry_ms=200)
+    writer = Client("writer", servers=("n1", "n2", "n3"), workload=partial(Put, "x"), retry_ms=200)
     return Demo(
         answer.group(3),
         [writer],

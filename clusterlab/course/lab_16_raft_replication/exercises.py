@@ -1,6 +1,7 @@
 """Exercises for lab 16: handling AppendEntries, and advancing the commit index."""
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import combinations_with_replacement, product
 from typing import Any
 
@@ -14,6 +15,7 @@ from clusterlab.check.invariants.raft import (
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.quorum import majority
+from clusterlab.core.spec import Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
@@ -21,7 +23,7 @@ from clusterlab.exercises.steps import ByHand, Try
 from clusterlab.exercises.wants import has, same, sends
 from clusterlab.experiments.raft.worlds import FIGURE_8, firing, server_with, servers, up_to
 from clusterlab.fuzz.targets import SUBJECTS
-from clusterlab.protocols.client import Client, counting_writes
+from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
     LEADER,
     AppendEntries,
@@ -102,7 +104,7 @@ CUT = (
 
 def _with_a_writer(answer: Answer, invitation: str) -> Demo:
     servers = ("n1", "n2", "n3")
-    writer = Client("writer", servers=servers, workload=counting_writes("w"), retry_ms=200)
+    writer = Client("writer", servers=servers, workload=partial(Put, "x"), retry_ms=200)
     return Demo(
         answer.group(3), [writer], network=Network(delay_ms=(10, 30)), invitation=invitation
     )

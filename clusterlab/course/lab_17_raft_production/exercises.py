@@ -1,6 +1,7 @@
 """Exercises for lab 17: linearizable reads, snapshots and membership changes."""
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import product
 from typing import Any
 
@@ -14,7 +15,7 @@ from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, restart
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import Get
+from clusterlab.core.spec import Get, Put
 from clusterlab.course.planted_bugs import raft_membership as members
 from clusterlab.course.planted_bugs import raft_snapshots as bugs
 from clusterlab.exercises.demo import Demo
@@ -23,7 +24,7 @@ from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try
 from clusterlab.exercises.wants import Want
 from clusterlab.experiments.raft import worlds
-from clusterlab.protocols.client import Client, Reply, Request, Workload, counting_writes
+from clusterlab.protocols.client import Client, Reply, Request, Workload
 from clusterlab.protocols.raft import LEADER
 from clusterlab.protocols.raft.configuration import Configuration
 from clusterlab.protocols.raft.membership import ChangeMembers, Membership
@@ -125,7 +126,7 @@ def _client(name: str, workload: Workload) -> Client:
 def _read_demo(answer: Answer) -> Demo:
     return Demo(
         answer.group(3),
-        [_client("writer", counting_writes("x")), _client("reader", lambda _: Get("x"))],
+        [_client("writer", partial(Put, "x")), _client("reader", lambda _: Get("x"))],
         network=Network(delay_ms=(10, 30)),
         invitation="Use Partition to separate the leader and the reader from the other nodes. Does "
         "the old leader answer any more reads? What happens after you click Heal?",
@@ -236,7 +237,7 @@ def _every_rest() -> Iterator[Ask]:
 def _snapshot_demo(answer: Answer) -> Demo:
     return Demo(
         answer.group(3, snapshot_entries=5),
-        [_client("writer", counting_writes("x"))],
+        [_client("writer", partial(Put, "x"))],
         network=Network(delay_ms=(10, 30)),
         invitation="These servers take a snapshot every five entries. Crash a follower for ten "
         "seconds, and then restart it. Does it catch up in one jump?",

@@ -46,6 +46,22 @@ class Run:
         del found.meta["property"]  # otherwise the player's explanation reveals the bug
         return found
 
+    @property
+    def chapters(self) -> list[tuple[str, str]]:
+        """One chapter for each step. The captions say what happens, but not what is wrong."""
+        chapters = []
+        for event in self.trace:
+            if event.kind == "fire":
+                text = f"{type(event.data['timer']).__name__} fires at {{node}}."
+            elif event.kind == "deliver":
+                text = f"{{dst}} receives {_describe(event.data['msg'])} from {{src}}."
+            elif event.kind in ("kill", "restart"):
+                text = "{node} crashes." if event.kind == "kill" else "{node} restarts."
+            else:
+                continue
+            chapters.append((event.kind, text))
+        return chapters
+
     def __repr__(self) -> str:
         return f"a run of {len(self.trace)} events"
 
@@ -54,7 +70,14 @@ class Run:
 
         from clusterlab.views import show  # noqa: PLC0415 - widgets are slow to load
 
-        display(show(self.trace))  # type: ignore[no-untyped-call]
+        display(show(self.trace, chapters=self.chapters))  # type: ignore[no-untyped-call]
+
+
+def _describe(message: Any) -> str:
+    """Name a Raft message and its term, as in `a vote for term 1`."""
+    if isinstance(message, VoteReply):
+        return f"{'a vote' if message.granted else 'a refusal'} for term {message.term}"
+    return f"{type(message).__name__} for term {message.term}"
 
 
 CHANGES = tuple(bug.changes for bug in bugs.ELECTIONS)
