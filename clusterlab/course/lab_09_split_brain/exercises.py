@@ -191,9 +191,9 @@ def _witnessed_pair(answer: Answer) -> Demo:
         trio(answer),
         clients=[_writer()],
         network=Network(delay_ms=(10, 30)),
-        invitation="Crash the backup, and let the primary's log grow. Then crash the primary and "
-        "restart the backup. It lacks acknowledged writes, so your witness should "
-        "keep it from taking over.",
+        invitation="Crash the backup, and let the primary's log grow. Then crash the primary, "
+        "wait until its last messages are gone, and restart the backup. The backup "
+        "lacks acknowledged writes, so your witness should keep it from taking over.",
     )
 
 

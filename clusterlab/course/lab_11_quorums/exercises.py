@@ -407,12 +407,12 @@ def _two_shoppers(answer: Answer) -> Demo:
         for name, server in (("ann", "n1"), ("bob", "n2"))
     ]
     return Demo(
-        answer.group(3, r=1, w=1),
+        answer.group(3),
         clients=shoppers,
         network=Network(delay_ms=(10, 30)),
-        invitation="Partition Ann and n1 from Bob and the other servers, and watch the carts "
-        "diverge. After you press Heal, siblings should appear, and the next write "
-        "should merge them.",
+        invitation="Ann and Bob are adding items to one cart. When their writes are concurrent, "
+        "a server briefly holds two carts, until the next write merges them. Crash "
+        "and restart n3: no item should disappear from the cart.",
     )
 
 

@@ -209,9 +209,9 @@ def _shared_cart(answer: Answer) -> Demo:
         answer.group(2),
         clients=clients,
         network=Network(delay_ms=(10, 30)),
-        invitation="Partition n1 from n2, and watch their carts diverge. Then click both clients "
-        "to stop them, and press Heal. Both replicas should end up with the same two "
-        "siblings.",
+        invitation="Press the 1 | 1 button to partition the replicas, and watch their carts "
+        "diverge. Then click both clients to stop them, and press Heal. Both replicas "
+        "should end up with the same two siblings.",
     )
 
 

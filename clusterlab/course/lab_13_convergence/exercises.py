@@ -192,9 +192,9 @@ def _up_and_down(answer: Answer) -> Demo:
             Client("down", servers=("n2",), workload=lambda _: Add(-1), every_ms=300),
         ],
         network=Network(delay_ms=(10, 30)),
-        invitation="One client keeps adding 2, and the other keeps subtracting 1. Partition n1 "
-        "from n2, and watch their values drift apart. After you press Heal, they "
-        "should converge again.",
+        invitation="One client keeps adding 2, and the other keeps subtracting 1. Press the 1 | "
+        "1 button to partition the replicas, and watch their values drift apart. "
+        "After you press Heal, they should converge again.",
     )
 
 
@@ -247,9 +247,9 @@ def _shopping_list(answer: Answer) -> Demo:
             ),
         ],
         network=Network(delay_ms=(10, 30)),
-        invitation="Ann keeps adding items, and Bob keeps removing them. Partition n1 from n2 "
-        "until Bob's list is empty, and then press Heal. The adds that Bob hadn't "
-        "seen should win.",
+        invitation="Ann keeps adding items, and Bob keeps removing them. Press the 1 | 1 button "
+        "to partition the replicas, wait until Bob's list is empty, and press Heal. "
+        "The adds that Bob hadn't seen should win.",
     )
 
 
