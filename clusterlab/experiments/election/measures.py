@@ -25,7 +25,7 @@ def failover_ms(trace: Trace) -> int:
     """
     for elected in reversed(trace.notes("leader")):
         if crashes := [crash for crash in trace.of("kill") if crash.seq < elected.seq]:
-            return round(elected.at_ms - crashes[-1].at_ms)
+            return round(float(elected.at_ms - crashes[-1].at_ms))
     raise ScenarioError(
         "No server became the leader after a crash. Run the cell that creates the cluster again, "
         "and crash the server with the crown."
