@@ -119,6 +119,9 @@ class _FailingPods(PodStore):
         super().on_pod_crash(t)
         self.set_timer(t, 3_000)
 
+    def status(self) -> dict[str, Any]:
+        return {"role": "store", "title": "API server", "epoch": 0, "label": ""}
+
 
 def _demo(answer: Answer) -> Demo:
     store = _FailingPods(API, watchers=("k1", "k2"), wanted=4)
