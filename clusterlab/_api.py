@@ -39,6 +39,7 @@ PUBLIC_MODULES = (
     "clusterlab.experiments.services",
     "clusterlab.experiments.split_brain.scenarios",
     "clusterlab.experiments.systems.explorables",
+    "clusterlab.experiments.transactions",
     "clusterlab.course",
     "clusterlab.course.puzzles",
     "clusterlab.exercises",

@@ -26,6 +26,7 @@ SECTIONS = {
         "faults",
         "checking",
         "isolation",
+        "transactions",
         "debugging",
         "engines",
         "pictures",

@@ -1,7 +1,7 @@
-"""The safety property of atomic commit.
+"""The safety properties of atomic commit and of sagas.
 
-Source: Gray and Lamport, "Consensus on Transaction Commit" (2006). This is their `TCConsistent`
-invariant: no two participants reach different decisions.
+Source: Gray and Lamport, "Consensus on Transaction Commit" (2006). `ALL_OR_NONE` is their
+`TCConsistent` invariant: no two participants reach different decisions.
 
 Each participant has two fields: `kept` holds its prepared transactions, and `booked` holds its
 committed transactions.
@@ -22,4 +22,28 @@ def ALL_OR_NONE(world: World) -> Answer:
                     f"{node.id} committed {min(lacking)}, but {other.id} has neither prepared nor "
                     "committed it"
                 )
+    return True
+
+
+@always("SagaIsAtomic", reads=("sagas", "taken", "booked"))
+def SAGA_IS_ATOMIC(world: World) -> Answer:
+    """Once a saga has ended, its trip is booked with all services or with none."""
+    for orchestrator in world.having("sagas"):
+        for trip, state in orchestrator.sagas.items():
+            for service in world.having("taken", "booked"):
+                if state == ("canceled" if trip in service.booked else "booked"):
+                    has = "still has a" if trip in service.booked else "has no"
+                    return f"the trip {trip} is {state}, but {service.id} {has} booking for it"
+    return True
+
+
+@always("PlacesAddUp", reads=("taken", "booked"))
+def PLACES_ADD_UP(world: World) -> Answer:
+    """Each service has sold exactly as many places as it has bookings."""
+    for service in world.having("taken", "booked"):
+        if service.taken != len(service.booked):
+            return (
+                f"{service.id} counts {service.taken} places as sold, but has "
+                f"{len(service.booked)} bookings"
+            )
     return True

@@ -1,0 +1,139 @@
+"""Fuzz targets for concurrency control, transactions across shards, and sagas."""
+
+from functools import partial
+from typing import Any
+
+from clusterlab.check.invariants.clients import isolated
+from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.properties import Answer, eventually
+from clusterlab.check.world import World
+from clusterlab.core.node import Node, NodeId
+from clusterlab.core.spec import Txn
+from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trials import Trials, target
+from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, client
+from clusterlab.protocols.transactions import (
+    LockingStore,
+    OptimisticStore,
+    ReadCommittedStore,
+    SagaService,
+    Shard,
+    ShardCoordinator,
+    SnapshotStore,
+    transaction_workload,
+)
+from clusterlab.protocols.two_phase_commit import Book
+
+TRANSACTIONS = 12
+"""The number of transactions per client."""
+ACCOUNTS = ("ada", "alice", "bob")
+"""Keys that are spread over two shards."""
+UNCERTAINTY_MS = 100
+
+
+def _client(servers: tuple[NodeId, ...], number: int, workload: Any) -> Node:
+    made = client(servers, number, workload, every_ms=(0, 150))
+    return type(made)(**{**made.configuration(), "operations": TRANSACTIONS})
+
+
+def _store_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+    return [_client(servers, n, transaction_workload(f"c{n}", 3 * seed + n)) for n in (1, 2, 3)]
+
+
+def _store_trial(node: type[Any], **options: Any) -> Trial:
+    return Trial(
+        partial(node.group, 1, statement_ms=(5, 60), **options),
+        clients=_store_clients,
+        properties=(isolated(node.level), ANSWERED),
+    )
+
+
+@target("read-committed", ReadCommittedStore, sizes=())
+def read_committed(node: type[Any], _: None) -> Trial:
+    """Transactions see only committed writes, and deadlocks are resolved."""
+    return _store_trial(node)
+
+
+@target("two-phase-locking", LockingStore, sizes=())
+def two_phase_locking(node: type[Any], _: None) -> Trials:
+    """Transactions are strictly serializable, and deadlocks are resolved."""
+    return _store_trial(node), _store_trial(node, deadlocks="wait-die")
+
+
+@target("snapshot-isolation", SnapshotStore, sizes=())
+def snapshot_isolation(node: type[Any], _: None) -> Trials:
+    """Transactions have snapshot isolation, with or without write locks."""
+    return _store_trial(node), _store_trial(node, lock_writes=True)
+
+
+@target("optimistic", OptimisticStore, sizes=())
+def optimistic(node: type[Any], _: None) -> Trials:
+    """Transactions that pass validation are serializable."""
+    return _store_trial(node), _store_trial(node, lock_writes=True)
+
+
+@eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
+def LOCKS_ARE_RELEASED(world: World) -> Answer:
+    """After the faults stop and the clients finish, no shard holds any locks."""
+    for node in world.having("operation", "begun"):
+        if node.operation or node.begun < TRANSACTIONS:
+            return f"{node.id} hasn't finished its transactions"
+    for shard in world.having("prepared"):
+        if shard.prepared and shard.id in world.up:
+            return f"{shard.id} still holds locks for {sorted(shard.prepared)}"
+    return True
+
+
+def _audit(_: int) -> Txn:
+    return Txn(tuple(("r", key, None) for key in ACCOUNTS))
+
+
+def _sharded_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+    """Create two writers, and a reader at each coordinator, so that reads use all the clocks."""
+    coordinators = tuple(name for name in servers if name.startswith("n"))
+    writers = [
+        _client(coordinators, n, transaction_workload(f"c{n}", 2 * seed + n, ACCOUNTS))
+        for n in (1, 2)
+    ]
+    return [*writers, *(_client((at,), n, _audit) for n, at in enumerate(coordinators, 3))]
+
+
+def _sharded_trial(coordinator: type[Any], size: int, **options: Any) -> Trial:
+    return Trial(
+        partial(coordinator.group, size, uncertainty_ms=UNCERTAINTY_MS, **options),
+        clients=_sharded_clients,
+        properties=(isolated("strict-serializable"), ANSWERED, LOCKS_ARE_RELEASED),
+        clock_error_ms=UNCERTAINTY_MS,
+    )
+
+
+@target("sharded-transactions", ShardCoordinator)
+def sharded(node: type[Any], size: int) -> Trial:
+    """Transactions across shards are strictly serializable. Assumes bounded clock error."""
+    return _sharded_trial(node, size, replicas=1)
+
+
+@target("transaction-shards", Shard)
+def shards(node: type[Any], size: int) -> Trial:
+    """The same guarantee, with replicated shards. Assumes bounded clock error."""
+    return _sharded_trial(ShardCoordinator, 1, replicas=size, shard=node)
+
+
+@eventually("SagasEnd", within_ms=CONVERGES_MS)
+def SAGAS_END(world: World) -> Answer:
+    """Every saga is eventually completed or compensated."""
+    for orchestrator in world.having("sagas"):
+        for trip, state in orchestrator.sagas.items():
+            if state not in ("booked", "canceled"):
+                return f"{orchestrator.id} is still {state} the trip {trip}"
+    return True
+
+
+@target("saga", SagaService)
+def saga(node: type[Any], size: int) -> Trial:
+    """Every saga is eventually completed everywhere or compensated everywhere."""
+    return Trial(
+        partial(node.group, size, places=4),
+        invoke=tuple(("desk", Book(f"trip{number}")) for number in range(1, 9)),
+        properties=(SAGA_IS_ATOMIC, PLACES_ADD_UP, SAGAS_END),
+    )
