@@ -1,0 +1,1 @@
+"""Lab 26, transactions: isolation anomalies, two-phase commit and sagas."""

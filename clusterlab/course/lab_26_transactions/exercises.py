@@ -1,0 +1,228 @@
+"""Exercises for lab 26: first committer wins, a participant's recovery, and a compensation."""
+
+from collections.abc import Iterator
+from itertools import product
+from typing import Any
+
+from clusterlab.check.invariants.clients import isolated
+from clusterlab.check.invariants.transactions import ALL_OR_NONE, PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.properties import sometimes
+from clusterlab.core.network import Network
+from clusterlab.core.node import Deliver, Fire, Node
+from clusterlab.core.spec import Txn
+from clusterlab.exercises.demo import Demo
+from clusterlab.exercises.exercise import Answer, Exercise
+from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.steps import (
+    Ask,
+    ByHand,
+    Crash,
+    Try,
+    in_every_case,
+    in_every_order,
+    lived_through,
+)
+from clusterlab.exercises.wants import has, same, sends, sets
+from clusterlab.protocols import two_phase_commit
+from clusterlab.protocols.client import Client
+from clusterlab.protocols.transactions import (
+    Cancel,
+    Orchestrator,
+    Reserve,
+    SagaService,
+    SnapshotStore,
+    Transaction,
+    transaction_workload,
+)
+from clusterlab.protocols.transactions.statements import Where
+from clusterlab.protocols.transactions.store import Version
+from clusterlab.protocols.two_phase_commit import Book, Coordinator, InDoubt, Participant, Prepare
+
+NETWORK = Network(delay_ms=(20, 40))
+TRIPS = tuple(("desk", Book(f"trip{number}")) for number in range(1, 201))
+
+# --- first committer wins ------------------------------------------------------------------------
+
+SNAPSHOT = 5
+
+
+def _two_writers(answer: Answer) -> list[Node]:
+    work = {name: (Txn((("r", "x", None), ("w", "x", name))),) for name in ("alice", "bob")}
+    return [answer("db"), *(Client(name, servers=("db",), workload=work[name]) for name in work)]
+
+
+def _conflicts() -> Iterator[Ask]:
+    """Yield a case for each set of written keys, with commits before, at and after the snapshot."""
+    for keys, x, y in product(("x", "xy", "", "z"), (4, 5, 6), (4, 5, 7)):
+        versions = {"x": (Version(x, 1),), "y": (Version(y, 1),)}
+        txn = Transaction("alice", 1, started=True, snapshot=SNAPSHOT)
+        txn.reads, txn.writes = (Where("x"), Where("y")), dict.fromkeys(keys, 2)
+        yield Ask(
+            "a transaction commits unless a key that it writes has changed since its snapshot",
+            lived_through(lambda answer: answer("db"), (), versions=versions, commits=8),
+            "may_commit",
+            (txn,),
+            "A snapshot includes the commit with its own number, and reads never conflict.",
+            f"commit {x} last wrote x and commit {y} last wrote y, and a transaction with snapshot "
+            f"{SNAPSHOT} has read both and written {' and '.join(keys) or 'nothing'}",
+        )
+
+
+def _contended_store(answer: Answer) -> Demo:
+    clients = [
+        Client(name, servers=("db",), workload=transaction_workload(name, seed, write="w"))
+        for seed, name in enumerate(("alice", "bob", "carol"))
+    ]
+    return Demo(
+        [answer("db", statement_ms=(40, 120))],
+        clients=clients,
+        network=NETWORK,
+        invitation="Each Refused message is an abort that your rule has caused. Crash two of the "
+        "clients, or pause them. Does the remaining client's transaction ever abort?",
+    )
+
+
+FIRST_COMMITTER = Exercise(
+    name="26/first-committer",
+    base=SnapshotStore,
+    writes=("may_commit",),
+    source="Berenson et al. 1995, section 4.2",
+    tries=(),  # a counterexample with a lost update explains more than a unit test
+    looks=(
+        every_schedule(
+            "every interleaving of two transactions that update the same key",
+            _two_writers,
+            idle="Does your store let a transaction commit if nothing conflicts with it?",
+            properties=(
+                isolated("snapshot-isolation"),
+                sometimes("both transactions commit", lambda world: world["db"].commits == 2),
+            ),
+            timers={"NextStatement": 4, "AnswerOverdue": 0, "GiveUp": 0},
+            network="fifo",
+        ),
+        ByHand("only writes to the same key conflict", _conflicts),
+    ),
+    demo=_contended_store,
+)
+
+# --- the participant's recovery rule -------------------------------------------------------------
+
+DOUBTS = {Prepare: "a Prepare for {m.trip}", Crash: "a restart", InDoubt: "an InDoubt timeout"}
+PREPARES = (Deliver("boss", Prepare("ada")), Deliver("boss", Prepare("bob")))
+STILL_IN_DOUBT = has(kept=frozenset({"ada", "bob"}), booked=frozenset())
+ASKS = tuple(sends("boss", two_phase_commit.Ask(trip)) for trip in ("ada", "bob"))
+
+
+def _participant(answer: Answer) -> Any:
+    return answer("n1", coordinator="boss")
+
+
+def _bookings(answer: Answer) -> Demo:
+    names = ("n1", "n2")
+    return Demo(
+        [Coordinator("desk", participants=names), *(answer(name, places=200) for name in names)],
+        invoke=TRIPS,
+        every_ms=500,
+        network=NETWORK,
+        invitation="Crash n1 while it is in doubt, and restart it. Does it ask desk for the "
+        "decision, and end up with the same bookings as n2?",
+    )
+
+
+RECOVERY = Exercise(
+    name="26/recovery",
+    base=Participant,
+    writes=("on_start", "on_in_doubt"),
+    source="Gray and Lamport 2006, section 3",
+    tries=(),
+    looks=(
+        every_schedule(
+            "every interleaving of one transaction with two participants and a crash",
+            lambda answer: answer.group(2),  # type: ignore[attr-defined]
+            properties=(ALL_OR_NONE,),
+            invoke=(("desk", Book("ada")),),
+            timers=2,
+            crashes=1,
+        ),
+        ByHand(
+            "a participant polls the coordinator until it learns the decision",
+            lambda: (
+                Try(
+                    "a restarted participant is still in doubt, and resumes polling",
+                    _participant,
+                    (*PREPARES, Crash()),
+                    (STILL_IN_DOUBT, sets("InDoubt")),
+                    "A crash cancels all timers, and any single message can be lost.",
+                    DOUBTS,
+                ),
+                *(
+                    Try(
+                        "a participant keeps asking about every trip that is in doubt",
+                        _participant,
+                        (*PREPARES, *[Fire(InDoubt())] * timeouts),
+                        (STILL_IN_DOUBT, *ASKS, sets("InDoubt")),
+                        "Only the coordinator knows the decision, however long it is down.",
+                        DOUBTS,
+                    )
+                    for timeouts in (1, 2, 30)
+                ),
+            ),
+        ),
+    ),
+    demo=_bookings,
+)
+
+# --- an idempotent compensation ------------------------------------------------------------------
+
+STEPS = {Reserve: "a Reserve for {m.trip}", Cancel: "a Cancel for {m.trip}", Crash: "a restart"}
+MESSAGES = tuple(Deliver("desk", m(trip)) for trip in ("ada", "bob") for m in (Reserve, Cancel))
+
+
+def _full_hotel(answer: Answer) -> list[Node]:
+    desk = Orchestrator("desk", services=("airline", "hotel"))
+    return [desk, answer("airline", places=3), answer("hotel", places=0)]
+
+
+def _failing_trips(answer: Answer) -> Demo:
+    return Demo(
+        _full_hotel(answer),
+        invoke=TRIPS,
+        every_ms=500,
+        network=Network(delay_ms=(20, 40), duplicate=0.3),
+        invitation="The hotel is full, so every trip is canceled, and the network duplicates "
+        "messages. Crash and restart any node. Does the airline always return to 3 of 3 free?",
+    )
+
+
+COMPENSATE = Exercise(
+    name="26/compensate",
+    base=SagaService,
+    writes=("on_cancel",),
+    survives=True,
+    source="Garcia-Molina and Salem 1987; McCaffrey 2015, Distributed Sagas",
+    tries=(),
+    looks=(
+        every_schedule(
+            "every interleaving of a saga with lost, duplicated and delayed messages",
+            _full_hotel,
+            idle="Does your service reply with `Canceled`?",
+            properties=(
+                SAGA_IS_ATOMIC,
+                PLACES_ADD_UP,
+                sometimes("the trip is canceled", lambda w: "canceled" in w["desk"].sagas.values()),
+            ),
+            invoke=(("desk", Book("ada")),),
+            timers=2,
+        ),
+        in_every_case(
+            "bookings, cancellations and restarts are handled in any order",
+            lambda answer: answer("airline"),
+            lambda: in_every_order([*MESSAGES, Crash()], 4, same("taken", "booked")),
+            "A `Cancel` can arrive twice, or before its `Reserve`. It always needs a reply.",
+            STEPS,
+        ),
+    ),
+    demo=_failing_trips,
+)
+
+EXERCISES = (FIRST_COMMITTER, RECOVERY, COMPENSATE)

@@ -1,0 +1,48 @@
+"""Observations for the prediction questions in lab 26.
+
+Each public function returns the name of the option that matches a run. A result of None means that
+the run doesn't answer the question.
+"""
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.experiments.transactions import Database, locked_keys
+
+
+def withdrawals(db: Database) -> str | None:
+    """Report which of the two withdrawals took effect."""
+    states = sorted(session.state for session in db.sessions.values())
+    if states == ["aborted", "committed"]:
+        return "aborted"
+    if states != ["committed", "committed"]:
+        return None
+    return {70: "both", 80: "lost"}.get(db.rows()["balance"])
+
+
+def on_call(db: Database) -> str | None:
+    """Report whether both doctors went off call."""
+    if not any(db.rows().values()):
+        return "nobody"
+    if any(session.state == "aborted" for session in db.sessions.values()):
+        return "aborted"
+    return "waits" if any(step.waited for step in db.steps) else None
+
+
+def in_doubt(cluster: BaseCluster) -> str | None:
+    """Report whether the shards kept their locks for as long as the coordinator was down."""
+    crashes = [event for event in cluster.trace.of("kill") if event.node == "n1"]
+    if not crashes:
+        return None
+    restarted = any(event.node == "n1" for event in cluster.trace.of("restart"))
+    decided = [e for e in cluster.trace.of("deliver") if type(e.data["msg"]).__name__ == "Decision"]
+    if restarted:
+        back = next(event for event in cluster.trace.of("restart") if event.node == "n1")
+        return "blocked" if all(event.seq > back.seq for event in decided) else None
+    return "blocked" if locked_keys(cluster) else None
+
+
+def last_seat(cluster: BaseCluster) -> str | None:
+    """Report who has the airline's only seat."""
+    ended = {**cluster.state("desk")["sagas"], **cluster.state("kiosk")["sagas"]}
+    if not {*ended.values()} <= {"booked", "canceled"} or len(ended) < 2:
+        return None
+    return min(cluster.state("airline")["booked"], default="nobody")  # type: ignore[no-any-return]
