@@ -61,6 +61,17 @@ def test_the_check_finds_write_skew_only_if_both_sessions_commit(level, valid):
     assert db.check().valid is valid
 
 
+def test_the_check_finds_the_cycle_of_a_read_skew():
+    db, a, b = sessions("read committed")
+    a.read("x")
+    b.add(-3, key="x")
+    b.add(3, key="y")
+    b.commit()
+    a.read("y")
+    a.commit()
+    assert sorted(edge.kind for edge in db.check().cycle) == ["rw", "wr"]
+
+
 def test_a_waiting_session_cannot_run_another_statement():
     _, a, b = sessions("read committed")
     a.write("x", 11)

@@ -8,7 +8,7 @@ from clusterlab.check.invariants.clients import isolated
 from clusterlab.check.invariants.transactions import ALL_OR_NONE, PLACES_ADD_UP, SAGA_IS_ATOMIC
 from clusterlab.check.properties import sometimes
 from clusterlab.core.network import Network
-from clusterlab.core.node import Deliver, Fire, Node
+from clusterlab.core.node import Deliver, Fire, Node, Start
 from clusterlab.core.spec import Txn
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
@@ -150,7 +150,7 @@ RECOVERY = Exercise(
                 Try(
                     "a restarted participant is still in doubt, and resumes polling",
                     _participant,
-                    (*PREPARES, Crash()),
+                    (*PREPARES, Crash(), Start()),
                     (STILL_IN_DOUBT, sets("InDoubt")),
                     "A crash cancels all timers, and any single message can be lost.",
                     DOUBTS,

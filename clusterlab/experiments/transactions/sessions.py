@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from html import escape
 from typing import Any
@@ -33,7 +33,6 @@ from clusterlab.real.postgres_server import why_unavailable
 
 SESSIONS_MAX = 20
 NUMBER_MAX = 10**12
-SETUP = "setup"
 
 
 @dataclass
@@ -93,7 +92,7 @@ class Database:
 
     def begin(self, name: str) -> "Session":
         """Start a transaction in a new session."""
-        if _name(name) in (*self.sessions, SETUP):
+        if _name(name) in self.sessions:
             raise BadValue(f"The session name {name!r} is taken. Choose another.")
         if len(self.sessions) == SESSIONS_MAX:
             raise BadValue(f"The limit is {SESSIONS_MAX} sessions. Create a new Database.")
@@ -111,28 +110,32 @@ class Database:
         The checker identifies a write by its value, so all writes to a key must differ. It sees
         only the rows that statements returned, so it doesn't find phantoms.
         """
-        writes = [["w", key, value] for key, value in self._initial.items()]
         entries: list[dict[str, Any]] = [
-            {"type": "ok", "process": 0, "name": SETUP, "value": writes}
+            {"type": "ok", "process": process, "name": name, "value": [*self._operations(name)]}
+            for process, (name, session) in enumerate(self.sessions.items())
+            if session.state == "committed"
         ]
-        for process, (name, session) in enumerate(self.sessions.items(), 1):
-            ops = [
-                ["r" if isinstance(step.statement, Select) else "w", key, value]
-                for step in self.steps
-                if step.session == name and isinstance(step.result, dict)
-                for key, value in step.result.items()
-            ]
-            ops = [[f, key, f"deleted by {name}" if v is None else v] for f, key, v in ops]
-            if session.state == "committed":
-                entries.append({"type": "ok", "process": process, "name": name, "value": ops})
-        written = [(key, v) for entry in entries for f, key, v in entry["value"] if f == "w"]
+        written = [*self._initial.items()]
+        written += [(key, v) for entry in entries for f, key, v in entry["value"] if f == "w"]
         for key, value in written:
             if written.count((key, value)) > 1:
                 raise ScenarioError(
                     f"{key} was set to {value} twice, so the checker can't tell which write a "
                     "read has seen. Use a different value for each write."
                 )
-        return check_isolation(entries, level)
+        return check_isolation(entries, level, initial=self._initial)
+
+    def _operations(self, name: str) -> Iterator[tuple[str, str, Any]]:
+        """Yield a session's reads and writes. An atomic addition is a read and then a write."""
+        for step in self.steps:
+            if step.session != name or not isinstance(step.result, dict):
+                continue
+            statement = step.statement
+            for key, value in step.result.items():
+                if isinstance(statement, Update) and statement.relative:
+                    yield "r", key, value - statement.value
+                kind = "r" if isinstance(statement, Select) else "w"
+                yield kind, key, f"deleted by {name}" if value is None else value
 
     def _run(self, session: "Session", text: str, statement: Statement) -> Step:
         if session.state == "waiting":

@@ -98,7 +98,7 @@ def check_isolation(
         level: `read-uncommitted`, `read-committed`, `snapshot-isolation`, `repeatable-read`,
             `serializable`, `strong-session-snapshot-isolation`, `strong-session-serializable`,
             `strong-snapshot-isolation` or `strict-serializable`.
-        initial: The value of every register before the first write.
+        initial: The value of every register before the first write, or a dict of values by key.
 
     Returns:
         The verdict. Its `valid` is None if no committed transaction reads or none writes.
@@ -190,7 +190,8 @@ def _infer(history: Transactions, model: str, initial: Any) -> Inference:
     known = Inference(history.items)
     orders = 0 if history.no_process_order else PROCESS
     orders |= 0 if history.no_realtime_order else REALTIME
-    if initial is not None and (model == LISTS or type(initial) not in (int, str)):
+    values = initial.values() if isinstance(initial, dict) else [initial]
+    if initial is not None and (model == LISTS or not {*map(type, values)} <= {int, str}):
         raise ScenarioError("The initial value must be an integer or a string. Lists start empty.")
     if model == LISTS:
         infer_from_lists(known)

@@ -36,24 +36,29 @@ def infer_from_registers(known: Inference, initial: Any, orders: int) -> None:
                     updaters.setdefault((key, value), []).append(node)
                     known.check_update(node, key, value)
     for (key, value), nodes in readers.items():
-        if value != initial:
+        if value != _initial_value(initial, key):
             _add_version(known, key, value, nodes, updaters.get((key, value), []))
     for key, writes in known.writes.items():
-        if initial in known.writers[key]:
+        first = _initial_value(initial, key)
+        if first in known.writers[key]:
             raise TraceError(
-                f"{known.transactions[known.writers[key][initial]].where} writes the initial value "
-                f"{value_text(initial)} to {key_text(key)}: give each write a different value."
+                f"{known.transactions[known.writers[key][first]].where} writes the initial value "
+                f"{value_text(first)} to {key_text(key)}: give each write a different value."
             )
         versions: dict[int, Sequence[int]] = {
             writer: readers.get((key, values[-1]), ())
             for writer, values in writes.items()
             if writer in known.committed
         }
-        if (key, initial) in readers:
-            known.graph.add_overwrites(readers[key, initial], list(versions), (key, initial, None))
+        if (key, first) in readers:
+            known.graph.add_overwrites(readers[key, first], list(versions), (key, first, None))
         if len(versions) > 1:
             known.unordered.append(Unordered(key, versions))
             _add_ordered_overwrites(known, key, versions, orders)
+
+
+def _initial_value(initial: Any, key: Any) -> Any:
+    return initial.get(key) if isinstance(initial, dict) else initial
 
 
 def _external_reads(known: Inference, node: int, initial: Any) -> list[tuple[Any, Any, bool]]:
@@ -70,7 +75,7 @@ def _external_reads(known: Inference, node: int, initial: Any) -> list[tuple[Any
         elif key in written:
             if value != written[key]:
                 known.report_missed_write(node, key, written[key], value)
-                if value != initial:
+                if value != _initial_value(initial, key):
                     known.observe(node, key, value)
         elif key in known.writers and known.writers[key].get(value) == node:
             known.report_future_read(node, key, value)
