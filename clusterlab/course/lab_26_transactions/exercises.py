@@ -175,7 +175,7 @@ RECOVERY = Exercise(
 # --- an idempotent compensation ------------------------------------------------------------------
 
 STEPS = {Reserve: "a Reserve for {m.trip}", Cancel: "a Cancel for {m.trip}", Crash: "a restart"}
-MESSAGES = tuple(Deliver("desk", m(trip)) for trip in ("ada", "bob") for m in (Reserve, Cancel))
+MESSAGES = tuple(Deliver("kiosk", m(trip)) for trip in ("ada", "bob") for m in (Reserve, Cancel))
 
 
 def _full_hotel(answer: Answer) -> list[Node]:

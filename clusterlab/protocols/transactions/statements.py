@@ -71,7 +71,8 @@ def problem_with(operation: Message) -> str | None:
     example = "as in Txn((('r', 'x', None), ('append', 'y', 1)))"
     if not isinstance(operation, Txn) or not isinstance(operation.ops, tuple | list):
         return f"{operation!r} is not a transaction. Use Txn, {example}."
-    for op in operation.ops:
+    ops: Any = operation.ops  # nothing has checked the declared type yet
+    for op in ops:
         is_triple = isinstance(op, tuple | list) and len(op) == 3
         if not is_triple or op[0] not in ("r", "w", "append") or not isinstance(op[1], str):
             return f"{op!r} must have 'r', 'w' or 'append', a string key and a value, {example}."
