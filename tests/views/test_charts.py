@@ -313,3 +313,9 @@ def test_a_trace_that_has_nothing_to_show_says_so() -> None:
     with pytest.raises(ScenarioError, match="above 0"):
         charts.messages(silent, every_ms=0)
     assert charts.messages(silent).layout.meta["says"].startswith("Messages: 0 delivered")
+
+
+def test_availability_can_have_a_row_for_each_client():
+    run = written(asked(0), told(5), asked(10, "d"), told(15, client="d"))
+    assert charts.availability(run, by_client=True).data[0].y == ("c", "d")
+    assert charts.availability(run).data[0].y == ("Get", "Get")

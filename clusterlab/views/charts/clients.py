@@ -80,6 +80,8 @@ def availability(
     gap_ms: float = 150.0,
     since_ms: float = 0.0,
     until_ms: float = math.inf,
+    *,
+    by_client: bool = False,
 ) -> Chart:
     """Plot one mark per acknowledged operation, so that an outage appears as a gap.
 
@@ -97,6 +99,8 @@ def availability(
             succeeds.
         since_ms: The start of the time range to show, in cluster time.
         until_ms: The end of the time range to show.
+        by_client: Draw a row for each client instead of each type of operation. This shows which
+            clients were served during a partition.
 
     Raises:
         ScenarioError: The trace has no client operations.
@@ -118,9 +122,10 @@ def availability(
         )
     figure = figure_of("Availability", summary, "", trace)
     acknowledged = [op for op in history.ok() if since_ms <= (op.returned_ms or 0.0) <= end_ms]
+    labels = [plain(op.client if by_client else type(op.call).__name__) for op in acknowledged]
     figure.add_scatter(
         x=[seconds(op.returned_ms or 0.0) for op in acknowledged],
-        y=[plain(type(op.call).__name__) for op in acknowledged],
+        y=labels,
         mode="markers",
         name="acknowledged operation",
         showlegend=True,
@@ -128,7 +133,7 @@ def availability(
         text=[_tooltip(op) for op in acknowledged],
         hovertemplate="%{text}<br>%{x:.3f} s<extra></extra>",
     )
-    rows = max(1, len({type(op.call) for op in acknowledged}))
+    rows = max(1, len(set(labels)))
     figure.update_yaxes(type="category", range=[-0.5, rows - 0.1], showgrid=False)
     figure.layout.height += 50 * rows - 170
     if (since_ms, until_ms) == (0.0, math.inf):
