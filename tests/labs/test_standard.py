@@ -6,10 +6,10 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from clusterlab._authoring import glossary
 from clusterlab.notebook.questions import find_question
-from tests.labs.notebooks import NAMES, path_of
+from tests.labs.notebooks import NAMES, ROOT, path_of
 
-LABS = [name for name in NAMES if (path_of("solutions", name).parent / "figures").exists()]
 BOOKKEEPING = re.compile(r"pairwise|\.is_running|in case you did")
 WITHOUT_EXPERIMENTS = ("21_bug_hunt", "22_interview_studio")
 
@@ -30,7 +30,7 @@ def is_given_away_by_length(question):
     return correct > max(lengths)
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", NAMES)
 def test_every_figure_is_shown_with_alt_text_and_has_a_dark_theme(name):
     shown = re.findall(r"!\[(.*?)\]\(figures/(.+?)\)", text_of(name, "markdown"))
     files = [*path_of("solutions", name).parent.glob("figures/*")]
@@ -41,25 +41,33 @@ def test_every_figure_is_shown_with_alt_text_and_has_a_dark_theme(name):
         assert "prefers-color-scheme: dark" in "".join(ET.parse(file).getroot().itertext())
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", NAMES)
 def test_a_lab_asks_for_three_to_five_predictions(name):
     assert (0 if name in WITHOUT_EXPERIMENTS else 3) <= len(predictions(name)) <= 5
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", NAMES)
 def test_every_wrong_option_has_its_own_hint(name):
     for key, question in predictions(name).items():
         hints = {question.hint_for(option) for option in question.options}
         assert len(hints) == len(question.options), key
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", NAMES)
 def test_the_correct_option_is_not_usually_the_longest(name):
     asked = predictions(name)
     longest = [key for key, question in asked.items() if is_given_away_by_length(question)]
     assert len(longest) <= len(asked) / 2, longest
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", NAMES)
 def test_cells_leave_bookkeeping_to_the_library(name):
     assert not BOOKKEEPING.findall(text_of(name, "code"))
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_every_key_term_is_in_the_glossary(name):
+    known = glossary.headings((ROOT / "docs" / "glossary.md").read_text(encoding="utf-8"))
+    line = glossary.KEY_TERMS.search(text_of(name, "markdown"))
+    assert line
+    assert not [term for term in line[2].split(", ") if term.lower() not in known]
