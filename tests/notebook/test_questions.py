@@ -18,7 +18,7 @@ def asked_in_labs(how):
     found = []
     for path in (ROOT / "solutions").glob("*/*.ipynb"):
         for cell in json.loads(path.read_text())["cells"]:
-            found += re.findall(rf'{how}\("([^"]+)"', "".join(cell["source"]))
+            found += re.findall(rf'{how}\(\s*"([^"]+)"', "".join(cell["source"]))
     return found
 
 
@@ -86,7 +86,8 @@ def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
         seen = observe("14/second-wish", "red")
         progress.file().unlink(missing_ok=True)
         seen.choose(0)
-        assert "try again" in seen.said
+        assert question.hint_for(question.options[0]) in seen.said
+        assert "Not quite" in seen.said
         assert seen.hinted
         assert question.because[:20] not in seen.said
         go_on(seen)

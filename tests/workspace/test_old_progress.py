@@ -33,7 +33,7 @@ def test_a_stored_prediction_survives_rewording_and_reordering(monkeypatch, valu
     text = write((AFTER_B263D25, "guessed", "14/second-wish", value))
     options = NamedOptions.of({"red": "Red!", "error": "An error!", "green": "Green!"})
     rewritten = questions("14")["14/second-wish"]._replace(options=options, answer=0)
-    monkeypatch.setitem(questions("14"), "14/second-wish", rewritten)
+    monkeypatch.setattr("clusterlab.notebook.questions.find_question", lambda _: rewritten)
     widget = predict("14/second-wish")
     assert widget.options[widget.chosen] == "Green!"
     assert progress.file().read_text(encoding="utf-8") == text
