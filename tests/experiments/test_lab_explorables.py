@@ -57,7 +57,7 @@ def test_the_fastest_all_reduce_depends_on_the_vector(values, fastest):
 @pytest.mark.parametrize("machines", [10, 1000, 10_000])
 def test_youngs_interval_is_close_to_the_top_of_the_curve(machines):
     plot = hpc.useful_work(machines)
-    ((_, young),) = plot.dots["Young's interval"]
+    _, young = plot.lines["Young's interval"][-1]
     assert young == pytest.approx(max(percent for _, percent in plot.points), abs=1)
 
 

@@ -204,9 +204,9 @@ def _backfill_demo(answer: Answer) -> Demo:
         batch_cluster(4, answer),
         [Submitter("users", jobs=jobs)],
         speed=1,
-        invitation="Four jobs arrive every 12 seconds, for five minutes. Watch the third one "
-        "start before the second, while the fourth waits although a machine is free. Then crash "
-        "a machine. What happens to the jobs that need all four?",
+        invitation="Four jobs arrive every 12 seconds, for five minutes. On the scheduler's "
+        "card, watch the third job start before the second, while the fourth waits although a "
+        "machine is free. Then crash a machine. What happens to the jobs that need all four?",
     )
 
 

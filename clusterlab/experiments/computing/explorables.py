@@ -109,8 +109,10 @@ def useful_work(machines: int = 10) -> Plot:
 
     best_s = young(mtbf_s)
     return Plot(
-        {"Useful work": [(tenths / 10, percent(tenths / 10)) for tenths in range(1, 301)]},
-        dots={"Young's interval": [(best_s, percent(best_s))]},
+        {
+            "Useful work": [(tenths / 10, percent(tenths / 10)) for tenths in range(1, 301)],
+            "Young's interval": [(best_s, 0), (best_s, percent(best_s))],
+        },
         x_label="Checkpoint interval (s)",
         y_label="Useful work (%)",
         caption=(
