@@ -146,11 +146,12 @@ def _start(values: list[Any], default: object) -> int:
 def _label(name: str) -> str:
     """Turn an argument name into a label.
 
-    >>> _label("timeout_ms"), _label("requests_per_s")
-    ('Timeout (ms)', 'Requests per second')
+    >>> _label("timeout_ms"), _label("requests_per_s"), _label("latency_us")
+    ('Timeout (ms)', 'Requests per second', 'Latency (µs)')
     """
     words = re.sub(r"\bper s$", "per second", name.replace("_", " "))
     words = re.sub(r"(?<!\bper) (ms|s)$", r" (\1)", words)
+    words = re.sub(r" us$", " (µs)", words)
     return words[:1].upper() + words[1:]
 
 
