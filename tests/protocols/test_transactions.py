@@ -6,17 +6,21 @@ from clusterlab import Client, Cluster, Get, Network, Txn, explore
 from clusterlab.check import sometimes
 from clusterlab.check.invariants.clients import isolated
 from clusterlab.core.errors import BadValue, OperationFailed, ScenarioError
+from clusterlab.core.node import Deliver, Fire, Start, step
 from clusterlab.experiments.transactions import Database, locked_keys, prepare_transfer
 from clusterlab.histories import check_isolation
+from clusterlab.protocols.raft.messages import ElectionTimeout
 from clusterlab.protocols.transactions import (
     LockingStore,
     OptimisticStore,
     ReadCommittedStore,
     SagaService,
+    Shard,
     ShardCoordinator,
     SnapshotStore,
     transaction_workload,
 )
+from clusterlab.protocols.transactions.sharded import Decision, Prepare
 from clusterlab.protocols.two_phase_commit import Book
 from tests.protocols import hermitage
 
@@ -140,6 +144,16 @@ def test_shards_block_unless_the_coordinator_is_replicated(coordinators, locked)
     cluster.run(2_000)
     read = Txn((("r", "checking", None), ("r", "savings", None)))
     assert cluster.invoke("client", read) == (("r", "checking", 70), ("r", "savings", 130))
+
+
+def test_a_prepare_that_arrives_after_its_abort_takes_no_locks():
+    txn = ("c1", 1)
+    shard = step(Shard("s1", members=("s1",)), Start()).node
+    shard = step(shard, Fire(ElectionTimeout())).node
+    for m in (Decision(txn, None, 0), Prepare(txn, (("w", "x", 1),))):
+        shard = step(shard, Deliver("n1", m)).node
+    assert shard.last_applied == 3
+    assert not shard.prepared
 
 
 def test_a_commit_waits_for_twice_the_clock_uncertainty():

@@ -10,7 +10,7 @@ from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOM
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.transactions import LOCKS_ARE_RELEASED, SAGAS_END, saga
+from clusterlab.fuzz.trials.transactions import SAGAS_END, saga
 from clusterlab.fuzz.trials.workloads import ANSWERED
 from clusterlab.protocols.transactions import (
     Cancel,
@@ -32,7 +32,7 @@ SPANNER = "Corbett et al. 2012, Spanner"
 STRICT = "strict-serializable"
 
 
-@bug("T2", BERENSON, "read-committed", by_storm("read-committed", 20))
+@bug("T2", BERENSON, "read-committed", by_storm("read-committed", 20, 1))
 class ReadsDirtyData(ReadCommittedStore):
     """Lets a transaction read another transaction's uncommitted writes."""
 
@@ -96,14 +96,12 @@ class PreparesWithoutLocks(Shard):
         return False
 
 
-@bug(
-    "T9", "Gray and Lamport 2006, section 3", LOCKS_ARE_RELEASED, by_storm("transaction-shards", 30)
-)
-class ForgetsEarlyAborts(Shard):
-    """Ignores an abort that overtakes its Prepare, and then holds the locks forever."""
+@bug("T9", "Gray and Lamport 2006, section 3", ANSWERED, by_storm("transaction-shards", 10))
+class KeepsLocksAfterAbort(Shard):
+    """Releases a transaction's locks only if the transaction commits."""
 
     def finish(self, m: Decision) -> None:
-        if m.txn in self.ballots:
+        if m.results is not None:
             super().finish(m)
 
 

@@ -49,9 +49,9 @@ def _store_trial(node: type[Any], **options: Any) -> Trial:
 
 
 @target("read-committed", ReadCommittedStore, sizes=())
-def read_committed(node: type[Any], _: None) -> Trial:
+def read_committed(node: type[Any], _: None) -> Trials:
     """Transactions see only committed writes, and deadlocks are resolved."""
-    return _store_trial(node)
+    return _store_trial(node), _store_trial(node, deadlocks="wait-die")
 
 
 @target("two-phase-locking", LockingStore, sizes=())
