@@ -20,18 +20,27 @@ from typing import Any, NamedTuple
 
 from clusterlab._authoring.mutation import mutants
 from clusterlab.check.properties import always
+from clusterlab.check.search.report import Report
 from clusterlab.check.world import World
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.fuzz.scenario import play_scenario, scenario_text
 from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, Bug, bugs, server_lines, syntax_tree
 from clusterlab.hunts.disguise import negated
-from clusterlab.hunts.protocol import GUARANTEE, Protocol, cluster, search
+from clusterlab.hunts.protocol import BUGGY_STATES_MAX, GUARANTEE, Protocol, cluster, search
 
 STEPS_MIN = 3
-STATES_MAX = 30_000
-EXAMPLE_CPU_S, MUTANT_CPU_S = 0.5, 8
+EXAMPLE_CPU_S, MUTANT_CPU_S = 0.2, 4
+_ARGUMENT = r"((?:[^(),]|\((?:[^()]|\([^()]*\))*\))+)"
+_EDITS = {
+    "durable": ["volatile"],
+    r" == (?=self\.|len\()": [" >= ", " <= "],
+    rf"\b(?:min|max)\({_ARGUMENT}, {_ARGUMENT}\)": [r"\1", r"\2"],
+}
+"""Mistakes that `mutants` doesn't make, as regular expressions and their replacements."""
 _POINTLESS = re.compile(r"(?<![\w.])([\w.]+) ([<>=!]=|[<>=]) \1\b(?![.(])|\bpass\b")
 """Matches an empty block, and a value that is compared with itself or assigned to itself."""
+_ABSURD = re.compile(r"src [<>]=|len\(self\.id\)|self\.id\[|[=,] self\.phase(?! [=!]=)")
+"""Matches code that has the correct types, but that no programmer would write."""
 
 
 class Behavior(NamedTuple):
@@ -58,8 +67,10 @@ def candidates(protocol: str) -> Iterator[Bug]:
     source = "\n".join(lines)
     types = dict(re.findall(r"(?m)^ +(\w+): (\w+)", ast.unparse(syntax_tree(protocol))))
     changed = [
-        f"{source[: field.start()]}volatile{source[field.end() :]}"
-        for field in re.finditer("durable", source)
+        f"{source[: found.start()]}{found.expand(replacement)}{source[found.end() :]}"
+        for pattern, replacements in _EDITS.items()
+        for found in re.finditer(pattern, source)
+        for replacement in replacements
     ]
     for change, text in mutants(source):
         swap = re.fullmatch(r"\w+\.(\w+)  ->  \w+\.(\w+)", change)
@@ -67,7 +78,7 @@ def candidates(protocol: str) -> Iterator[Bug]:
         if not is_mistyped and not re.search(r"list\(|[-+] 0\b|\b1 \*|// 1\b", change):
             changed.append(ast.unparse(ast.fix_missing_locations(_Tidy().visit(ast.parse(text)))))
     for text in dict.fromkeys(changed):
-        if text != source and not _POINTLESS.search(text):
+        if text != source and not _POINTLESS.search(text) and not _ABSURD.search(text):
             yield _as_bug(protocol, lines, text.splitlines())
 
 
@@ -128,15 +139,25 @@ def example_outcomes(protocol: Protocol) -> set[str] | None:
     return None if played.violation else seen
 
 
+def scenario_of(report: Report) -> str:
+    """Write a counterexample as a scenario. A message that arrives again later is copied."""
+    path = report.path
+    moves = (
+        move._replace(copy=move.kind == "deliver" and move[:4] in [m[:4] for m in path[at + 1 :]])
+        for at, move in enumerate(path)
+    )
+    return scenario_text(report.nodes, moves)
+
+
 def behavior(buggy: Protocol) -> Behavior | None:
     """Model-check a mutant. Return None unless it violates the guarantee in a subtle way."""
     for number, model in enumerate(buggy.models):
-        report = search(buggy.server, buggy.guarantee, model, states_max=STATES_MAX)
+        report = search(buggy.server, buggy.guarantee, model, states_max=BUGGY_STATES_MAX)
         if report.verdict != "violated":
             continue
         if report.property != GUARANTEE or len(report.path) < STEPS_MIN:
             return None
-        violation = buggy.play(scenario_text(report.nodes, report.path)).violation
+        violation = buggy.play(scenario_of(report)).violation
         if violation is None or violation.property != GUARANTEE:
             return None
         states = _states(buggy, model, len(report.path))
@@ -156,7 +177,9 @@ def _states(buggy: Protocol, model: dict[str, Any], steps: int) -> frozenset[Has
         return not buggy.guarantee(world)
 
     near = search(buggy.server, record, model, depth_max=steps)
-    far = search(buggy.server, lambda _: True, model, prune=is_violated, states_max=STATES_MAX)
+    far = search(
+        buggy.server, lambda _: True, model, prune=is_violated, states_max=BUGGY_STATES_MAX
+    )
     return None if "violated" in (near.verdict, far.verdict) else frozenset(seen)
 
 
@@ -175,8 +198,8 @@ def _confirmed(bug: Bug, expected: set[str] | None) -> Behavior | None:
         signal.setitimer(signal.ITIMER_PROF, 0)
 
 
-def check(protocol: str, *, add: bool) -> list[Bug]:
-    """Confirm a protocol and its listed bugs. With `add`, also return any further bugs."""
+def check(protocol: str, *, add: bool) -> Iterator[Bug]:
+    """Confirm a protocol and its listed bugs. With `add`, also yield any further bugs."""
     correct = Protocol(syntax_tree(protocol))
     for model in correct.models:
         search(correct.server, correct.guarantee, model).require()
@@ -187,12 +210,11 @@ def check(protocol: str, *, add: bool) -> list[Bug]:
         if found is None or found in seen or found[:2] != (bug.model, bug.steps):
             sys.exit(f"This bug is unreachable, too obvious or a duplicate: {bug}")
         seen.add(found)
-    new = []
+    listed = [bug[:4] for bug in bugs()]
     for bug in candidates(protocol) if add else ():
-        if (found := _confirmed(bug, expected)) and found not in seen:
+        if bug[:4] not in listed and (found := _confirmed(bug, expected)) and found not in seen:
             seen.add(found)
-            new.append(bug._replace(model=found.model, steps=found.steps))
-    return new
+            yield bug._replace(model=found.model, steps=found.steps)
 
 
 def main() -> None:
@@ -203,8 +225,8 @@ def main() -> None:
     options = parser.parse_args()
     listed = list(bugs())
     for protocol in options.protocols:
-        if new := check(protocol, add=options.add):
-            listed += new
+        for new in check(protocol, add=options.add):
+            listed.append(new)
             entries = ",\n".join(json.dumps(bug._asdict()) for bug in listed)
             BUGS_FILE.write_text(f"[\n{entries}\n]\n", encoding="utf-8")
         count = Counter(bug.protocol for bug in listed)[protocol]

@@ -10,7 +10,7 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-PROTOCOLS = ("commit", "mutex")
+PROTOCOLS = ("commit", "election", "lock", "mutex", "paxos", "replication", "stream")
 BUGS_FILE = Path(__file__).with_name("bugs.json")
 
 

@@ -14,6 +14,8 @@ from clusterlab.fuzz.scenario import Scenario, play_scenario
 
 NODES = ("n1", "n2", "n3")
 STATES_MAX = 200_000
+BUGGY_STATES_MAX = 12_000
+"""The limit for a protocol with a bug. Every bug is exposed within this many states."""
 GUARANTEE = "Guarantee"
 
 _RESTARTS = [

@@ -160,7 +160,7 @@ def test_a_scenario_must_trigger_the_bug_within_the_fault_model(code, message):
 @pytest.mark.parametrize(
     ("body", "message"),
     [
-        ("return False", "too strict"),
+        pytest.param("return False", "too strict", marks=thorough),
         pytest.param("return True", "too weak", marks=thorough),
         pytest.param("open('/dev/null')", "tried to open a file", marks=thorough),
     ],

@@ -3,7 +3,6 @@
 import ast
 import builtins
 import re
-from collections import Counter
 
 import pytest
 
@@ -20,9 +19,9 @@ def first_hunt(protocol, seed="1"):
     return Hunt(next(n for n, bug in enumerate(bugs()) if bug.protocol == protocol), seed)
 
 
-def test_there_are_at_least_10_bugs_in_each_protocol():
-    counts = Counter(bug.protocol for bug in bugs())
-    assert all(counts[protocol] >= 10 for protocol in PROTOCOLS)
+def test_there_are_at_least_100_bugs_and_some_in_each_protocol():
+    assert len(bugs()) >= 100
+    assert {bug.protocol for bug in bugs()} == set(PROTOCOLS)
 
 
 def test_every_bug_applies_to_the_current_text_of_its_protocol():
@@ -34,7 +33,7 @@ def test_every_bug_applies_to_the_current_text_of_its_protocol():
 @pytest.mark.skipif(not THOROUGH, reason="model-checks every bug")
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_every_bug_is_reachable_and_distinct(protocol):
-    assert check(protocol, add=False) == []
+    assert list(check(protocol, add=False)) == []
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)

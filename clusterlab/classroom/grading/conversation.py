@@ -137,7 +137,8 @@ class Learner:
         except (ValueError, TypeError, RecursionError):
             number, found = None, {}
         if isinstance(found, dict) and number == -1:
-            raise LeftError(_tried(str(found.get("tried"))))
+            self._ended = _tried(str(found.get("tried")))
+            raise LeftError(self._ended)
         if number != self._number or not isinstance(found, dict):
             raise LeftError(UNREADABLE)
         return found

@@ -43,7 +43,7 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
     ]
     if key is not None:
         entries = (
-            f"{folder}/{task.name}.py ({hunt.bug.protocol}; the shortest counterexample has "
+            f"{folder}/{task.file_name} ({hunt.bug.protocol}; the shortest counterexample has "
             f"{hunt.bug.steps} steps)\n{hunt.solution()}\n\n"
             for task, folder, hunt, _ in dealt
         )
@@ -51,7 +51,7 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
     with writing("the hunts", target, better="a folder"):
         for task, folder, hunt, hunt_id in dealt:
             (target / folder).mkdir(parents=True, exist_ok=True)
-            (target / folder / f"{task.name}.py").write_text(hunt.handout(hunt_id), "utf-8")
+            (target / folder / task.file_name).write_text(hunt.handout(hunt_id), "utf-8")
     warnings = [
         f"Warning: {task.name} has {count} bugs for {len(students)} students, so some students "
         "have the same bug in differently written files."

@@ -8,6 +8,7 @@ import ast
 import re
 import warnings
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from clusterlab.check.properties import Answer, said
@@ -22,7 +23,15 @@ from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import ANSWER_MAX, Source, TooMuchCodeError, find_attempts
 from clusterlab.fuzz.scenario import node_names
 from clusterlab.hunts.hunt import Hunt
-from clusterlab.hunts.protocol import GUARANTEE, NODES, PROGRESS_MODELS, Protocol, cluster, search
+from clusterlab.hunts.protocol import (
+    BUGGY_STATES_MAX,
+    GUARANTEE,
+    NODES,
+    PROGRESS_MODELS,
+    Protocol,
+    cluster,
+    search,
+)
 
 SCENARIO_LINES_MAX = 300
 _OUTSIDE_THE_FAULT_MODEL = re.compile(r"\s*(invoke|corrupt|restart\s+\S+\s+lose)\b", re.IGNORECASE)
@@ -36,7 +45,9 @@ class _WrongError(Exception):
     def __init__(self, message: str, report: Report | None = None) -> None:
         super().__init__(message)
         self.details: dict[str, Any] = {}
-        if report is not None and report.trace is not None:
+        if report is None or report.trace is None:
+            return
+        with suppress(ClusterlabError):  # a class that fails at startup can't be replayed
             story = report.story()
             self.details = {
                 "property": report.property,
@@ -119,7 +130,7 @@ class _Grader:
             lambda world: self._buggy.guarantee(world) or not holds(world),
             self._exposing_model,
             prune=lambda world: not holds(world),
-            states_max=30_000,
+            states_max=BUGGY_STATES_MAX,
         )
         if report.property == GUARANTEE:
             raise _WrongError(

@@ -37,16 +37,21 @@ class HuntTask(Task):
         """Raise ScenarioError if the name or an option is wrong, or if there is no secret."""
         if not self.secret:
             raise ScenarioError("a bug hunt needs a `secret` at the top of the file.")
-        if not re.fullmatch(r"[A-Za-z0-9][\w-]{0,59}", self.name, re.ASCII):
+        if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,59}", self.name):
             raise ScenarioError(
-                "a bug hunt's name is also its file's name, so use up to 60 letters, digits and "
-                'hyphens, such as "hunt-1".'
+                "a bug hunt's name is also its file's name, so use up to 60 lowercase letters, "
+                'digits and hyphens, such as "hunt-1".'
             )
         chosen = self.options.get("protocols", list(PROTOCOLS))
         if not isinstance(chosen, list) or not chosen or any(p not in PROTOCOLS for p in chosen):
             raise ScenarioError(f"`protocols` must be a list of some of {list(PROTOCOLS)}.")
         if not isinstance(self.options.get("check_owner", True), bool):
             raise ScenarioError("`check_owner` must be true or false.")
+
+    @property
+    def file_name(self) -> str:
+        """The name of a student's file. Canvas would take `hunt-2.py` for a second upload."""
+        return f"{self.name.replace('-', '_')}.py"
 
     def bug_numbers(self) -> list[int]:
         """The positions in the catalog of the bugs that this task may use."""
