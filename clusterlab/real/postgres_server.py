@@ -128,7 +128,7 @@ class PostgresServer:
             rows = self.run(f"select unnest(pg_blocking_pids({pid}))")
             waits_for[str(pid)] = [row[0] for row in rows]
         try:
-            TopologicalSorter(waits_for).prepare()  # type: ignore[arg-type]
+            TopologicalSorter(waits_for).prepare()
         except CycleError:
             return False
         return all(waits_for.values())

@@ -138,7 +138,7 @@ RECOVERY = Exercise(
     looks=(
         every_schedule(
             "every interleaving of one transaction with two participants and a crash",
-            lambda answer: answer.group(2),  # type: ignore[attr-defined]
+            lambda answer: answer.group(2),
             properties=(ALL_OR_NONE,),
             invoke=(("desk", Book("ada")),),
             timers=2,

@@ -45,4 +45,4 @@ def last_seat(cluster: BaseCluster) -> str | None:
     ended = {**cluster.state("desk")["sagas"], **cluster.state("kiosk")["sagas"]}
     if not {*ended.values()} <= {"booked", "canceled"} or len(ended) < 2:
         return None
-    return min(cluster.state("airline")["booked"], default="nobody")  # type: ignore[no-any-return]
+    return min(cluster.state("airline")["booked"], default="nobody")

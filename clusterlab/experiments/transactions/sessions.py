@@ -207,7 +207,10 @@ class Session:
     def __init__(self, database: Database, name: str) -> None:
         self.name = name
         self.state = "open"
-        self._run = lambda text, statement: database._run(self, text, statement)
+        self._database = database
+
+    def _run(self, text: str, statement: Statement) -> Step:
+        return self._database._run(self, text, statement)
 
     def read(self, key: str) -> int | None:
         """Return a key's value, or None if the row is missing or the read waits or fails."""
