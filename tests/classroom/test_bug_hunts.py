@@ -110,6 +110,11 @@ def test_an_owner_is_recognized_by_name_or_id(submitter, is_same):
     assert may_be_same(ANN, submitter) == is_same
 
 
+@pytest.mark.parametrize(("name", "account"), [("Erin Guo", "guoerin"), ("Jo Müller", "muellerjo")])
+def test_an_owner_is_recognized_with_and_without_spelled_out_umlauts(name, account):
+    assert may_be_same(Student(name), Student(account))
+
+
 @pytest.mark.parametrize(
     ("text", "name", "ids"),
     [

@@ -79,10 +79,14 @@ def may_be_same(listed: Student, submitter: Student) -> bool:
     ids = {value for cell in (listed.name, *listed.other_ids) for value in _ids_in(cell)}
     if ids & {submitter.id.casefold(), submitter.name.casefold()}:
         return True
-    known = frozenset(map(_without_umlauts, _words(listed.name)))
-    words = [_without_umlauts(w) for w in _words(submitter.name) if not w.isdigit()]
-    names = [word for word in words if word in known or not _NOT_PART_OF_A_NAME.fullmatch(word)]
-    return bool(known and names) and (known <= set(names) or _is_made_of("".join(names), known))
+    known = _words(listed.name)
+    given = _words(submitter.name)
+    names = [w for w in given if w in known or not _NOT_PART_OF_A_NAME.fullmatch(w)]
+    folded = [*map(_without_umlauts, known)], [*map(_without_umlauts, names)]
+    return bool(known and names) and any(
+        set(words) <= set(theirs) or _is_made_of("".join(theirs), frozenset(words))
+        for words, theirs in ((known, names), folded)
+    )
 
 
 class Roster:
