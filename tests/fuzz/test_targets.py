@@ -26,6 +26,7 @@ from tests.effort import THOROUGH, some
 from tests.fuzz.wrong_classes import FIRST_SEEDS, WRONG
 
 WITHOUT = {
+    "calls": "a base class, and not a protocol",
     "monitoring.alarm": "rules for one node that hears nobody else, three of them wrong",
     "sharding.slots": "a plan, and no messages",
 }

@@ -1,6 +1,6 @@
 """Lab 00 as a learner meets it: opened in JupyterLab, run on Ray, and clicked through.
 
-Both tests use one JupyterLab and one Ray, which take a minute to start.
+All tests use one JupyterLab and one Ray, which take a minute to start.
 """
 
 import os
@@ -13,6 +13,7 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
+from tests.effort import THOROUGH
 from tests.labs.jupyter import (
     browser_page,
     choose,
@@ -147,11 +148,14 @@ def test_a_learner_kills_the_leader_and_compares_what_was_seen_with_the_guess(pa
     run_cell(page, "cluster.stop(); 1")
 
 
+@pytest.mark.skipif(not THOROUGH, reason="takes two minutes, so only `make thorough` runs it")
 def test_a_picture_is_broken_by_hand_looked_back_at_and_saved(page, tmp_path):
     page.emulate_media(reduced_motion="no-preference")
     walk_through_a_picture(page, tmp_path)
 
-    # A kernel restart ends every process of the cluster.
+
+def test_a_kernel_restart_ends_every_process_of_the_cluster(page):
+    run_cell(page, "from clusterlab import Cluster, Raft; Cluster(Raft.group(3)).put('x', 1); 1")
     running = ray_processes()
     assert len(running) > 5
     restart_kernel(page)

@@ -82,7 +82,7 @@ def test_a_notebook_without_observe_shows_the_explanation_after_the_run(tmp_path
         asked.choose(0)
         assert "Run the next cell" in asked.said
         shell.run_cell("1 + 1", store_history=True)
-        assert "keep preempting each other" in asked.said
+        assert "keep preempting the other" in asked.said
         assert "dueling proposers" in asked.said
     finally:
         InteractiveShell.clear_instance()
