@@ -95,7 +95,7 @@ def _manager_demo(answer: Answer) -> Demo:
         SemiSynchronous.group(3, by=answer),
         [_shop("n1", "n2", "n3")],
         network=Network(delay_ms=(10, 30)),
-        invitation="Crash the primary, and watch your manager promote a standby. Restart it, wait "
+        invitation="Crash the primary, and watch your manager promote a standby. Restart n1, wait "
         "until it has caught up, and then crash the new primary too. Do the shop's writes resume "
         "each time, with no entry missing from the new primary's log?",
     )
