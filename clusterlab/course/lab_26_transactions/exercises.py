@@ -39,7 +39,7 @@ from clusterlab.protocols.transactions.store import Version
 from clusterlab.protocols.two_phase_commit import Book, Coordinator, InDoubt, Participant, Prepare
 
 NETWORK = Network(delay_ms=(20, 40))
-TRIPS = tuple(("desk", Book(f"trip{number}")) for number in range(1, 201))
+TRIPS = tuple(("desk", Book(f"t{number}")) for number in range(1, 201))
 
 # --- first committer wins ------------------------------------------------------------------------
 
@@ -71,14 +71,14 @@ def _conflicts() -> Iterator[Ask]:
 def _contended_store(answer: Answer) -> Demo:
     clients = [
         Client(name, servers=("db",), workload=transaction_workload(name, seed, write="w"))
-        for seed, name in enumerate(("alice", "bob", "carol"))
+        for seed, name in enumerate(("c1", "c2", "c3"))
     ]
     return Demo(
         [answer("db", statement_ms=(40, 120))],
         clients=clients,
         network=NETWORK,
-        invitation="Each Refused message is an abort that your rule has caused. Crash two of the "
-        "clients, or pause them. Does the remaining client's transaction ever abort?",
+        invitation="Each Refused message is an abort that your rule has caused. Crash db and "
+        "restart it. What happens to the open transactions, and to the number of commits?",
     )
 
 

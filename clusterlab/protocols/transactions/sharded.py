@@ -187,7 +187,7 @@ class Shard(_Group):
 
     def status(self) -> dict[str, Any]:
         role = "in doubt" if self.prepared else "shard" if self.role == LEADER else self.role
-        return {"role": role, "epoch": 0, "label": role}
+        return {"role": role, "epoch": 0, "label": f"{len(self.prepared)} prepared"}
 
     def drawing(self) -> list[draw.Figure]:
         keys = sorted(key for txn in self.prepared.values() for key in txn.keys)
