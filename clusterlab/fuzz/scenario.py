@@ -26,6 +26,7 @@ implementation, such as a fixed version of your class.
 
 import ast
 import re
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -248,7 +249,8 @@ class _Player:
             case "fire":
                 return Move("fire", node, msg=self._timer(node, " ".join(rest[1:])))
             case "invoke":
-                return Move("invoke", node, msg=read_message(" ".join(rest[1:])))
+                operation = read_message(" ".join(rest[1:]), self.nodes)
+                return Move("invoke", node, msg=operation)
         check_name(rest[1], self.sim.servers)
         return Move("deliver", rest[1], node, copy=verb == "copy")
 
@@ -351,8 +353,11 @@ def _letter(sim: Rehearsal, move: Move) -> Letter:
     )
 
 
-def read_message(text: str) -> Message:
+def read_message(text: str, nodes: Sequence[Node] = ()) -> Message:
     """Parse a message such as `Put(key='x', value=1)` or `Put('x', 1)`, without evaluating code.
+
+    Several protocols may have a message with the same name. The modules of `nodes` are searched
+    first, and then all other message classes, starting with the newest.
 
     Raises:
         ValueError: If the text is not a call of a message class.
@@ -364,20 +369,26 @@ def read_message(text: str) -> Message:
     tree = ast.parse(text.strip(), mode="eval").body
     if not isinstance(tree, ast.Call):
         raise ValueError(f"{text!r} is not a message such as Put('x', 1)")  # noqa: TRY004
-    return cast("Message", _value(tree))
+    modules = [sys.modules.get(cls.__module__) for node in nodes for cls in type(node).__mro__]
+    return cast("Message", _value(tree, modules))
 
 
-def _value(tree: ast.expr) -> Any:
+def _value(tree: ast.expr, modules: Sequence[object]) -> Any:
     if not isinstance(tree, ast.Call):
         return ast.literal_eval(tree)
     if not isinstance(tree.func, ast.Name):
         raise ValueError(f"{ast.unparse(tree)} is not a message")  # noqa: TRY004
     name = tree.func.id
-    kind = next((cls for cls in reversed(message_classes()) if cls.__name__ == name), None)
-    if kind is None:
+    kinds = [cls for cls in reversed(message_classes()) if cls.__name__ == name]
+    if not kinds:
         raise ValueError(f"there is no message class {name}")
-    named = {word.arg or "": _value(word.value) for word in tree.keywords}
-    try:
-        return kind(*map(_value, tree.args), **named)
-    except TypeError as error:
-        raise ValueError(str(error)) from None
+    own = [kind for module in modules for kind in kinds if getattr(module, name, None) is kind]
+    given = [_value(argument, modules) for argument in tree.args]
+    named = {word.arg or "": _value(word.value, modules) for word in tree.keywords}
+    errors = []
+    for kind in own or kinds:
+        try:
+            return kind(*given, **named)
+        except TypeError as error:
+            errors.append(str(error))
+    raise ValueError(errors[0])

@@ -167,3 +167,14 @@ def test_an_operation_is_read_and_never_evaluated() -> None:
         read_message("Put('x', open('y').read())")
     with pytest.raises(ValueError, match="is not a message"):
         read_message("'x'")
+
+
+def test_a_message_name_refers_to_the_class_that_the_nodes_use():
+    from clusterlab import Message
+    from clusterlab.protocols import paxos
+
+    class Propose(Message):
+        value: str
+
+    assert type(read_message("Propose('x')")) is Propose
+    assert type(read_message("Propose('x')", paxos.roles(1, 3))) is paxos.Propose
