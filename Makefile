@@ -29,7 +29,7 @@ lab: $(LAB)  ## open JupyterLab on the first lab
 test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS="-m 'not ray'" skips some; ARGS="-n 0 --pdb" debugs a failure)
 	@$(PY) -m pytest -n 3 $(ARGS)
 
-thorough: setup  ## run the tests with every lab on Ray, and with four times as many random cases
+thorough: setup  ## run all tests, including the longest ones, with every lab on Ray and with four times as many random cases
 	@CLUSTERLAB_THOROUGH=1 $(PY) -m pytest -n 3 $(ARGS)
 
 pythons: setup  ## run the quick tests on each installed Python from 3.11 to 3.14 (ARGS=3.13 selects one)

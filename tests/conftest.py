@@ -18,7 +18,7 @@ import pytest
 from clusterlab.real import programs
 from clusterlab.workspace import progress
 from tests import browser
-from tests.effort import drawn
+from tests.effort import THOROUGH, drawn
 from tests.processes import describe, end, left_over, mark_session
 
 # Other processes share the cores, so a time limit for one example says nothing. In CI the examples
@@ -172,7 +172,12 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Let workers begin with the slow tests, so that none has one left when the others are done."""
+    """Leave out the thorough tests, and start the slow ones first so that workers end together."""
+    if not THOROUGH:
+        config.hook.pytest_deselected(
+            items=[one for one in items if one.get_closest_marker("thorough")]
+        )
+        items[:] = [one for one in items if not one.get_closest_marker("thorough")]
     if hasattr(config, "workerinput"):
         items.sort(key=lambda item: item.get_closest_marker("slow") is None)
 

@@ -14,7 +14,6 @@ from clusterlab.exercises.check import exercise_for
 from clusterlab.exercises.hints import hints, worked_solution
 from clusterlab.exercises.markers import for_students
 from clusterlab.notebook.questions import find_question
-from tests.effort import THOROUGH
 from tests.own_course import EXERCISE, forgetting_courses, new_course
 
 SOLUTION = "self.number = max(self.number, m.number)"
@@ -131,7 +130,7 @@ def test_a_lab_replaces_the_built_in_lab_with_its_number(course):
     assert catalog.exercises("14")
 
 
-@pytest.mark.skipif(not THOROUGH, reason="checks a dozen answers")
+@pytest.mark.thorough
 def test_mutants_reveal_a_gap_in_an_exercise(course, capsys):
     assert main(["course", "test", "--course", str(course)]) == 0
     path = course / "ds101" / "lab_50_highest" / "exercises.py"

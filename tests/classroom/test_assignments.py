@@ -20,7 +20,6 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.values import decode
 from clusterlab.exercises import Exercise, Storms, catalog
 from clusterlab.exercises.answer_code import Source
-from tests.effort import THOROUGH
 from tests.hand_in import notebook
 from tests.own_course import (
     CORRECT,
@@ -147,7 +146,7 @@ def test_the_sandbox_has_only_the_student_version_of_a_course(homework):
         assert decode(process.described["value"], {}) == [False, ()]
 
 
-@pytest.mark.skipif(not THOROUGH, reason="starts a grader of its own")
+@pytest.mark.thorough
 def test_a_settings_file_can_define_exercises(homework, tmp_path, capsys):
     package = homework.with_name("ds101")
     protocol = (package / "highest.py").read_text()
@@ -191,7 +190,7 @@ def test_gradescope_shows_students_no_result_until_the_grades_are_published(home
     assert test == {"name": EXERCISE, "score": 0, "max_score": 10, "visibility": "after_published"}
 
 
-@pytest.mark.skipif(not THOROUGH, reason="compiles a second copy of the package")
+@pytest.mark.thorough
 def test_the_autograder_zip_grades_a_submission(homework, tmp_path):
     write_autograder(homework, tmp_path / "autograder.zip", "visible")
     with zipfile.ZipFile(tmp_path / "autograder.zip") as archive:

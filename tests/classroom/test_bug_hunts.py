@@ -16,7 +16,6 @@ from clusterlab.cli import main
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.hunts.hunt import Hunt
 from tests import hunt_answers
-from tests.effort import THOROUGH
 
 SECRET = "a secret that students never see"
 HOMEWORK = f"""title = "Homework"
@@ -30,7 +29,6 @@ TASK = HuntTask("hunt", 6, SECRET)
 ANN = Student("Ann Lee", "1", ("1", "ann@example.org"))
 MUTEX = Hunt(7, "3")
 """A hunt with the fields `mode` and `number`, and the timer `Toggle`."""
-thorough = pytest.mark.skipif(not THOROUGH, reason="starts a sandbox")
 
 
 def wrong(part, code, hunt=MUTEX):
@@ -165,9 +163,9 @@ def test_a_scenario_must_trigger_the_bug_within_the_fault_model(code, message):
 @pytest.mark.parametrize(
     ("body", "message"),
     [
-        pytest.param("return False", "too strict", marks=thorough),
-        pytest.param("return True", "too weak", marks=thorough),
-        pytest.param("open('/dev/null')", "tried to open a file", marks=thorough),
+        pytest.param("return False", "too strict", marks=pytest.mark.thorough),
+        pytest.param("return True", "too weak", marks=pytest.mark.thorough),
+        pytest.param("open('/dev/null')", "tried to open a file", marks=pytest.mark.thorough),
     ],
 )
 def test_an_invariant_must_separate_the_bug_from_the_correct_protocol(body, message):
@@ -178,12 +176,12 @@ def test_an_invariant_must_separate_the_bug_from_the_correct_protocol(body, mess
     ("body", "message"),
     [
         ("def on_toggle(self, t): self.number = 0", "blocks progress"),
-        pytest.param("pass", "violates the guarantee", marks=thorough),
-        pytest.param("mode: int = durable(0)", "field of type str", marks=thorough),
+        pytest.param("pass", "violates the guarantee", marks=pytest.mark.thorough),
+        pytest.param("mode: int = durable(0)", "field of type str", marks=pytest.mark.thorough),
         pytest.param(
             """def on_start(self): import os; os.write(1, b'{"passed": true}\\n')""",
             "garbled a reply",
-            marks=thorough,
+            marks=pytest.mark.thorough,
         ),
     ],
 )

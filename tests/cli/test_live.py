@@ -10,6 +10,7 @@ from clusterlab.cli import diagnosis as doctor
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
 
+@pytest.mark.thorough
 def test_the_doctor_tries_what_a_live_cluster_needs(monkeypatch):
     assert doctor.try_live().status == "ok"
     monkeypatch.setattr("clusterlab.live.LiveCluster", broken)

@@ -30,7 +30,7 @@ def test_every_bug_applies_to_the_current_text_of_its_protocol():
         assert lines[bug.protocol][bug.line :][: len(bug.correct)] == bug.correct != bug.planted
 
 
-@pytest.mark.skipif(not THOROUGH, reason="model-checks every bug")
+@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_every_bug_is_reachable_and_distinct(protocol):
     assert list(check(protocol, add=False)) == []

@@ -267,6 +267,7 @@ def test_the_same_questions_give_the_same_deck(tmp_path):
         write_deck(tmp_path / "no" / "1.apkg")
 
 
+@pytest.mark.thorough
 def test_what_is_worked_out_is_what_a_simulation_measures():
     table = interview.estimates()
     assert {name.partition(":")[0] for name in table.rows} <= questions().keys()

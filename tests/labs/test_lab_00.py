@@ -13,7 +13,6 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
-from tests.effort import THOROUGH
 from tests.labs.jupyter import (
     browser_page,
     choose,
@@ -148,7 +147,7 @@ def test_a_learner_kills_the_leader_and_compares_what_was_seen_with_the_guess(pa
     run_cell(page, "cluster.stop(); 1")
 
 
-@pytest.mark.skipif(not THOROUGH, reason="takes two minutes, so only `make thorough` runs it")
+@pytest.mark.thorough
 def test_a_picture_is_broken_by_hand_looked_back_at_and_saved(page, tmp_path):
     page.emulate_media(reduced_motion="no-preference")
     walk_through_a_picture(page, tmp_path)

@@ -210,6 +210,7 @@ def test_single_messages_are_held_released_and_dropped_on_their_way(cluster: Liv
 # --- clients ---
 
 
+@pytest.mark.thorough
 def test_clients_share_one_process_and_can_be_struck_alone() -> None:
     def client(name: str, servers: tuple[str, ...]) -> Counter:
         return Counter(name, members=(name, servers[0]))
@@ -450,6 +451,7 @@ def test_a_paused_server_understands_a_client_that_came_meanwhile() -> None:
         until(cluster, lambda: cluster.state("n1")["held"] == (7,))
 
 
+@pytest.mark.thorough
 def test_every_step_of_a_run_with_kills_replays_to_the_same_effects_and_disks() -> None:
     servers = Raft.group(3, election_timeout_ms=(300, 600), heartbeat_ms=60)
     writers = [

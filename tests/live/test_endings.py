@@ -147,6 +147,7 @@ def temporary(program: Program) -> list[Path]:
     return list(Path("/tmp").glob(f"clusterlab-{program.process.pid}-*"))
 
 
+@pytest.mark.thorough
 def test_a_program_that_ends_by_itself_leaves_nothing_and_says_nothing(
     start: Callable[..., Program],
 ) -> None:
