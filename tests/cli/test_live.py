@@ -25,6 +25,7 @@ def broken(*_: object, **__: object) -> None:
     raise OSError("read-only file system")
 
 
+@pytest.mark.thorough
 def test_a_live_run_keeps_every_promise(capsys, tmp_path):
     page = tmp_path / "run.html"
     arguments = ["run", "raft-honest-fsync", "--engine", "live", "--json", "--html", str(page)]

@@ -425,6 +425,7 @@ def test_classes_made_in_a_function_work_live() -> None:
         assert cluster.invoke("n1", Add(1)) == 6
 
 
+@pytest.mark.thorough
 def test_a_paused_server_understands_a_client_that_came_meanwhile() -> None:
     class Parcel(Message):
         holds: Any

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -30,6 +31,12 @@ class Keeper(Node):
         self.kept += tuple(m.items)
         self.send(src, KeepOk(self.kept))
 """
+
+
+def run_in_a_thread(coroutine):
+    """Run a coroutine. After a browser test, Playwright's event loop occupies the main thread."""
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(asyncio.run, coroutine).result()
 
 
 class Wired:
@@ -77,7 +84,7 @@ def test_raft_serves_lin_kv_through_any_node():
         assert (await nodes.ask("n2", "read", key=1))["code"] == 20
         assert (await nodes.ask("n2", "generate"))["code"] == 10
 
-    asyncio.run(scenario())
+    run_in_a_thread(scenario())
 
 
 def test_a_replicated_set_serves_broadcast():
@@ -88,7 +95,7 @@ def test_a_replicated_set_serves_broadcast():
         await asyncio.sleep(0)
         return await nodes.ask("n1", "read")
 
-    assert asyncio.run(scenario()) == {"type": "read_ok", "messages": [4], "in_reply_to": 1}
+    assert run_in_a_thread(scenario()) == {"type": "read_ok", "messages": [4], "in_reply_to": 1}
 
 
 def test_nodes_get_maelstroms_names_and_unsuitable_classes_are_refused():
