@@ -37,7 +37,8 @@ def _globals_of(function: types.FunctionType) -> Iterator[tuple[str, Any]]:
             if isinstance(value, KEPT):
                 yield op.argval, value
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=False):
-        if isinstance(cell.cell_contents, KEPT):
+        # Python 3.14 compiles annotations to a function that refers to the class's namespace.
+        if name != "__classdict__" and isinstance(cell.cell_contents, KEPT):
             yield name, cell.cell_contents
 
 
