@@ -5,7 +5,7 @@ SHELL := /bin/bash
 # Allow bytecode caching. Tests and live clusters start hundreds of processes that import the same modules.
 unexport PYTHONDONTWRITEBYTECODE
 # macOS ships a make that is too old for .SHELLFLAGS, so recipes with a pipe set pipefail themselves.
-.PHONY: help setup lab test notebooks thorough pythons check scripts golden labs stray pictures answers zoo project planted storms experiments theory bench site binder class machines grades kept publishing lock jars clean
+.PHONY: help setup lab test long notebooks thorough pythons check scripts golden labs stray pictures answers zoo project planted storms experiments theory bench site binder class machines grades kept publishing lock jars clean
 
 BIN := .venv/bin
 PY := $(BIN)/python
@@ -30,7 +30,10 @@ lab: $(LAB)  ## open JupyterLab on the first lab
 	@$(BIN)/clusterlab lab
 
 test: setup  ## run the tests (ARGS="-k raft" selects some; ARGS="-m 'not ray'" skips some; ARGS="-n 0 --pdb" debugs a failure)
-	@$(PY) -m pytest -n 3 -m "not notebook" $(ARGS)
+	@$(PY) -m pytest -n 3 -m "not notebook and not long" $(ARGS)
+
+long: setup  ## run the tests that take too long for `make test` (ARGS="-k maelstrom" selects some)
+	@$(PY) -m pytest -n 2 -m long $(ARGS)
 
 notebooks: setup  ## run the solutions of the labs that `make test` leaves out (ARGS="-k 27_storage" selects one)
 	@$(PY) -m pytest -n 2 -m notebook tests/labs/test_notebooks.py $(ARGS)

@@ -17,7 +17,7 @@ from clusterlab.real.install import INSTALLERS, fetch_micromamba
 
 ROOT = Path(__file__).parent.parent
 UV = [sys.executable, "-m", "uv"]
-QUICK = ["-q", "-n", "2", "-m", "not ray and not browser and not slow"]
+QUICK = ["-q", "-n", "2", "-m", "not ray and not browser and not slow and not long"]
 OURS = "{}.{}".format(*sys.version_info)
 
 
