@@ -97,7 +97,7 @@ class Session:
             self._started += 1
             if self._started == self.options.operation_count:
                 self.end_main_phase()
-            await self._workload.step(client)
+            await self._workload.perform(client, *self._workload.choose(client))
 
     async def _probe(self, client: Client) -> None:
         """Repeat the strict check's reads until they succeed, or the node has had time enough."""

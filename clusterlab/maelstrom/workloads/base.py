@@ -66,13 +66,20 @@ class Workload(ABC):
         return None
 
     @abstractmethod
-    async def step(self, client: Client) -> None:
-        """Perform one random operation."""
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick a random operation. Return its type, and its argument as JSON data."""
+
+    @abstractmethod
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Perform an operation that `choose` picked, in this run or in an earlier one.
+
+        A rerun may leave out any operation, so this must not rely on state that `choose` keeps.
+        """
 
     async def finish(self, client: Client) -> None:  # noqa: B027 - optional
         """Perform a client's final operations."""
 
-    async def probe(self, client: Client) -> bool:  # noqa: ARG002 - for subclasses
+    async def probe(self, client: Client) -> bool:
         """Perform extra reads for the strict check. Return False to be called again shortly."""
         return True
 

@@ -1,6 +1,7 @@
 """The `g-counter` and `pn-counter` workloads: the final reads must equal the sum of the adds."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from clusterlab.core.spec import Add, Read
 from clusterlab.histories.convergence import check_final_reads
@@ -23,12 +24,16 @@ class Counter(Workload):
     operations = ("add", "read")
     has_final_phase = True
 
-    async def step(self, client: Client) -> None:
-        """Add or read. As in Maelstrom, `g-counter` skips the adds that would be negative."""
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick an add or a read. As in Maelstrom, `g-counter` skips the negative adds."""
         lowest = 0 if self.options.workload == "g-counter" else -5
         delta = self.random.randrange(lowest, 15)
-        if delta < 5:
-            await client.call("add", delta, {"delta": delta})
+        return ("add", delta) if delta < 5 else ("read", None)
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Add or read."""
+        if f == "add":
+            await client.call(f, value, {"delta": value})
         else:
             await self.finish(client)
 

@@ -50,18 +50,29 @@ class Kafka(Workload):
         self._polled: dict[str, int] = {}
         self._committed: set[str] = set()
 
-    async def step(self, client: Client) -> None:
-        """Send or poll. Occasionally assign other keys, or crash the client."""
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick a send or a poll. Occasionally assign other keys, or crash the client."""
         draw = self.random.random
         if draw() < self.options.client_count / (self.options.rate * CRASH_INTERVAL_S):
-            await self._crash(client)
-        elif draw() < ASSIGN_SHARE:
+            return "crash", None
+        if draw() < ASSIGN_SHARE:
             keys = {str(self._keys.to_read())}
             if draw() < 1 / 3:
                 keys |= {k for k, end in self._sent.items() if self._polled.get(k, -1) < end}
-            await self._assign(client, sorted(keys))
-        elif draw() < 0.5:
-            await self._send(client)
+            return "assign", sorted(keys)
+        if draw() < 0.5:
+            key, message = self._keys.to_write()
+            return "send", [str(key), message]
+        return "poll", None
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Crash the client, assign keys, send or poll."""
+        if f == "crash":
+            await self._crash(client)
+        elif f == "assign":
+            await self._assign(client, value)
+        elif f == "send":
+            await self._send(client, *value)
         else:
             await self._poll(client)
 
@@ -112,10 +123,7 @@ class Kafka(Workload):
 
         return await client.perform("assign", keys, action, is_read=True)
 
-    async def _send(self, client: Client) -> None:
-        number, message = self._keys.to_write()
-        key = str(number)
-
+    async def _send(self, client: Client, key: str, message: int) -> None:
         async def action(_: Op) -> list[Any]:
             request = {"type": "send", "key": key, "msg": message}
             offset = (await client.request(request, {"offset": INTEGER}))["offset"]

@@ -31,8 +31,8 @@ class LinKv(Workload):
         self._keys: dict[int, tuple[int, set[int]]] = {}
         """The current key of each group of clients, and the processes that have used it."""
 
-    async def step(self, client: Client) -> None:
-        """Read, write or compare-and-set the key of the client's group."""
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick a read, write or compare-and-set of the key of the client's group."""
         size = len(self.options.node_ids)
         group, place = divmod(client.number, 2 * size)
         most = max(PROCESSES_PER_KEY, 2 * size)
@@ -41,17 +41,24 @@ class LinKv(Workload):
         key, processes = self._keys[group]
         processes.add(client.process)
         old, new = self.random.randrange(5), self.random.randrange(5)
+        if place < size:
+            return "read", [key, None]
+        return ("write", [key, new]) if self.random.random() < 1 / 3 else ("cas", [key, [old, new]])
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Read, write or compare-and-set."""
+        key, argument = value
 
         async def read(_: Op) -> list[Any]:
             reply = await client.request({"type": "read", "key": key}, {"value": ANY})
             return [key, reply["value"]]
 
-        if place < size:
-            await client.perform("read", [key, None], read, is_read=True)
-        elif self.random.random() < 1 / 3:
-            await client.call("write", [key, new], {"key": key, "value": new})
+        if f == "read":
+            await client.perform(f, value, read, is_read=True)
+        elif f == "write":
+            await client.call(f, value, {"key": key, "value": argument})
         else:
-            await client.call("cas", [key, [old, new]], {"key": key, "from": old, "to": new})
+            await client.call(f, value, {"key": key, "from": argument[0], "to": argument[1]})
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Check linearizability.

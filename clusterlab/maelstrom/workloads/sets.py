@@ -61,13 +61,19 @@ class GrowOnlySet(Workload):
         super().__init__(options, random)
         self._added = 0
 
-    async def step(self, client: Client) -> None:
-        """Add or read, with equal probability."""
-        if self.random.random() < 0.5:
-            element, self._added = self._added, self._added + 1
-            await client.call(self.add_type, element, {self.add_key: element})
-        else:
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick an add or a read, with equal probability."""
+        if self.random.random() >= 0.5:
+            return "read", None
+        self._added += 1
+        return self.add_type, self._added - 1
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Add or read."""
+        if f == "read":
             await self.finish(client)
+        else:
+            await client.call(f, value, {self.add_key: value})
 
     async def finish(self, client: Client) -> None:
         """Read the set."""

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Sequence
+from typing import Any
 
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom.client import Client
@@ -15,14 +16,17 @@ class Echo(Workload):
 
     operations = ("echo",)
 
-    async def step(self, client: Client) -> None:
-        """Send a string."""
-        text = f"Echo test {self.random.randrange(1000)}"
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick a string."""
+        return "echo", f"Echo test {self.random.randrange(1000)}"
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Send the string."""
 
         async def action(_: Op) -> Body:
-            return await client.request({"type": "echo", "echo": text}, {"echo": ANY})
+            return await client.request({"type": f, "echo": value}, {"echo": ANY})
 
-        await client.perform("echo", text, action)
+        await client.perform(f, value, action)
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Compare each reply with its request."""
@@ -42,9 +46,13 @@ class UniqueIds(Workload):
 
     operations = ("generate",)
 
-    async def step(self, client: Client) -> None:
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Return the only operation."""
+        return "generate", None
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
         """Ask for an ID."""
-        await client.call("generate", None, {}, {"id": ANY})
+        await client.call(f, value, {}, {"id": ANY})
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Look for duplicates. Unlike in `check_ids`, null counts as an ID."""

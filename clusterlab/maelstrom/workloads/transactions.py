@@ -43,16 +43,19 @@ class Transactions(Workload):
     async def _run(self, client: Client, txn: list[list[Any]]) -> Op:
         return await client.call("txn", txn, {"txn": txn}, self._shape)
 
-    async def step(self, client: Client) -> None:
-        """Run one transaction."""
-        txn: list[list[Any]] = [
+    def choose(self, client: Client) -> tuple[str, Any]:
+        """Pick a transaction."""
+        return "txn", [
             ["r", self._keys.to_read(), None]
             if self.random.random() < 0.5
             else [self._write, *self._keys.to_write()]
             for _ in range(self.random.randint(1, self.options.max_txn_length))
         ]
-        if (await self._run(client, txn)).is_ok:
-            self._written.update((key, None) for f, key, _ in txn if f != "r")
+
+    async def perform(self, client: Client, f: str, value: Any) -> None:
+        """Run the transaction."""
+        if (await self._run(client, value)).is_ok:
+            self._written.update((key, None) for kind, key, _ in value if kind != "r")
 
     async def probe(self, client: Client) -> bool:
         """Read a sample of the keys that have an acknowledged write. None of them may be empty."""
