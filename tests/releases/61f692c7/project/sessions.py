@@ -1,0 +1,6 @@
+from typing import NamedTuple
+
+
+class Session(NamedTuple):
+    serial: int
+    result: object
