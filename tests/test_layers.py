@@ -47,7 +47,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "fuzz": CHECKERS | ENGINES | {"protocols", "check"},
     "experiments": RUNS,
     "views": CHECKERS | {"check", "_runtime"},
-    "maelstrom": CHECKERS | {"_runtime", "protocols", "views"},
+    "maelstrom": CHECKERS | {"_runtime", "protocols", "fuzz", "views"},
     "exercises": RUNS | {"views", "workspace"},
     "interviews": RUNS | {"views", "workspace", "exercises"},
     "notebook": RUNS | {"views", "workspace", "exercises"},

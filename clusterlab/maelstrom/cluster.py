@@ -32,6 +32,7 @@ from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.maelstrom.explain import Clue, Explainer
 from clusterlab.maelstrom.nodes import Nodes, Setup
 from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.process import Limits, find_command
 from clusterlab.maelstrom.report import Report, check_ops
 from clusterlab.maelstrom.session import Session
@@ -100,7 +101,7 @@ class ProgramCluster(BaseCluster):
         command: The program, or a list of the program and its arguments.
         nodes: The number of nodes, which are named n0, n1 and so on, or a list of names.
         network: The delay, loss and duplication between nodes. The default adds none.
-        seed: Seeds the choice of operations, delays and faults, but not their timing.
+        seed: Seeds the operations, the faults and their schedule, and the network's delays.
         init_timeout: How long a node may take to reply to `init`, in seconds.
         limits: The limits on each node's output.
         logs: A directory for each node's standard error. By default, logs are deleted at the end.
@@ -327,28 +328,31 @@ class ProgramCluster(BaseCluster):
                 )
             check_name(name, Options.__dataclass_fields__, "setting")
         options = Options(workload, nodes=self.servers, **{"time_limit": 3600, **settings})
-        session, future = self._start(options, lambda _: None)
+        session, future = self._start(self._plan_for(options), lambda _: None)
         warn = self._nodes.setup.warn
         future.add_done_callback(lambda _: session.failure and warn(str(session.failure)))
 
-    def _start(self, options: Options, say: Callable[[str], None]) -> tuple[Session, Future[None]]:
+    def _plan_for(self, options: Options) -> Plan:
+        return Plan(self._nodes.setup.command, options, self.seed)
+
+    def _start(self, plan: Plan, say: Callable[[str], None]) -> tuple[Session, Future[None]]:
         if self._session is not None:
             raise ScenarioError(
                 "This cluster has already had a workload, and its checks assume that the nodes "
                 "start empty. Start a new ProgramCluster."
             )
-        session = self._do(Session, self._nodes, options, self._random, say)
-        self._session = (session, self._engine.submit(session.run()))
-        return self._session
-
-    def run_workload(self, options: Options, say: Callable[[str], None]) -> Session:
-        """Run a workload to its end. `run_test` uses this, and then calls `check`."""
-        router = self._nodes.router
+        options, router = plan.options, self._nodes.router
         for event, is_on in (("send", options.log_net_send), ("deliver", options.log_net_recv)):
             if is_on:
                 router.watchers[event] = say
         self._nodes.on_log = say if options.log_stderr else None
-        session, future = self._start(options, say)
+        session = self._do(Session, self._nodes, plan, say)
+        self._session = (session, self._engine.submit(session.run()))
+        return self._session
+
+    def run_workload(self, options: Options, say: Callable[[str], None]) -> Session:
+        """Run a workload to its end. Call `check` afterward to get the verdicts."""
+        session, future = self._start(self._plan_for(options), say)
         self._result(future)
         return session
 
@@ -371,8 +375,16 @@ class ProgramCluster(BaseCluster):
         if session.failure:
             errors = self.trace.of("error", node=session.failure.node)
             self.clues = [Clue(event.seq, event.data["error"]) for event in errors[-1:]]
-            return Report(session.options, ops, Findings(), failure=session.failure)
-        report = check_ops(ops, session.options, session.messages)
+            report = Report(session.options, ops, Findings(), failure=session.failure)
+        else:
+            report = check_ops(
+                ops,
+                session.options,
+                session.messages,
+                session.load,
+                is_partial=session.plan.is_shrunk,
+            )
+        report.traffic, report.load, report.seed = session.traffic, session.load, self.seed
         router = self._nodes.router
         explainer = Explainer(self.trace, router.lines, router.full_at_ms)
         for problem, _ in report.shown_problems():

@@ -214,6 +214,7 @@ class Nodes:
         else:
             member.process.send_signal(signal.SIGSTOP if fault.kind == "pause" else signal.SIGCONT)
             member.health = "paused" if fault.kind == "pause" else "up"
+        self.router.traffic.count_fault(fault.kind)
         seq = self.router.record(name, fault.kind, fault.data())
         if isinstance(fault, Restart):
             self.router.record(name, "start", {}, seq)

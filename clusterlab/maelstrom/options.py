@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
 from clusterlab.core.delays import Exponential
 from clusterlab.core.errors import ScenarioError
@@ -71,8 +71,9 @@ class Options:
 
     def __post_init__(self) -> None:
         for name in ("nodes", "nemesis", "consistency_models"):
-            if isinstance(words := getattr(self, name), str):
-                object.__setattr__(self, name, tuple(re.findall(r"[^,\s]+", words)))
+            words = getattr(self, name)
+            words = re.findall(r"[^,\s]+", words) if isinstance(words, str) else words
+            object.__setattr__(self, name, tuple(words or ()))
         _check_choice("workload", self.workload, WORKLOADS)
         _check_choice("topology", self.topology, TOPOLOGIES)
         _check_choice("latency_dist", self.latency_dist, DISTRIBUTIONS)
@@ -84,10 +85,10 @@ class Options:
                 0 < value < 1e9 or (value == 0 and name not in _POSITIVE)
             ):
                 lowest = "greater than 0" if name in _POSITIVE else "at least 0"
-                raise ScenarioError(f"{_flag(name)} must be {lowest} and below 1e9, not {value}.")
+                raise ScenarioError(f"{flag_of(name)} must be {lowest} and below 1e9, not {value}.")
         for name in ("availability", "loss", "duplicate"):
             if not 0 <= (getattr(self, name) or 0) <= 1:
-                raise ScenarioError(f"{_flag(name)} must be a number from 0 to 1.")
+                raise ScenarioError(f"{flag_of(name)} must be a number from 0 to 1.")
         if self.targets is not None:
             _check_choice("targets", self.targets, tuple(TARGETS))
             if self.workload != "broadcast":
@@ -147,10 +148,25 @@ class Options:
         return Network(delay_ms, self.loss, self.duplicate)
 
 
-def _flag(name: str) -> str:
+def flags_for(options: Options) -> list[str]:
+    """Return the command-line arguments for the settings that don't have their default values."""
+    words = ["-w", options.workload]
+    for field in fields(options)[1:]:
+        value = getattr(options, field.name)
+        if value != field.default:
+            text = ",".join(value) if isinstance(value, tuple) else str(value).removesuffix(".0")
+            text = "total" if (field.name, value) == ("availability", 1) else text
+            words += [flag_of(field.name)] if value is True else [flag_of(field.name), text]
+    return words
+
+
+def flag_of(name: str) -> str:
+    """Return the command-line flag for a setting."""
     return f"--{name.replace('_', '-')}"
 
 
 def _check_choice(name: str, value: str, choices: Sequence[str]) -> None:
     if value not in choices:
-        raise ScenarioError(f"{_flag(name)} can't be {value!r}. Choose from: {', '.join(choices)}.")
+        raise ScenarioError(
+            f"{flag_of(name)} can't be {value!r}. Choose from: {', '.join(choices)}."
+        )

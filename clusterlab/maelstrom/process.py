@@ -17,6 +17,7 @@ import psutil
 
 from clusterlab._runtime.cleanup_process import working_in
 from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.maelstrom.crashes import ErrorFinder
 from clusterlab.maelstrom.wire import printable
 
 MB = 1_000_000
@@ -85,6 +86,7 @@ class Log:
         self._limit_bytes = limit_bytes
         self._size = 0
         self._tail = b""
+        self.errors = ErrorFinder()
 
     def write(self, data: bytes) -> None:
         """Append to the log, unless it is full."""
@@ -92,6 +94,7 @@ class Log:
             self._file.write(data[: self._limit_bytes - self._size])
         self._size += len(data)
         self._tail = (self._tail + data)[-TAIL_BYTES:]
+        self.errors.feed(data)
 
     def tail(self) -> list[str]:
         """Return the last lines."""
@@ -129,6 +132,7 @@ class Process:
         listener: Listener,
     ) -> None:
         self.node, self._folder, self._log = node, folder, log
+        log.errors = ErrorFinder()  # an error before a restart doesn't explain a later failure
         self._limits, self._listener = limits, listener
         self._loop = asyncio.get_running_loop()
         try:
@@ -252,7 +256,10 @@ class Process:
         parts = [f"{self.node} {problem}."]
         if line is not None:
             parts.append(f"  The message: {printable(line) or '(an empty line)'}")
-        if tail := self._log.tail():
+        tail = self._log.tail()
+        if errors := self._log.errors.lines(without=tail):
+            parts += [f"  Earlier in {self.node}'s standard error:", *(f"    {e}" for e in errors)]
+        if tail:
             parts += [f"  The end of {self.node}'s standard error:", *(f"    {t}" for t in tail)]
         else:
             parts.append(f"  {self.node} has written nothing to standard error.")
@@ -282,7 +289,9 @@ class Process:
                 stray.kill()
         self._child.wait()
         with suppress(OSError):  # a full disk must not prevent the cleanup
-            self._read_log()
+            for _ in range(MB // CHUNK_BYTES):  # a pipe may hold more than one chunk
+                if not self._read_log():
+                    break
         self._loop.remove_writer(self._stdin)
         for pipe in self._pipes:
             self._loop.remove_reader(pipe.fileno())

@@ -1,5 +1,6 @@
 """The two verdicts on a test, and its statistics."""
 
+import re
 import textwrap
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -8,10 +9,13 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.texts import read_text
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom.history import Op, read_history
+from clusterlab.maelstrom.measurements import Load, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
+from clusterlab.maelstrom.statistics import WIDTH, is_excused, rows
 from clusterlab.maelstrom.wire import show
 from clusterlab.maelstrom.workloads import create_workload
 from clusterlab.maelstrom.workloads.base import Findings, Problem
@@ -19,9 +23,13 @@ from clusterlab.maelstrom.workloads.base import Findings, Problem
 VALID, INVALID, UNKNOWN, CRASHED = 0, 1, 2, 255
 """Maelstrom's exit codes."""
 KINDS_SHOWN = 3
-WIDTH = 100
+INTERRUPTED = "interrupted"
+"""The type of the entry that ends the history of an interrupted test."""
 
 _WORDS = {True: "valid", False: "INVALID", None: "unknown"}
+_FAULTS = {"start-partition": "partition", "kill": "kill", "pause": "pause"}
+_NEED_RECOVERY = ("lost elements", "not converged", "unseen", "not replicated", "lost commit")
+"""The problems that mean nothing unless the nodes have had time to catch up."""
 
 
 @dataclass
@@ -40,6 +48,13 @@ class Report:
     """For the first problem of each kind, the lines that describe the relevant messages."""
     folder: Path | None = None
     """The directory that contains the test's files."""
+    seed: int | None = None
+    traffic: Traffic | None = field(default=None, repr=False)
+    """The faults that were injected, and counts of the messages."""
+    load: Load | None = field(default=None, repr=False)
+    """The achieved rate, and how late the tester was. A recorded history doesn't have this."""
+    comparison: Sequence[str] = field(default=(), repr=False)
+    """The lines that compare a challenge with its previous run."""
 
     @property
     def valid(self) -> bool | None:
@@ -91,30 +106,6 @@ class Report:
             if value is not None and value >= limit
         ]
 
-    def _statistics(self) -> Iterator[str]:
-        outcomes = Counter(op.outcome for op in self.ops)
-        yield (
-            f"Operations      {len(self.ops):,}: {outcomes['ok']:,} ok, {outcomes['fail']:,} "
-            f"failed, {outcomes['info']:,} unknown"
-        )
-        if self.messages_per_op is not None:
-            total = sum(self.messages.values()) / len(self.ops)
-            yield (
-                f"Messages        {self.messages_per_op:.2f} per operation between servers, "
-                f"{total:.2f} with clients included"
-            )
-        if latency := self.findings.stable_latencies_ms:
-            yield (
-                f"Stable latency  median {latency[0.5]:,} ms, p95 {latency[0.95]:,} ms, "
-                f"p99 {latency[0.99]:,} ms, maximum {latency[1]:,} ms"
-            )
-            options = self.options
-            settings = (options.workload, len(options.node_ids), options.latency, options.rate)
-            if settings == ("broadcast", 25, 100, 100) and not options.nemesis and self.valid:
-                for challenge in TARGETS:
-                    missed = "; ".join(self.missed_targets(challenge))
-                    yield f"Challenge {challenge}    {f'missed: {missed}' if missed else 'met'}"
-
     def _verdicts(self) -> Iterator[str]:
         found = self.findings
 
@@ -130,8 +121,9 @@ class Report:
 
     def __str__(self) -> str:
         if self.failure:
-            return f"{self.failure}\n\nThe test was stopped, because {self.failure.node} failed."
-        lines = [*self._statistics(), ""]
+            stopped = f"The test was stopped, because {self.failure.node} failed."
+            return "\n".join([str(self.failure), "", *rows(self), "", stopped])
+        lines = [*rows(self), "", *self.comparison]
         for problem, times in self.shown_problems():
             repeats = f" ({times:,} times)" if times > 1 else ""
             lines += textwrap.wrap(f"{problem.kind}{repeats}: {problem.sentence}", WIDTH)
@@ -150,11 +142,23 @@ def timed(at_ms: float, text: str) -> str:
     return f"{at_ms / 1000:9.3f} s  {text}"
 
 
-def check_ops(ops: Sequence[Op], options: Options, messages: Mapping[str, int]) -> Report:
-    """Check the clients' operations with the workload's checks and the checks for all workloads."""
+def check_ops(
+    ops: Sequence[Op],
+    options: Options,
+    messages: Mapping[str, int],
+    load: Load | None = None,
+    *,
+    is_partial: bool = False,
+) -> Report:
+    """Check the clients' operations with the workload's checks and the checks for all workloads.
+
+    If `is_partial` is true, the operations are only a part of a test, so it is no problem if all
+    operations of some type have failed.
+    """
     findings = create_workload(options, Random()).check(ops)
-    report = Report(options, [op for op in ops if not op.is_probe], findings, messages)
+    report = Report(options, [op for op in ops if not op.is_probe], findings, messages, load=load)
     findings.problems[:0] = _unavailable(report.ops, options.availability)
+    findings.problems[:0] = () if is_partial else _never_successful(report.ops)
     if not ops:
         findings.strict_unknown = "No operation was performed."
     findings.strict += [
@@ -163,18 +167,26 @@ def check_ops(ops: Sequence[Op], options: Options, messages: Mapping[str, int]) 
         if op.error and op.error[0] == "invalid-reply"
     ]
     if options.targets and (missed := report.missed_targets(options.targets)):
-        sentence = f"Challenge {options.targets} is not met: {'; '.join(missed)}."
-        findings.strict.append(Problem("missed target", sentence))
+        if is_excused(report, options.targets):
+            findings.strict_unknown = "The tester was too overloaded to measure the targets."
+        else:
+            sentence = f"Challenge {options.targets} is not met: {'; '.join(missed)}."
+            findings.strict.append(Problem("missed target", sentence))
     return report
 
 
-def _unavailable(ops: Sequence[Op], availability: float | None) -> Iterator[Problem]:
-    """Every type of operation must succeed at least once, and enough operations must succeed."""
+def _never_successful(ops: Sequence[Op]) -> Iterator[Problem]:
+    """Every type of operation must succeed at least once."""
     failed = [op for op in ops if not op.is_ok]
     for f in sorted({op.f for op in failed} - {op.f for op in ops if op.is_ok} - {"crash"}):
         tries = [op for op in failed if op.f == f]
         sentence = f"No {f} succeeded in {count_of(len(tries), 'attempt')}.{_reason(tries[0])}"
         yield Problem(f"no successful {f}", sentence, (tries[0],))
+
+
+def _unavailable(ops: Sequence[Op], availability: float | None) -> Iterator[Problem]:
+    """Enough operations must succeed."""
+    failed = [op for op in ops if not op.is_ok]
     if availability is not None and failed and 1 - len(failed) / len(ops) < availability:
         sentence = (
             f"{len(failed):,} of {len(ops):,} operations didn't succeed, but --availability "
@@ -206,7 +218,33 @@ def check_history(path: str | Path, workload: str, **settings: object) -> Report
         raise TraceError(f"{path} has {show(min(others))} operations, unlike {workload}. {advice}")
     if not ops:
         raise TraceError(f"{path} has no operations. Choose the history.edn of a finished test.")
+    events = _nemesis_events(path)
     try:
-        return check_ops(ops, options, {})
+        report = check_ops(ops, options, {}, is_partial=INTERRUPTED in events)
     except (TypeError, ValueError, LookupError, AttributeError) as error:
         raise TraceError(f"The values in {path} don't fit {workload} ({error}). {advice}") from None
+    report.traffic = Traffic(
+        faults=Counter({f: events[e] for e, f in _FAULTS.items() if events[e]})
+    )
+    if INTERRUPTED in events:
+        _excuse_unfinished(report.findings)
+    return report
+
+
+def _nemesis_events(path: str | Path) -> Counter[str]:
+    """Count the nemesis's actions by type. Each has two entries, which are on their own lines."""
+    lines = (line for line in read_text(path).splitlines() if ":process :nemesis" in line)
+    entries = Counter(found[1] for line in lines if (found := re.search(r":f :([\w-]+)", line)))
+    return Counter({f: (number + 1) // 2 for f, number in entries.items()})
+
+
+def _excuse_unfinished(findings: Findings) -> None:
+    """Keep only the problems that the rest of an interrupted test couldn't have made up for."""
+    for problems in (findings.problems, findings.strict):
+        problems[:] = [
+            problem
+            for problem in problems
+            if problem.kind not in _NEED_RECOVERY
+            and not any(op.return_index is None for op in problem.ops[-1:])
+        ]
+    findings.unknown = "The test was interrupted. The operations so far show no problem."

@@ -19,10 +19,12 @@ from clusterlab.core.faults import (
     Fault,
     Heal,
     HoldMessage,
+    Link,
     MessageFault,
 )
 from clusterlab.core.network import Flight, Network, Switch
 from clusterlab.core.trace import Trace
+from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.process import MB
 from clusterlab.maelstrom.services import start_services
 from clusterlab.maelstrom.wire import Body, Records, line_of, parse, printable, show
@@ -56,6 +58,10 @@ class Packet:
         return len(self.line) + PACKET_OVERHEAD_BYTES
 
 
+def _is_block(fault: Fault) -> bool:
+    return isinstance(fault, Link) and fault.block
+
+
 class Router:
     """Carries messages, applies network faults and matches replies to clients' requests.
 
@@ -74,6 +80,7 @@ class Router:
         self.clients: set[str] = set()
         self.counts: Counter[str] = Counter()
         """The number of messages that were sent, under the keys `clients` and `servers`."""
+        self.traffic = Traffic()
         self.lines: dict[int, bytes] = {}
         """The text of each recorded message, keyed by the `seq` of its send event."""
         self.full_at_ms: float | None = None
@@ -163,6 +170,9 @@ class Router:
     def _send(self, packet: Packet) -> None:
         has_client = packet.src in self.clients or packet.dest in self.clients
         self.counts["clients" if has_client else "servers"] += 1
+        if not has_client:
+            ends = (packet.dest, packet.src)
+            self.traffic.count(packet.body, next((e for e in ends if e in self._services), None))
         if "send" in self.watchers:
             self.watchers["send"](f"sent {printable(packet.line, 2000)}")
         fate = self._fate(packet, has_client=has_client)
@@ -197,6 +207,7 @@ class Router:
         return [Flight(draw_ms(link.delay_ms, self._random.random), reordered=False)]
 
     def _duplicate(self, packet: Packet, delay_ms: float) -> None:
+        self.traffic.duplicated += 1
         copy = Packet(packet.sender, packet.src, packet.dest, packet.body, packet.line)
         if packet.seq is not None:
             data = {"dst": packet.dest, "msg": packet.record, "delay_ms": delay_ms}
@@ -239,6 +250,7 @@ class Router:
                 self._match(packet, body.get("in_reply_to"))
             elif packet.src not in self._services:
                 reply = self._services[packet.dest].handle(packet.src, body)
+                self.traffic.count_result(body, reply)
                 reply["in_reply_to"] = body.get("msg_id")
                 line = line_of(packet.dest, packet.src, reply)
                 self._send(Packet(packet.dest, packet.dest, packet.src, reply, line))
@@ -260,6 +272,7 @@ class Router:
 
     def drop(self, packet: Packet, why: str) -> None:
         """Record that a packet will never arrive."""
+        self.traffic.dropped += 1
         if packet.seq is not None:
             data = {"src": packet.sender, "msg": packet.record, "why": why}
             self.record(packet.dest, "drop", data, packet.seq)
@@ -271,6 +284,9 @@ class Router:
         if isinstance(fault, MessageFault):
             return self._apply_to_message(fault)
         self.record(fault.about, fault.kind, fault.data())
+        # A ring consists of many blocked links, but it counts as one partition.
+        if not (_is_block(fault) and any(map(_is_block, self._switch.faults[-1:]))):
+            self.traffic.count_fault("partition" if _is_block(fault) else fault.kind)
         self._switch.apply(fault)
         if isinstance(fault, Heal):
             for packet in [p for p in self._in_flight.values() if p.timer is None]:
@@ -286,6 +302,7 @@ class Router:
         if not is_unconditional and isinstance(fault, HoldMessage) == is_held:
             return False
         self.record(None, fault.kind, fault.data())
+        self.traffic.count_fault(fault.kind)
         if isinstance(fault, DuplicateMessage):
             self._duplicate(packet, max(0.0, packet.due_ms - self.now_ms))
         elif isinstance(fault, DropMessage | HoldMessage):

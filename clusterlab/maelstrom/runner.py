@@ -1,18 +1,26 @@
 """Runs a whole test: starts the nodes, runs a workload, checks it and saves the results."""
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom import store as files
 from clusterlab.maelstrom.cluster import Command, ProgramCluster
+from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.process import Limits, ProgramError, find_command
-from clusterlab.maelstrom.report import Report
+from clusterlab.maelstrom.report import INTERRUPTED, Report
+from clusterlab.maelstrom.session import Session
 from clusterlab.maelstrom.workloads import create_workload
 from clusterlab.maelstrom.workloads.base import Findings
+
+Say = Callable[[str], None]
 
 
 def run_test(
@@ -29,43 +37,161 @@ def run_test(
         command: The program, or a list of the program and its arguments.
         options: The workload and its settings.
         store: The directory under which the history, logs and replay are saved.
-        seed: Seeds the choice of operations, delays and faults, but not their timing.
+        seed: Seeds the operations, the faults and their schedule. The default is a random seed.
         say: Called with progress messages, warnings and the report, as soon as they are available.
 
     Raises:
         ScenarioError: The program doesn't exist, or the results can't be written.
     """
-    words = find_command(command)
-    create_workload(options, Random())  # reject invalid settings before anything starts
-    folder = files.create_folder(Path(store), options.workload)
-    say(
-        f"Running {options.workload} on {count_of(len(options.node_ids), 'node')} "
-        f"for {options.time_limit:g} s ..."
-    )
-    try:
-        cluster = ProgramCluster(
-            words,
-            options.node_ids,
-            network=options.network,
-            seed=seed,
-            init_timeout=options.init_timeout,
-            limits=Limits(messages_per_s=options.max_message_rate),
-            logs=folder / "node-logs",
-            warn=say,
-        )
-    except ProgramError as error:
-        report = Report(options, [], Findings(), failure=error, folder=folder)
-        say(f"\n{report}")
-        files.save_results(folder, report)
-        return report
+    return run_plan(new_plan(command, options, seed), Path(store), say)
+
+
+def new_plan(command: Command, options: Options, seed: int | None) -> Plan:
+    """Return the plan for a new test."""
+    seed = Random().randrange(1_000_000) if seed is None else seed
+    return Plan(find_command(command), options, seed)
+
+
+def check_plan(plan: Plan) -> None:
+    """Raise ScenarioError if a plan can't be run, before anything starts."""
+    find_command(plan.command)
+    known = create_workload(plan.options, Random()).operations
+    if others := {str(step.f) for step in plan.steps or () if not step.is_fault} - set(known):
+        raise ScenarioError(f"The plan's operations must be {' or '.join(known)}: {min(others)!r}.")
+
+
+def run_plan(plan: Plan, store: Path, say: Say) -> Report:
+    """Run a plan, and save the results in a new folder. Ctrl-C saves the history so far."""
+    check_plan(plan)
+    options = plan.options
+    folder = files.create_folder(store, options.workload)
+    extent = f"for {options.time_limit:g} s"
+    if plan.steps is not None:
+        extent = f"with {describe_size(plan)}"
+    say(f"Running {options.workload} on {count_of(len(options.node_ids), 'node')} {extent} ...")
+    run = Run(plan)
     # A collection pauses the network, which would show up in the measured latencies.
     with no_garbage_collection():
-        with cluster:
-            session = cluster.run_workload(options, say)
-        files.save_history(folder, session.recorder.ops)
-        report = cluster.check()
+        try:
+            run.execute(folder / "node-logs", say)
+            run.save_history(folder)
+            report = run.check()
+        except KeyboardInterrupt:
+            say(run.save_interrupted(folder))
+            raise
         report.folder = folder
+        if plan.challenge is not None and not report.failure:
+            report.comparison = files.compare_with_previous(folder, plan, report)
         say(f"\n{report}")
-        files.save_results(folder, report)
-        files.save_replay(folder, cluster.trace, cluster.clues)
+        run.save_results(folder, report)
     return report
+
+
+def describe_size(plan: Plan) -> str:
+    """Count a plan's steps, as in `2 operations and 1 fault`."""
+    faults = sum(step.is_fault for step in plan.steps or ())
+    operations = len(plan.steps or ()) - faults
+    return f"{operations:,} operation{'s' * (operations != 1)} and {count_of(faults, 'fault')}"
+
+
+def failures_in(report: Report) -> list[str]:
+    """Name the kinds of problems in a report. The names don't depend on which node had them."""
+    if report.failure:
+        sentence = re.split(r"\.\s| \(", str(report.failure).removeprefix(report.failure.node))[0]
+        return [f"a node {re.sub(r'(?<!code )(?<![0-9])[0-9][0-9,]*', 'N', sentence).strip()}"]
+    problems = (*report.findings.problems, *report.findings.strict)
+    return list(dict.fromkeys(problem.kind for problem in problems))
+
+
+class Run:
+    """One execution of a plan."""
+
+    def __init__(self, plan: Plan) -> None:
+        self.plan = plan
+        self._cluster: ProgramCluster | None = None
+        self._session: Session | None = None
+        self._failure: ProgramError | None = None
+        self._is_stopped = False
+
+    def execute(self, logs: Path, say: Say, on_ready: Callable[[], None] = lambda: None) -> None:
+        """Start the nodes, call `on_ready`, run the workload and stop the nodes.
+
+        Raises:
+            ClusterStopped: Another thread called `stop`.
+        """
+        plan, options = self.plan, self.plan.options
+        try:
+            self._cluster = ProgramCluster(
+                plan.command,
+                options.node_ids,
+                network=options.network,
+                seed=plan.seed,
+                init_timeout=options.init_timeout,
+                limits=Limits(messages_per_s=options.max_message_rate),
+                logs=logs,
+                warn=say,
+            )
+        except ProgramError as error:
+            self._failure = error
+            return
+        finally:
+            on_ready()
+        with self._cluster as cluster:
+            if self._is_stopped:
+                cluster.stop()
+            self._session, future = cluster._start(plan, say)
+            cluster._result(future)
+
+    def stop(self) -> None:
+        """End the run early, from another thread."""
+        self._is_stopped = True
+        if self._cluster is not None:
+            self._cluster.stop()
+
+    def check(self) -> Report:
+        """Check the history."""
+        if self._cluster is not None:
+            return self._cluster.check()
+        report = Report(self.plan.options, [], Findings(), failure=self._failure)
+        report.traffic, report.seed = Traffic(), self.plan.seed
+        return report
+
+    def save_history(self, folder: Path) -> None:
+        """Write the history and the plan, which can be done before the check."""
+        if self._session is not None:
+            files.save_history(folder, self._session.recorder.ops)
+        self._with_steps().save(folder)
+
+    def save_results(self, folder: Path, report: Report) -> None:
+        """Write the report and the replay, and add the failure to the plan."""
+        files.save_results(folder, report, self.plan)
+        failure = next(iter(failures_in(report)), None)
+        replace(self._with_steps(), failure=failure, suspects=self.suspects(report)).save(folder)
+        if self._cluster is not None:
+            files.save_replay(folder, self._cluster.trace, self._cluster.clues)
+
+    def save_interrupted(self, folder: Path) -> str:
+        """Save what has happened so far, and return a message about it."""
+        if self._session is None:
+            return "\nThe test was interrupted before the nodes had started."
+        recorder = self._session.recorder
+        operations = count_of(sum(op.process >= 0 for op in recorder.ops), "operation")
+        if not self._session.is_complete:
+            recorder.end(recorder.begin(-1, INTERRUPTED, None))
+        self.save_history(folder)
+        return (
+            f"\nThe history of the {operations} so far is saved. To check it, run:\n"
+            f"  {files.check_command(folder, self.plan.options)}"
+        )
+
+    def _with_steps(self) -> Plan:
+        steps = self.plan.steps or () if self._session is None else self._session.steps
+        return replace(self.plan.with_steps(steps), failure=None)
+
+    def suspects(self, report: Report) -> Sequence[int]:
+        """Return the positions of the steps that demonstrate the report's first problem."""
+        ops = [op for op in report.ops if op.return_index is None]  # pending at a crash
+        if problems := (*report.findings.problems, *report.findings.strict):
+            ops = list(problems[0].ops)
+        positions = self._session.positions if self._session else {}
+        return sorted({positions[op] for op in ops if op in positions})

@@ -1,39 +1,63 @@
 """One run of a workload against running nodes: the main phase, recovery and the final reads."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from copy import deepcopy
+from itertools import count
 from random import Random
+from typing import Any
 
 from clusterlab.maelstrom.client import Client, Recorder
-from clusterlab.maelstrom.nemesis import disturb, repair_all
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.measurements import Load, Monitor, Traffic
+from clusterlab.maelstrom.nemesis import inject, plan_faults, repair, repair_all
 from clusterlab.maelstrom.nodes import Nodes
-from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.process import ProgramError
+from clusterlab.maelstrom.plan import Plan, Step, moments
+from clusterlab.maelstrom.process import POLL_S, ProgramError
 from clusterlab.maelstrom.workloads import create_workload
 
 CATCH_UP_S = 0.05
-"""How far behind schedule the clients may fall before the missed operations are skipped."""
+"""How far behind schedule the clients may fall before the schedule is moved back."""
+SLACK_S = 0.02
+"""The same for a rerun, in which the time between a fault and an operation must be kept."""
 PROBE_INTERVAL_S = 0.5
 
 
 class Session:
-    """Drives the clients and the nemesis. Create it and run it on the cluster's event loop."""
+    """Drives the clients and the nemesis. Create it and run it on the cluster's event loop.
 
-    def __init__(
-        self, nodes: Nodes, options: Options, random: Random, say: Callable[[str], None]
-    ) -> None:
-        self.options = options
+    The operations, their times and each kind of fault have their own random numbers, so none of
+    them depends on the messages that the nodes send.
+    """
+
+    def __init__(self, nodes: Nodes, plan: Plan, say: Callable[[str], None]) -> None:
+        self.plan = plan
+        self.options = options = plan.options
         self.recorder = Recorder(nodes)
         self.messages: dict[str, int] = {}
+        self.traffic: Traffic = nodes.router.traffic
+        self.load = Load(options.rate if plan.steps is None else 0)
         self.failure: ProgramError | None = None
-        self._nodes, self._random, self._say = nodes, random, say
+        self.is_complete = False
+        self.positions: dict[Op, int] = {}
+        """For each operation of the main phase, the position of its step."""
+        self._nodes, self._say = nodes, say
         self._loop = asyncio.get_running_loop()
-        self._workload = create_workload(options, random)
+        self._workload = create_workload(options, self._random("operations"))
         self._clients = [
             Client(number, nodes, self.recorder, options) for number in range(options.client_count)
         ]
         self._is_over = asyncio.Event()
-        self._next_s, self._started = 0.0, 0
+        self._steps: list[Step] = []
+        self._start_s = self._loop.time()
+
+    def _random(self, purpose: str) -> Random:
+        return Random(f"{self.plan.seed} {purpose}")
+
+    @property
+    def steps(self) -> Sequence[Step]:
+        """The steps that were given, or else those that have been started so far."""
+        return self._steps if self.plan.steps is None else self.plan.steps
 
     def end_main_phase(self) -> None:
         """Stop starting operations and faults."""
@@ -44,60 +68,150 @@ class Session:
         try:
             await self._nodes.guard(self._phases())
         except ProgramError as error:
-            self.failure = error
+            self.failure, self.traffic = error, deepcopy(self.traffic)
+        self.is_complete = True
 
     async def _phases(self) -> None:
         workload, nodes, options = self._workload, self._nodes, self.options
         if (greeting := workload.greeting()) is not None:
             await nodes.greet(greeting)
-        await self._main_phase()
-        if workload.has_final_phase:
-            await repair_all(nodes)
-            self._say(f"Waiting {options.recovery_time:g} s for the nodes to recover ...")
-            await asyncio.sleep(options.recovery_time)
-            for client in self._clients:
-                client.flags = {"final?": True}
-            await asyncio.gather(*map(workload.finish, self._clients))
-        self.messages = dict(nodes.router.counts)
+        monitor = Monitor(self.load)
+        try:
+            await self._main_phase(monitor)
+            if workload.has_final_phase:
+                await repair_all(nodes)
+                self._say(f"Waiting {options.recovery_time:g} s for the nodes to recover ...")
+                await asyncio.sleep(options.recovery_time)
+                for client in self._clients:
+                    client.flags = {"final?": True}
+                await asyncio.gather(*map(workload.finish, self._clients))
+        finally:
+            monitor.stop()
+        self.messages, self.traffic = dict(nodes.router.counts), deepcopy(self.traffic)
         if workload.has_probes:
             await repair_all(nodes)
             await asyncio.gather(*map(self._probe, self._clients[: len(nodes.names)]))
+        if self.plan.steps is not None:
+            await asyncio.sleep(POLL_S)  # to notice a crash that the last step caused
 
-    async def _main_phase(self) -> None:
+    async def _main_phase(self, monitor: Monitor) -> None:
+        self._start_s = self._loop.time()
+        try:
+            async with asyncio.TaskGroup() as group:
+                try:
+                    if self.plan.steps is None:
+                        await self._generate(group)
+                    else:
+                        await self._repeat(self.plan.steps, group)
+                finally:
+                    monitor.end_requests()
+        except ExceptionGroup as errors:
+            raise errors.exceptions[0] from None
+
+    @property
+    def _now_s(self) -> float:
+        return round(self._loop.time() - self._start_s, 6)
+
+    async def _perform(self, position: int, client: Client, f: str, value: Any) -> None:
+        first = len(self.recorder.ops)
+        self.load.operations += 1
+        try:
+            await self._workload.perform(client, f, value)
+        finally:
+            self.positions.update(dict.fromkeys(self.recorder.ops[first : first + 1], position))
+
+    # --- a new test ---
+
+    async def _generate(self, group: asyncio.TaskGroup) -> None:
         options = self.options
         timer = self._loop.call_later(options.time_limit, self.end_main_phase)
-        self._next_s = self._loop.time()
-        faults = [
-            asyncio.create_task(
-                disturb(fault, options.nemesis_interval, self._nodes, self.recorder, self._random)
-            )
-            for fault in dict.fromkeys(options.nemesis)
-        ]
-        over = asyncio.create_task(self._is_over.wait())
-        workers = [asyncio.create_task(self._work(c, over)) for c in self._clients if options.rate]
+        tasks = [group.create_task(self._disturb(f)) for f in dict.fromkeys(options.nemesis)]
+        tasks += [group.create_task(self._dispatch(group))] if options.rate else []
         try:
-            await asyncio.gather(over, *workers)
+            await self._is_over.wait()
         finally:
             timer.cancel()
-            for task in (over, *workers, *faults):
+            for task in tasks:
                 task.cancel()
-        for result in await asyncio.gather(*faults, return_exceptions=True):
-            if isinstance(result, Exception):
-                raise result
 
-    async def _work(self, client: Client, over: asyncio.Task[object]) -> None:
-        """Perform operations at random intervals, which all clients take turns to use."""
-        while True:
-            now = self._loop.time()
-            due = max(self._next_s, now - CATCH_UP_S)
-            self._next_s = due + self._random.uniform(0, 2 / self.options.rate)
-            await asyncio.wait([over], timeout=max(0, due - now))
-            if self._is_over.is_set():
-                return
-            self._started += 1
-            if self._started == self.options.operation_count:
+    def _begin(self, client: int | None, f: str, value: Any) -> int:
+        now_s = self._now_s
+        self._steps.append(Step(now_s, now_s, client, f, value))
+        return len(self._steps) - 1
+
+    def _end(self, position: int) -> None:
+        self._steps[position] = self._steps[position]._replace(end_s=self._now_s)
+
+    async def _disturb(self, f: str) -> None:
+        """Alternately inject and repair one kind of fault."""
+        nodes, recorder, last_s = self._nodes, self.recorder, 0.0
+        for step in plan_faults(f, self.options.nemesis_interval, nodes.names, self._random(f)):
+            if step.start_s > last_s:
+                await asyncio.sleep(step.start_s - last_s)
+            await inject(step, nodes, recorder)
+            position, last_s = self._begin(None, f, step.value), step.end_s
+            try:
+                await asyncio.sleep(step.end_s - step.start_s)
+            finally:
+                self._end(position)
+                if f == "partition":  # `repair_all` deals with the other faults at the end
+                    repair(step, nodes, recorder)
+            if f != "partition":
+                repair(step, nodes, recorder)
+
+    async def _dispatch(self, group: asyncio.TaskGroup) -> None:
+        """Start operations at random intervals. Clients take turns, and busy ones are skipped."""
+        options, clients, random = self.options, self._clients, self._random("times")
+        free = asyncio.Semaphore(len(clients))
+        busy: set[int] = set()
+
+        async def work(client: Client) -> None:
+            f, value = self._workload.choose(client)
+            position = self._begin(client.number, f, value)
+            try:
+                await self._perform(position, client, f, value)
+            finally:
+                self._end(position)
+                busy.remove(client.number)
+                free.release()
+
+        due_s, number = 0.0, -1
+        for started in count(1):
+            await asyncio.sleep(due_s - self._now_s)
+            before_s = self._now_s
+            try:
+                await free.acquire()
+            finally:
+                self.load.waiting_s += self._now_s - before_s
+            while (number := (number + 1) % len(clients)) in busy:
+                pass
+            busy.add(number)
+            group.create_task(work(clients[number]))
+            if started == options.operation_count:
                 self.end_main_phase()
-            await self._workload.perform(client, *self._workload.choose(client))
+                return
+            due_s = max(due_s, self._now_s - CATCH_UP_S) + random.uniform(0, 2 / options.rate)
+
+    # --- a rerun ---
+
+    async def _repeat(self, steps: Sequence[Step], group: asyncio.TaskGroup) -> None:
+        """Run steps at their times. A step also waits for every operation that ended before it."""
+        tasks: dict[int, asyncio.Task[None]] = {}
+        delay_s = 0.0
+        for at_s, position, is_end in moments(steps):
+            step = steps[position]
+            if step.client is not None and is_end:
+                await asyncio.wait([tasks.pop(position)])
+            else:
+                await asyncio.sleep(at_s + delay_s - self._now_s)
+            if step.client is None and is_end:
+                repair(step, self._nodes, self.recorder)
+            elif step.client is None:
+                await inject(step, self._nodes, self.recorder)
+            elif not is_end:
+                work = self._perform(position, self._clients[step.client], step.f, step.value)
+                tasks[position] = group.create_task(work)
+            delay_s = max(delay_s, self._now_s - at_s - SLACK_S)
 
     async def _probe(self, client: Client) -> None:
         """Repeat the strict check's reads until they succeed, or the node has had time enough."""

@@ -1,5 +1,6 @@
 """The files of a test, in Maelstrom's layout: `store/WORKLOAD/TIME/`."""
 
+import shlex
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -8,13 +9,21 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from clusterlab.core.texts import save_text, writing
+from clusterlab.core.errors import TraceError
+from clusterlab.core.texts import read_text, save_text, writing
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.histories.recorded.edn import Keyword
+from clusterlab.histories.recorded.edn import Keyword, read_edn
+from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.explain import Clue, excerpt
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
+from clusterlab.maelstrom.measurements import Load, Traffic
+from clusterlab.maelstrom.options import Options, flags_for
+from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.report import Report
+from clusterlab.maelstrom.statistics import comparison, latencies_ms, metrics
 from clusterlab.views import save_html
+
+_VERDICTS = {True: "passed", False: "failed"}
 
 
 def create_folder(store: Path, workload: str) -> Path:
@@ -35,11 +44,47 @@ def create_folder(store: Path, workload: str) -> Path:
     return folder
 
 
-def save_results(folder: Path, report: Report) -> None:
+def save_results(folder: Path, report: Report, plan: Plan) -> None:
     """Write `report.txt` and `results.edn`."""
     save_text("the report", folder / "report.txt", [f"{report}\n"])
-    entries = [f":{key} {to_edn(value)}" for key, value in _results(report).items()]
+    entries = [f":{key} {to_edn(value)}" for key, value in _results(report, plan).items()]
     save_text("the results", folder / "results.edn", ["{", ",\n ".join(entries), "}\n"])
+
+
+def compare_with_previous(folder: Path, plan: Plan, report: Report) -> list[str]:
+    """Compare a challenge with its latest earlier run that had the same settings and finished."""
+    names = (plan.challenge, BASELINES.get(plan.challenge or "", plan.challenge))
+    earlier = (one for one in folder.parent.iterdir() if one != folder and not one.is_symlink())
+    for other in sorted(earlier, reverse=True):
+        # The folder may be from Maelstrom, from an earlier version or from an unfinished test.
+        with suppress(OSError, ValueError, TypeError, LookupError, TraceError):
+            (results,) = read_edn(read_text(other / "results.edn"), str(other))
+            test = results["test"]
+            if test["challenge"] in names and _same_settings(test["flags"], plan.options):
+                before = {name: float(value) for name, value in dict(results["metrics"]).items()}
+                notes = [other.name, _VERDICTS.get(results["strict"]["valid?"], "no verdict")]
+                notes += ["overloaded"] if results["tester"]["overloaded?"] else []
+                title = f"Compared with the previous run of {test['challenge']}"
+                return [f"{title} ({', '.join(notes)}):", *comparison(before, metrics(report)), ""]
+    return []
+
+
+def _same_settings(flags: Sequence[str], options: Options) -> bool:
+    quiet = [
+        [w for w in words if not w.startswith("--log-")] for words in (flags, flags_for(options))
+    ]
+    return quiet[0] == quiet[1]
+
+
+def check_command(folder: Path, options: Options) -> str:
+    """Return the command that checks a test's history again."""
+    needed = Options(
+        options.workload,
+        availability=options.availability,
+        consistency_models=options.consistency_models,
+    )
+    words = ["clusterlab", "maelstrom", "check", *flags_for(needed), str(folder / "history.edn")]
+    return shlex.join(words)
 
 
 def save_history(folder: Path, ops: Sequence[Op]) -> None:
@@ -58,7 +103,7 @@ def save_replay(folder: Path, trace: Trace, clues: Sequence[Clue]) -> None:
     save_html(short, folder / "replay.html", chapters=chapters or None)
 
 
-def _results(report: Report) -> dict[str, Any]:
+def _results(report: Report, plan: Plan) -> dict[str, Any]:
     """Return the most commonly used keys of Maelstrom's results, and the strict verdict."""
 
     def verdict(valid: bool | None) -> Any:
@@ -74,8 +119,25 @@ def _results(report: Report) -> dict[str, Any]:
     if findings.stable_latencies_ms:
         workload["stable-latencies"] = findings.stable_latencies_ms
     strict = {"valid?": verdict(report.strictly_valid)}
+    measured, load = report.traffic or Traffic(), report.load or Load()
+    injected = {"dropped-count": measured.dropped, "duplicated-count": measured.duplicated}
+    tester = {"overloaded?": load.is_overloaded, "max-delay-ms": round(1000 * load.worst_s)}
+    latencies = {quantile: round(ms, 3) for quantile, ms in latencies_ms(report.ops).items()}
     return {
-        "stats": keywords({"count": len(report.ops), **counts}),
+        "test": keywords(
+            {
+                "command": plan.command,
+                "flags": flags_for(plan.options),
+                "seed": plan.seed,
+                "challenge": plan.challenge,
+            }
+        ),
+        "stats": keywords({"count": len(report.ops), **counts, "latencies": latencies}),
+        "faults": keywords({**measured.faults, **injected}),
+        "tester": keywords({"rate": round(load.rate, 2), **tester}),
+        "cas": keywords({"count": measured.cas, "fail-count": measured.failed_cas}),
+        "message-types": dict(measured.types.most_common()),
+        "metrics": None if report.failure else metrics(report),
         "availability": keywords({"ok-fraction": outcomes["ok"] / max(1, len(report.ops))}),
         "net": keywords({"all": traffic(sum(report.messages.values())), **net}),
         "workload": keywords(workload),

@@ -7,7 +7,7 @@ import pytest
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network, Switch
 from clusterlab.maelstrom import Options
-from clusterlab.maelstrom.nemesis import partition
+from clusterlab.maelstrom.nemesis import partition, split
 from clusterlab.maelstrom.services import start_services
 from clusterlab.maelstrom.wire import MAX_CLASSES, Records, parse, reply_problem
 from clusterlab.maelstrom.workloads.base import INTEGER, Keys
@@ -115,7 +115,7 @@ def test_topologies(topology, expected):
 @pytest.mark.parametrize("size", [4, 5, 6, 7, 25])
 def test_in_a_ring_every_node_reaches_a_different_majority(size):
     nodes, switch = [f"n{i}" for i in range(size)], Switch(Network())
-    for fault in partition("majorities-ring", nodes):
+    for fault in partition(split("majorities-ring", nodes)):
         switch.apply(fault)
     reached = {frozenset(b for b in nodes if not switch.cut(a, b)) for a in nodes}
     assert len(reached) == size

@@ -1,0 +1,313 @@
+"""Shrinks a failed test, by rerunning it with parts removed for as long as the failure recurs.
+
+Programs have their own clocks and threads, so a rerun is not deterministic, and it takes real time.
+Therefore a smaller plan is accepted only if it fails twice in three runs, and the search starts
+with the operations that the checker has blamed. It also shortens the wait before the final reads.
+That can make a slow but correct node fail, so the result is confirmed with the original wait.
+"""
+
+import shutil
+import threading
+import time
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
+from random import Random
+from tempfile import TemporaryDirectory
+from typing import TypeVar
+
+from clusterlab._runtime.waiting import Line
+from clusterlab.core.errors import ScenarioError
+from clusterlab.fuzz.shrink import shrink
+from clusterlab.histories.verdict import count_of
+from clusterlab.maelstrom import simplify
+from clusterlab.maelstrom import store as files
+from clusterlab.maelstrom.plan import Plan, Step
+from clusterlab.maelstrom.report import Report, timed
+from clusterlab.maelstrom.runner import Run, Say, check_plan, describe_size, failures_in
+from clusterlab.maelstrom.workloads import create_workload
+
+T = TypeVar("T")
+
+CONFIRMATIONS, RELIABLE = 10, 3
+"""How often the result is rerun, and how many of those runs must fail to end the search."""
+MAX_PROCESSES, MAX_STEPS = 30, 1_000
+"""The limits on the total size of the runs that happen at the same time."""
+SHORT_RECOVERY_S = (0.3, 2.5)
+GUESS_ROUNDS = 3
+STEPS_SHOWN = 20
+
+_SAME_FAILURE = ({"lost elements", "not converged"},)
+"""Problems that differ only in which node happened to be read last."""
+
+
+@dataclass
+class Failure:
+    """A run that failed in the same way as the original test."""
+
+    run: Run
+    report: Report
+    logs: Path
+
+
+@dataclass
+class Case:
+    """A plan, and the results of rerunning it."""
+
+    plan: Plan
+    runs: int = 0
+    failures: list[Failure] = field(default_factory=list)
+
+
+class _OutOfTimeError(Exception):
+    """The search has reached its time limit."""
+
+
+def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | None:
+    """Shrink a failed test, and save the smallest failing run in a new folder.
+
+    Ctrl-C ends the search early. The smallest plan so far is still confirmed and saved.
+
+    Returns:
+        The report of that run, or None if the failure didn't recur.
+
+    Raises:
+        ScenarioError: The test didn't fail, or its failure can't be shrunk.
+    """
+    if reason := obstacle(plan):
+        raise ScenarioError(reason)
+    check_plan(plan)
+    say(f"Shrinking {_summary(plan)} for up to {limit_s:g} s. The failure is: {plan.failure}.")
+    start_s = time.monotonic()
+    with TemporaryDirectory(prefix="clusterlab-shrink-") as scratch:
+        search = Search(plan, Path(scratch), say, start_s + limit_s)
+        case = search.run()
+        effort = f"{count_of(search.runs, 'rerun')} in {time.monotonic() - start_s:.0f} s"
+        if case is None:
+            say(
+                f"\nThe failure didn't recur reliably in {effort}. If you haven't changed the "
+                "program since the test, the failure depends on rare timing. Try a higher "
+                "--time-limit, or a test with more --latency or --concurrency."
+            )
+            return None
+        failure, folder = case.failures[0], files.create_folder(store, plan.options.workload)
+        failure.report.folder = folder
+        shutil.move(failure.logs, folder / "node-logs")
+    failure.run.save_history(folder)
+    failure.run.save_results(folder, failure.report)
+    say(
+        f"\n{failure.report}\n\nThe smallest failing case after {effort} has {_summary(case.plan)}:"
+    )
+    steps, nodes = case.plan.steps or (), case.plan.options.node_ids
+    for step in steps[:STEPS_SHOWN]:
+        say(timed(1000 * step.start_s, step.describe(nodes)))
+    if len(steps) > STEPS_SHOWN:
+        say(f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json.")
+    say(f"It failed in {len(case.failures)} of {count_of(case.runs, 'run')}.")
+    if search.is_cut_short:
+        say("The search was cut short, so shrinking this case again may make it smaller.")
+    return failure.report
+
+
+def obstacle(plan: Plan) -> str | None:
+    """Explain why a test can't be shrunk, or return None if it can."""
+    if plan.failure is None:
+        return "This test found no problem, so there is nothing to shrink."
+    if not plan.steps:
+        return "The node failed before the first operation, so there is nothing to shrink."
+    is_share = plan.failure == "unavailable" and plan.options.availability != 1
+    if is_share or plan.failure.startswith(("missed target", "no successful")):
+        return f'"{plan.failure}" is a statement about the whole test, so it can\'t be shrunk.'
+    return None
+
+
+def _summary(plan: Plan) -> str:
+    return f"{describe_size(plan)} on {count_of(len(plan.options.node_ids), 'node')}"
+
+
+class Search:
+    """The search for a small plan that fails in the same way as the original."""
+
+    def __init__(self, plan: Plan, scratch: Path, say: Say, deadline_s: float) -> None:
+        self._original = self._best = simplify.as_case(plan)
+        self._scratch, self._say, self._line = scratch, say, Line()
+        self._kinds = next((k for k in _SAME_FAILURE if plan.failure in k), {plan.failure})
+        workload = create_workload(plan.options, Random())
+        has_wait = workload.has_final_phase or workload.has_probes
+        self._full_wait_s = plan.options.recovery_time
+        waits_s = [s + 5 * plan.options.latency / 1000 for s in SHORT_RECOVERY_S if has_wait]
+        self._waits_s = [*(s for s in waits_s if s < self._full_wait_s), self._full_wait_s]
+        self._wait_s = self._waits_s[0]
+        # Leave time for the confirmation.
+        reserved_s = min(self._full_wait_s * has_wait + 5, (deadline_s - time.monotonic()) / 2)
+        self._deadline_s, self._end_s = deadline_s - reserved_s, deadline_s
+        self._passed: list[Plan] = []
+        self._found: list[str] = []
+        """The kinds of problems in the latest run of the best plan."""
+        self.runs = 0
+        self.is_cut_short = False
+
+    def run(self) -> Case | None:
+        """Return the smallest confirmed case, or None if the failure didn't recur."""
+        found = None
+        for wait_s in self._waits_s:
+            self._wait_s, self._best, self._passed = wait_s, self._original, []
+            try:
+                self._guess()
+                while self._best is not self._original and self._improve():
+                    pass
+                self._restore_kind()
+            except (_OutOfTimeError, KeyboardInterrupt):
+                self.is_cut_short = True
+            if self._best is self._original:
+                break
+            self._tell("Checking how often this case fails ...")
+            case = self._confirm(self._best)
+            if len(case.failures) > len(found.failures if found else ()):
+                found = case
+            if self.is_cut_short or len(case.failures) >= min(RELIABLE, case.runs):
+                break
+            if wait_s < self._full_wait_s:
+                self._tell("It rarely does if the nodes have time to recover. Starting over ...")
+        self._line.clear()
+        return found
+
+    def _tell(self, text: str) -> None:
+        self._line.clear()
+        self._say(text)
+
+    # --- the passes ---
+
+    def _guess(self) -> None:
+        """Find any rerun that fails, starting with the quickest."""
+        parts = list(simplify.likely_parts(self._original))
+        for _ in range(GUESS_ROUNDS):
+            self._passed.clear()
+            if any(self._take(retime(part)) for retime in simplify.TIMINGS for part in parts):
+                return
+
+    def _improve(self) -> bool:
+        """Apply each pass once, and return whether any of them succeeded."""
+        before = self._best
+        self._speed_up()
+        self._remove(is_fault=True)
+        self._remove(is_fault=False)
+        self._speed_up()
+        for alternatives in (simplify.plainer_faults, simplify.plainer_networks):
+            while any(map(self._take, alternatives(self._best))):
+                pass
+        plan = self._best
+        self._minimize(plan.options.node_ids, partial(simplify.on_nodes, plan))
+        return self._best is not before
+
+    def _restore_kind(self) -> None:
+        """Prefer an order of the nodes in which exactly the original problem is reported."""
+        plan, kinds, nodes = self._best, self._kinds, self._best.options.node_ids
+        if plan is self._original or plan.failure in self._found or len(nodes) > 3:
+            return
+        self._kinds = {plan.failure}
+        try:
+            orders = (nodes[shift:] + nodes[:shift] for shift in range(1, len(nodes)))
+            any(self._take(simplify.on_nodes(plan, order) or plan) for order in orders)
+        finally:
+            self._kinds = kinds
+
+    def _speed_up(self) -> None:
+        plan = self._best
+        quicker = (retime(plan) for retime in simplify.TIMINGS)
+        limit_s = 0.8 * simplify.duration_s(plan) - 0.05
+        any(self._take(one) for one in quicker if simplify.duration_s(one) < limit_s)
+
+    def _remove(self, *, is_fault: bool) -> None:
+        plan = self._best
+        steps = plan.steps or ()
+        fixed = [step for step in steps if step.is_fault != is_fault]
+
+        def with_only(part: Sequence[Step]) -> Plan:
+            return simplify.trimmed(plan.with_steps([*fixed, *part]), like=plan)
+
+        self._minimize([step for step in steps if step.is_fault == is_fault], with_only)
+
+    def _minimize(self, items: Sequence[T], build: Callable[[list[T]], Plan | None]) -> None:
+        """Remove as many items as possible by delta debugging."""
+        fewest = len(items)
+
+        def fails(part: list[T]) -> bool:
+            nonlocal fewest
+            if len(part) >= fewest:  # `shrink` checks its input and its result
+                return True
+            try:
+                plan = build(part)
+                if plan is None or not self._take(plan):
+                    return False
+            except KeyboardInterrupt as error:  # `shrink` would swallow it
+                raise _OutOfTimeError from error
+            fewest = len(part)
+            return True
+
+        shrink(items, fails)
+
+    # --- reruns ---
+
+    def _take(self, plan: Plan) -> bool:
+        """Adopt a plan if it fails in the first run, and in one of two more."""
+        if plan in self._passed:
+            return False
+        quick = replace(plan, options=replace(plan.options, recovery_time=self._wait_s))
+        for copies in (1, 2):
+            case = self._rerun(quick, min(copies, _copies(plan)), self._deadline_s)
+            if not case.failures and copies > case.runs:
+                case = self._rerun(quick, 1, self._deadline_s)
+            if not case.failures:
+                self._passed.append(plan)
+                return False
+        if self._best is self._original or _summary(plan) != _summary(self._best):
+            self._tell(f"  It still fails with {_summary(plan)}.")
+        self._best, self._found = plan, failures_in(case.failures[0].report)
+        return True
+
+    def _confirm(self, plan: Plan) -> Case:
+        total = Case(plan)
+        with suppress(_OutOfTimeError):
+            while total.runs < CONFIRMATIONS:
+                copies = min(_copies(plan), CONFIRMATIONS - total.runs)
+                case = self._rerun(plan, copies, self._end_s if total.runs else None)
+                total.runs += case.runs
+                total.failures += case.failures
+        return total
+
+    def _rerun(self, plan: Plan, copies: int, deadline_s: float | None) -> Case:
+        """Run copies of a plan at the same time. They start one by one, to spread the load."""
+        if deadline_s is not None and time.monotonic() > deadline_s:
+            raise _OutOfTimeError
+        self._line.say(f"Rerun {self.runs + 1}: {_summary(plan)}")
+        runs, starting = [Run(plan) for _ in range(copies)], threading.Lock()
+
+        def execute(run: Run, logs: Path) -> Failure | None:
+            starting.acquire()
+            run.execute(logs, lambda _: None, starting.release)
+            report = run.check()
+            return Failure(run, report, logs) if self._kinds & set(failures_in(report)) else None
+
+        with ThreadPoolExecutor(copies) as pool:
+            try:
+                futures = [
+                    pool.submit(execute, run, self._scratch / str(number))
+                    for number, run in enumerate(runs, self.runs)
+                ]
+                self.runs += copies
+                if wait(futures, deadline_s and deadline_s - time.monotonic()).not_done:
+                    raise _OutOfTimeError
+            finally:
+                for run in runs:
+                    run.stop()
+        return Case(plan, copies, [one for future in futures if (one := future.result())])
+
+
+def _copies(plan: Plan) -> int:
+    """Return how many runs of a plan can happen at once without disturbing each other."""
+    sizes = (MAX_PROCESSES // len(plan.options.node_ids), MAX_STEPS // (len(plan.steps or ()) + 1))
+    return max(1, min(sizes))
