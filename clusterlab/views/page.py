@@ -162,8 +162,12 @@ def recorded(
     return shown if finding is None else {**shown, "finding": finding.data()}
 
 
-def page(data: dict[str, Any], title: str, still: str) -> str:
-    """Return an HTML page that replays `data`, or shows `still` if scripts are disabled."""
+def page(data: dict[str, Any], title: str, still: str, paragraphs: Sequence[str] = ()) -> str:
+    """Return an HTML page that replays `data`, or shows `still` if scripts are disabled.
+
+    The `paragraphs` are plain text, and appear below the title.
+    """
+    introduction = "".join(f"<p>{escape(text)}</p>" for text in paragraphs)
     # Escape "<", so that the data can't close the script element or open a comment.
     inside = json.dumps(data, ensure_ascii=False).replace("<", "\\u003c")
     policy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'"
@@ -179,12 +183,13 @@ def page(data: dict[str, Any], title: str, still: str) -> str:
 body {{ max-width: 960px; margin: 32px auto; padding: 0 16px; background: Canvas;
   color: CanvasText; font: 15px/1.5 {FONT}; }}
 h1 {{ margin: 0 0 16px; font-size: 20px; font-weight: 600; }}
+main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
 {style()}
 </style>
 </head>
 <body>
 <main>
-<h1>{escape(title)}</h1>
+<h1>{escape(title)}</h1>{introduction}
 <div id="clusterlab"></div>
 <noscript>{still}</noscript>
 </main>
@@ -204,13 +209,15 @@ def played(
     layout: LayoutName = AUTO,
     *,
     chapters: Sequence[Chapter] | None = None,
+    paragraphs: Sequence[str] = (),
 ) -> str:
-    """Return an HTML page that replays a trace."""
+    """Return an HTML page that replays a trace, below a title and some paragraphs of text."""
     state = State.of(trace)
     drawings = Drawings(trace)
     data = recorded(trace, finding=finding, layout=layout, drawings=drawings, chapters=chapters)
     data["values"] = Values(trace).saved(data["left_out"])
-    return page(data, title or sentence(state), picture(state, layout, trace, drawings))
+    still = picture(state, layout, trace, drawings)
+    return page(data, title or sentence(state), still, paragraphs)
 
 
 def save(

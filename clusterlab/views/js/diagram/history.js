@@ -4,6 +4,7 @@ import { epochWord, healthOf, Model } from "../run/model.js";
 import { cutWords, FAULTS, markWords } from "../run/words.js";
 
 const PAST_LIMIT = 120000; // the most messages kept for a live run; fewer marks and spans are kept
+const SAMPLES = 25; // how many parts of a run `timeFor` looks at
 const LATE = 4; // messages that take this many times as long as usual are marked as late
 
 export class History {
@@ -35,6 +36,18 @@ export class History {
 
   get names() {
     return [...this.model.servers, ...this.model.clients];
+  }
+
+  // Return the median time that it takes the nodes to send this many messages.
+  timeFor(count) {
+    const { messages } = this;
+    const starts = messages.length - count;
+    if (starts <= 0) return messages.length ? messages.at(-1).t0 - messages[0].t0 : 0;
+    const times = Array.from({ length: SAMPLES }, (_, i) => {
+      const first = Math.floor((i * starts) / SAMPLES);
+      return messages[first + count].t0 - messages[first].t0;
+    });
+    return times.sort((a, b) => a - b)[SAMPLES >> 1];
   }
 
   add(r) {

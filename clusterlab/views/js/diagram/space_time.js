@@ -11,6 +11,9 @@ import { SpaceTimeDrawing } from "./space_time_drawing.js";
 import { Tiles } from "./tiles.js";
 
 const SHORTEST_MS = 10; // the shortest time range that the diagram shows by default
+const NARROWEST_MS = 0.001; // the shortest time range at any zoom; far below it, rounding errors exceed a pixel
+const DELAYS_SHOWN = 45; // the default time range, in typical message delays
+const MESSAGES_SHOWN = 100; // the default time range, in messages, if they have no delay
 const WINDOW_REAL_MS = 9000;
 const QUIET = 0.3; // the fraction of the window that may be empty after the last event
 const AHEAD = 0.3; // the fraction of the window that lies after the cursor, in a recording
@@ -158,7 +161,7 @@ export class SpaceTime {
 
   // Show a time range. `leave` returns to the previous one.
   show(from = this.timeline.from, to = this.player.clock.to) {
-    const span = Math.max(to - from, this.base / 512, 1e-6);
+    const span = Math.max(to - from, this.base / 512, NARROWEST_MS);
     this.windows.push({ zoom: this.zoom, edge: this.edge });
     if (this.windows.length > 20) this.windows.shift();
     this.zoom = this.base / span;
@@ -186,8 +189,10 @@ export class SpaceTime {
 
   // Choose the time range: a few seconds of real time, adjusted so that messages have a visible slope and stay on
   // screen long enough. A short recording is shown in full.
-  spanFor(typical, live, rate) {
-    const slant = typical * 45;
+  spanFor(history, live, rate) {
+    const { hasDelays, typicalMs } = history.model;
+    const busyMs = hasDelays ? 0 : history.timeFor(MESSAGES_SHOWN);
+    const slant = busyMs > 0 ? Math.max(SHORTEST_MS, busyMs) : typicalMs * DELAYS_SHOWN;
     const real = rate * WINDOW_REAL_MS;
     const base = live
       ? rate > 0
@@ -195,7 +200,7 @@ export class SpaceTime {
         : slant
       : Math.min(slant, Math.max(1.04 * (this.player.clock.to - this.timeline.from), SHORTEST_MS));
     if (!this.base || Math.abs(Math.log(base / this.base)) > 0.5) this.base = base;
-    return this.base / this.zoom;
+    return Math.max(NARROWEST_MS, this.base / this.zoom);
   }
 
   // Return the right edge while following the cursor. The present is at the edge, whereas an earlier time has some room
@@ -221,7 +226,7 @@ export class SpaceTime {
     this.now = cursor;
     this.live = live;
     this.inner = Math.max(50, width - GUTTER - RIGHT);
-    this.span = this.spanFor(history.model.typicalMs, shown.running, live ? shown.rate : 0);
+    this.span = this.spanFor(history, shown.running, live ? shown.rate : 0);
     const scale = this.inner / this.span; // px per ms
     this.right = Math.round((this.edge ?? this.edgeFor(cursor, live, still, history.model.now)) * scale) / scale; // on a whole pixel, so that tiles stay sharp
     const view = (this.view = this.viewOf(shown, width, height, theme, scale, lanes));

@@ -7,6 +7,7 @@ import { fit } from "../topology/node_text.js";
 import { drawChosen } from "./causes.js";
 import { AXIS, GUTTER, RIGHT, TOP } from "./margins.js";
 
+const TICK_GAP = 110; // the shortest distance between two ticks of the axis, in px
 const DOTS_SHOWN = 500; // with more records in the window, minor events get no dot
 const MARKS_SHOWN = 1500; // with more marks in the window, only faults are drawn
 
@@ -36,18 +37,22 @@ export class SpaceTimeDrawing {
   }
 
   drawAxis({ c, theme, x, left, right, height, width, scale }) {
-    const rough = 110 / scale;
+    const rough = TICK_GAP / scale;
     const power = 10 ** Math.floor(Math.log10(rough));
     const step = [1, 2, 5, 10].map((n) => n * power).find((n) => n >= rough);
     c.font = `11px ${theme.font}`;
     c.beginPath();
-    for (let t = Math.ceil(Math.max(0, left) / step) * step; t <= right; t += step) {
+    const first = Math.ceil(Math.max(0, left) / step);
+    const digits = Math.max(2, -Math.floor(Math.log10(step)));
+    // Count the ticks, because adding a small step to a large time may not change it.
+    for (let i = 0; i < width / TICK_GAP && (first + i) * step <= right; i++) {
+      const t = (first + i) * step;
       const at = Math.round(x(t)) + 0.5;
       if (at < GUTTER) continue;
       c.moveTo(at, TOP - 4);
       c.lineTo(at, height - AXIS);
       if (at > GUTTER + 18 && at < width - 30)
-        writeText(c, step >= 1 ? msText(t) : `${t.toFixed(2)} ms`, at, height - 8, theme.muted, "center");
+        writeText(c, step >= 1 ? msText(t) : `${t.toFixed(digits)} ms`, at, height - 8, theme.muted, "center");
     }
     drawPath(c, null, { line: theme.line, alpha: 0.6 });
   }

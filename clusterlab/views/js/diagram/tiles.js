@@ -47,7 +47,9 @@ export class Tiles {
     const ended = history.ended.splice(0);
     if (ended.length > 5000) this.cache.clear();
     else for (const m of ended) this.add(view, m, tileMs);
-    for (let i = Math.floor(left / tileMs); i <= right / tileMs; i++) {
+    const first = Math.floor(left / tileMs);
+    for (let n = 0; n <= view.width / TILE + 1 && first + n <= right / tileMs; n++) {
+      const i = first + n;
       let tile = this.cache.get(i);
       if (!tile) this.cache.set(i, (tile = this.make(view, i, tileMs)));
       c.drawImage(tile, x(i * tileMs), 0, TILE, height);
@@ -82,10 +84,9 @@ export class Tiles {
 
   add(view, m, tileMs) {
     const last = (m.until ?? m.t1) + 6 / view.scale; // allow for the width of the end marker
-    for (let i = Math.floor((m.t0 - 2 / view.scale) / tileMs); i <= last / tileMs; i++) {
-      const tile = this.cache.get(i);
-      if (tile) this.paint(view, tile.getContext("2d"), view.x(i * tileMs), [m]);
-    }
+    const first = Math.floor((m.t0 - 2 / view.scale) / tileMs);
+    for (const [i, tile] of this.cache)
+      if (i >= first && i <= last / tileMs) this.paint(view, tile.getContext("2d"), view.x(i * tileMs), [m]);
   }
 
   // Return where a message's line ends, as [time, fraction of the distance between the lanes].

@@ -6,6 +6,7 @@ import { FAULTS, linkWords, sentenceOf } from "./words.js";
 
 const STUCK = 40; // a client is stalled after this many typical message delays, and at least STUCK_MS
 const STUCK_MS = 800;
+const FASTEST_MS = 0.01; // shorter delays count as no delay at all
 const FLYING_LIMIT = 4000; // the most messages in flight that are tracked; older ones are discarded
 // How far along its path a lost message is drawn, for each cause of loss.
 export const STOPS = { lost: 0.5, partition: 0.5, blocked: 0.6, dead: 1 };
@@ -47,7 +48,8 @@ export class Model {
     this.flying = new Map(); // seq -> message in flight
     this.falling = []; // lost messages that haven't reached the point of loss yet
     this.arrived = []; // messages that have arrived since the last frame
-    this.typicalMs = 10;
+    this.typicalMs = 10; // the average delay of recent messages, leaving out those without a delay
+    this.hasDelays = false;
     this.now = 0;
     for (const name of past.servers) this.node(name, false);
     for (const name of past.clients) this.node(name, true);
@@ -187,7 +189,10 @@ function onFlag(flag, value) {
 
 function onSend(model, r) {
   const d = r.data;
-  if (d.delay_ms !== null) model.typicalMs += (d.delay_ms - model.typicalMs) / 50;
+  if (d.delay_ms >= FASTEST_MS) {
+    model.typicalMs += (d.delay_ms - model.typicalMs) / 50;
+    model.hasDelays = true;
+  }
   model.node(r.node);
   model.node(d.dst);
   model.flying.set(r.seq, {
@@ -199,7 +204,7 @@ function onSend(model, r) {
     text: d.text,
     t0: r.at_ms,
     copy: r.kind === "duplicate",
-    duration: Math.max(d.delay_ms ?? model.typicalMs, 0.01),
+    duration: Math.max(d.delay_ms ?? model.typicalMs, FASTEST_MS),
     late: Boolean(d.reordered),
     t1: null,
     end: null,

@@ -1,0 +1,44 @@
+"""The views with extreme delays and times, and with as many messages as a Maelstrom challenge."""
+
+import pytest
+
+from tests.views.conftest import Hello, Story
+
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
+
+
+def chatter(count, delay_ms, gap_ms, start_ms=0.0):
+    story = Story()
+    for number in range(count):
+        at_ms = start_ms + number * gap_ms
+        sent = story.at(at_ms).send("n1", f"n{2 + number % 4}", Hello(str(number)), delay_ms)
+        story.at(at_ms + delay_ms).deliver(sent)
+    return story.trace
+
+
+@pytest.mark.parametrize(
+    ("delay_ms", "gap_ms", "start_ms", "live"),
+    [
+        pytest.param(0, 1, 0, False, id="no delay"),
+        pytest.param(0, 1, 0, True, id="no delay, live", marks=pytest.mark.long),
+        pytest.param(0, 0, 0, False, id="all at once", marks=pytest.mark.long),
+        pytest.param(1e-12, 1, 0, False, id="tiny delay", marks=pytest.mark.long),
+        pytest.param(0.01, 0.01, 1.7e12, False, id="Unix time", marks=pytest.mark.long),
+    ],
+)
+def test_the_diagram_keeps_a_usable_time_range(show_page, delay_ms, gap_ms, start_ms, live):
+    screen = show_page(chatter(2500, delay_ms, gap_ms, start_ms), live=live)
+    shown = "view.tape.tiles.overlapping(view.history, view.tape.view.left, view.tape.view.right)"
+    assert screen.js(f"{shown}.length") >= 20
+    canvas = screen.page.locator(".cl-tapecanvas")
+    for key in ["+"] * 20 + ["0", "-"]:
+        canvas.press(key)
+        screen.wait(20)
+        assert 0.001 <= screen.js("view.tape.span") < float("inf")
+    assert screen.js(f"{shown}.length") == 2500
+
+
+def test_the_diagram_shows_about_as_many_instant_messages_at_any_rate(show_page):
+    for gap_ms in (0.5, 200):
+        screen = show_page(chatter(300, 0, gap_ms))
+        assert screen.js("view.tape.span") == pytest.approx(100 * gap_ms)
