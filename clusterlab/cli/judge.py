@@ -55,7 +55,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--initial",
         metavar="VALUE",
-        help="the value before recording began, in EDN (such as 0), or the word unknown",
+        help="the value before recording began, in EDN (such as 0), or the word unknown; "
+        "for transactions, also a map of values by key",
     )
     parser.add_argument(
         "--ignore",

@@ -1,6 +1,7 @@
 """The named checks that `clusterlab check-history` can run on a history."""
 
 import json
+import shlex
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -10,11 +11,17 @@ from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.names import check_name
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.convergence import check_final_reads
-from clusterlab.histories.isolation.checker import LISTS, REGISTERS, check_entries
+from clusterlab.histories.isolation.checker import (
+    LISTS,
+    REGISTERS,
+    check_transactions,
+    initial_hint,
+)
+from clusterlab.histories.isolation.conversion import from_file
+from clusterlab.histories.isolation.initial import inferred_initial
 from clusterlab.histories.isolation.levels import ALIASES, LEVELS
-from clusterlab.histories.isolation.transactions import entries_of_history
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.models import (
     GetVersion,
@@ -33,10 +40,9 @@ from clusterlab.histories.recorded.initial import (
     was_there,
     with_the_past,
 )
-from clusterlab.histories.recorded.jepsen import MODELS, is_trace, model_of, read_history
+from clusterlab.histories.recorded.jepsen import MODELS, model_of, read_history
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.timed import NOBODY
-from clusterlab.histories.recorded.transactional import load_text, located_entries
 from clusterlab.histories.recorded.words import NS_PER_MS
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
@@ -49,6 +55,8 @@ SET_MAX = 5_000
 
 At this size, the search needs about a gigabyte of memory.
 """
+INITIAL_CHARS_MAX = 80
+"""A hint suggests `--initial unknown` instead of a value that is longer than this."""
 
 
 class Check(NamedTuple):
@@ -115,8 +123,8 @@ def judge_file(
             key had no value.
         initial: The value before recording began, written as EDN. For a store, give the value of
             every key (`""` or `0`). For a set, give its elements (`#{1 2}`). For a mutex, give
-            `held`. With "unknown", any value that explains the reads is accepted. By default the
-            object starts empty.
+            `held`. For transactions, give one value or a map with a value per key. With "unknown",
+            any value that explains the reads is accepted. By default the object starts empty.
         states_max: See `check_linearizability` and `check_sequential`.
         stale_ms, stale_versions: See `check_staleness`.
         ignored: The names of fields that are irrelevant to the verdict.
@@ -156,7 +164,8 @@ def judge_file(
         verdict = _despite_ambiguous_reads(verdict, history, settings, report)
     if verdict.valid is False:
         verdict = replace(verdict, sentence=verdict.sentence + _hint(verdict, settings, report))
-    return replace(verdict, notes=tuple(report.lines(operations)))
+    notes = report.lines(operations, uses_real_time=check not in ("sequential", "ids"))
+    return replace(verdict, notes=tuple(notes))
 
 
 def _check_transactions(
@@ -165,16 +174,23 @@ def _check_transactions(
     """Check a file against an isolation level."""
     if model is not None and model not in _WORKLOADS:
         raise ScenarioError(f"--check {level} detects the data type itself: remove --model.")
-    if initial == UNKNOWN:
-        raise ScenarioError(f"--check {level} needs the initial value, such as --initial 0.")
     value = None if initial is None else next(read_edn(initial, "--initial"), None)
-    text = load_text(path)
-    entries = (
-        entries_of_history(History.of(Trace.parse(text.split("\n"), name=str(path))))
-        if is_trace(text)
-        else located_entries(text, str(path), ignored)
-    )
-    return check_entries(entries, level, initial=value, model=_WORKLOADS.get(model or ""))
+    report = Report()
+    with no_garbage_collection():
+        transactions = from_file(path, ignored, report)
+        if initial == UNKNOWN:
+            value = inferred_initial(transactions)
+        verdict = check_transactions(
+            transactions, report, level, initial=value, model=_WORKLOADS.get(model or "")
+        )
+    if initial is None and (hint := initial_hint(transactions, report, verdict, _initial_option)):
+        return replace(verdict, sentence=f"{verdict.sentence} {hint}")
+    return verdict
+
+
+def _initial_option(value: Any) -> str:
+    text = _edn(value)
+    return f"--initial {shlex.quote(text) if len(text) <= INITIAL_CHARS_MAX else UNKNOWN}"
 
 
 def _model_for(check: str, models: Sequence[str], model: str | None) -> str:
@@ -351,6 +367,8 @@ def _with_initial_value_hint(verdict: Verdict, history: History, spec: Spec) -> 
 
 
 def _edn(value: Any) -> str:
+    if isinstance(value, dict):
+        return f"{{{', '.join(f'{_edn(key)} {_edn(one)}' for key, one in value.items())}}}"
     if isinstance(value, (tuple, frozenset)):
         inside = " ".join(
             sorted(map(_edn, value)) if isinstance(value, frozenset) else map(_edn, value)

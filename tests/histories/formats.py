@@ -66,7 +66,11 @@ def events(rows, *, pairs=False, statuses=False):
             (row.start, {"type": "invoke"}, row.value),
             (row.end, ending, result),
         ):
-            data = {"value": [row.key, value]} if pairs else {"key": row.key, "value": value}
+            data = (
+                {"value": [row.key, value]}
+                if pairs and row.key
+                else {"key": row.key, "value": value}
+            )
             common = {"process": row.client, "f": row.op, "time": time}
             entries.append({**common, **kind, **data, **row.extra})
     return sorted(entries, key=lambda entry: entry["time"])
@@ -93,6 +97,8 @@ def operations(rows):
 
 
 def go_input(row):
+    if row.op == "txn":
+        return {"Ops": row.value}
     return {"Op": int(row.op == "put"), "Key": row.key, **row.named(value=row.value or 0)}
 
 

@@ -1,31 +1,33 @@
 """Check a transactional history against an isolation level, and explain the verdict."""
 
-import gc
 import os
+import reprlib
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History
+from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.isolation.anomalies import Anomaly, Dependency
+from clusterlab.histories.isolation.conversion import from_dicts, from_history
 from clusterlab.histories.isolation.cycles import CycleSearch
 from clusterlab.histories.isolation.graph import PROCESS, REALTIME
 from clusterlab.histories.isolation.inference import Inference
-from clusterlab.histories.isolation.levels import LEVELS, Level, Order, Strength, level_name
+from clusterlab.histories.isolation.initial import inferred_initial
+from clusterlab.histories.isolation.levels import (
+    LEVELS,
+    READ_COMMITTED,
+    READ_UNCOMMITTED,
+    Level,
+    Order,
+    Strength,
+    level_name,
+)
 from clusterlab.histories.isolation.lists import infer_from_lists
 from clusterlab.histories.isolation.registers import infer_from_registers
-from clusterlab.histories.isolation.transactions import (
-    Located,
-    Transaction,
-    Transactions,
-    entries_of_history,
-    key_text,
-    pair_entries,
-    value_text,
-)
+from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text
 from clusterlab.histories.isolation.write_orders import WriteOrderSearch
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.verdict import Verdict, count_of
@@ -92,9 +94,10 @@ def check_isolation(
     different value. To check a file, use `judge_file(path, check=level)`.
 
     Args:
-        history: A `History` of `Txn` operations, or dicts in Jepsen's format in chronological
-            order. A dict has a `type` (invoke, ok, fail or info), a `process`, a `value` with the
-            operations, and optionally a `name`. Only real-time levels need the invocations.
+        history: A `History` of `Txn` operations, or dicts that are read like the entries of a
+            file. In Jepsen's format, a dict has a `type` (invoke, ok, fail or info), a `process`, a
+            `value` with the operations, and optionally a `time` and a `name`. Only real-time levels
+            need the invocations.
         level: `read-uncommitted`, `read-committed`, `snapshot-isolation`, `repeatable-read`,
             `serializable`, `strong-session-snapshot-isolation`, `strong-session-serializable`,
             `strong-snapshot-isolation` or `strict-serializable`.
@@ -118,41 +121,46 @@ def check_isolation(
     """
     if isinstance(history, (str, os.PathLike)):
         raise ScenarioError("To check a file, call judge_file(path, check=level).")
-    entries = (
-        entries_of_history(history)
-        if isinstance(history, History)
-        else ((f"entry {number}", entry) for number, entry in enumerate(history, 1))
-    )
-    return check_entries(entries, level, initial=initial)
+    level_name(level)
+    report = Report()
+    with no_garbage_collection():
+        transactions = (
+            from_history(history, report)
+            if isinstance(history, History)
+            else from_dicts(history, report)
+        )
+        verdict = check_transactions(transactions, report, level, initial=initial)
+    if initial is None and (hint := initial_hint(transactions, report, verdict, _argument)):
+        return replace(verdict, notes=(*verdict.notes, hint))
+    return verdict
 
 
-@contextmanager
-def _paused_garbage_collection() -> Iterator[None]:
-    """Keep the collector from repeatedly scanning millions of objects that are all still in use."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
+def _argument(initial: Any) -> str:
+    return f"initial={reprlib.repr(initial)}"
 
 
-@_paused_garbage_collection()
-def check_entries(
-    entries: Iterable[Located], level: str, *, initial: Any = None, model: str | None = None
+@no_garbage_collection()
+def check_transactions(
+    transactions: Sequence[Transaction],
+    report: Report,
+    level: str,
+    *,
+    initial: Any = None,
+    model: str | None = None,
 ) -> IsolationVerdict:
-    """Like `check_isolation`, for entries with locations. `model` is LISTS, REGISTERS or None."""
-    name, report = level_name(level), Report()
+    """Like `check_isolation`, for a history that has been read. `model` is LISTS or REGISTERS."""
+    name = level_name(level)
     wanted = LEVELS[name]
-    history = pair_entries(entries, report)
-    missing = (None, history.no_process_order, history.no_realtime_order)[wanted.order]
+    missing = (None, report.no_process_order, report.no_real_time)[wanted.order]
     if missing:
-        raise TraceError(f"{name} depends on the order of the transactions, but {missing}.")
-    model = _model_of(history.items, model)
-    known = _infer(history, model, initial)
+        raise TraceError(f"{name} depends on the order of the transactions, but {missing}")
+    model = _model_of(transactions, model)
+    orders = (0 if report.no_process_order else PROCESS) | (0 if report.no_real_time else REALTIME)
+    known = _infer(Inference(transactions), model, initial, orders)
     search = CycleSearch(known.graph)
-    anomalies = [*search.run(), *known.anomalies.values()]
+    anomalies = _allowing_for_aborts(
+        [*search.run(), *known.anomalies.values()], known, model, initial
+    )
     if not search.is_exhaustive:
         report.remarks["The search was limited, so shorter or other kinds of cycles may exist"] = 1
     complete = True
@@ -162,11 +170,65 @@ def check_entries(
     )
     if needs_search and known.unordered and not any(wanted.implies(a.level) for a in anomalies):
         complete = _search_write_orders(known, wanted, anomalies)
-    if any(anomaly.name == "incompatible-order" for anomaly in anomalies):
-        complete = False  # such a key has no ww edges, so a G0 cycle may have been missed
     anomalies.sort(key=lambda anomaly: (anomaly.level.order, anomaly.level.strength))
     verdict = _decide(known, name, model, anomalies, complete=complete)
-    return replace(verdict, notes=_notes(history.items, model, report))
+    uses_real_time = Order.REALTIME in (wanted.order, *(a.level.order for a in anomalies))
+    remarks = report.lines((), uses_real_time=uses_real_time)[1:]
+    return replace(verdict, notes=(_summary(transactions, model), *remarks))
+
+
+def initial_hint(
+    transactions: Sequence[Transaction],
+    report: Report,
+    verdict: IsolationVerdict,
+    option: Callable[[Any], str],
+) -> str:
+    """Suggest an initial value if it explains all reads of unwritten values, or return "".
+
+    `option` formats the way to pass a value.
+    """
+    if "unwritten-read" not in verdict.names or _model_of(transactions, None) == LISTS:
+        return ""
+    initial = inferred_initial(transactions)
+    retried = check_transactions(transactions, report, verdict.level, initial=initial)
+    if "unwritten-read" in retried.names:
+        return ""
+    hint = f"If the registers had a value before recording began, add {option(initial)}."
+    if retried.violation:
+        hint += f" The history then still violates {verdict.level} ({retried.violation.name})."
+    return hint
+
+
+def _allowing_for_aborts(
+    anomalies: list[Anomaly], known: Inference, model: str, initial: Any
+) -> list[Anomaly]:
+    """Correct the anomalies that violate read uncommitted only if an unknown outcome was a commit.
+
+    The inference takes a transaction to have committed if its write was read. Every level from read
+    committed upward guarantees that, but read uncommitted doesn't. A history violates that level
+    only if it still does so when all those transactions aborted.
+    """
+    weakest = [anomaly for anomaly in anomalies if anomaly.level == READ_UNCOMMITTED]
+    if not weakest or all(known.transactions[node].outcome == "ok" for node in known.committed):
+        return anomalies
+    aborted = _infer(Inference(known.transactions, unknown_aborted=True), model, initial, 0)
+    found = (*CycleSearch(aborted.graph).run(), *aborted.anomalies.values())
+    certain = {anomaly.name: anomaly for anomaly in found if anomaly.level == READ_UNCOMMITTED}
+    caveat = (
+        " This involves a transaction with an unknown outcome. If it aborted, the anomaly is an "
+        "aborted read (G1a) instead."
+    )
+    uncertain = [
+        anomaly._replace(
+            name="G1c" if anomaly.name == "G0" else anomaly.name,  # G1c includes cycles of ww edges
+            description=anomaly.description + caveat,
+            level=READ_COMMITTED,
+        )
+        for anomaly in weakest
+        if anomaly.name not in certain
+    ]
+    others = [anomaly for anomaly in anomalies if anomaly.level != READ_UNCOMMITTED]
+    return [*certain.values(), *others, *uncertain]
 
 
 def _model_of(transactions: Sequence[Transaction], model: str | None) -> str:
@@ -186,13 +248,11 @@ def _model_of(transactions: Sequence[Transaction], model: str | None) -> str:
     return model or REGISTERS
 
 
-def _infer(history: Transactions, model: str, initial: Any) -> Inference:
-    known = Inference(history.items)
-    orders = 0 if history.no_process_order else PROCESS
-    orders |= 0 if history.no_realtime_order else REALTIME
+def _infer(known: Inference, model: str, initial: Any, orders: int) -> Inference:
+    """Add the dependencies to `known`. `orders` has the bits PROCESS and REALTIME if they apply."""
     values = initial.values() if isinstance(initial, dict) else [initial]
-    if initial is not None and (model == LISTS or not {*map(type, values)} <= {int, str}):
-        raise ScenarioError("The initial value must be an integer or a string. Lists start empty.")
+    if initial is not None and (model == LISTS or not all(map(_is_scalar, values))):
+        raise ScenarioError("The initial value must be a number or a string. Lists start empty.")
     if model == LISTS:
         infer_from_lists(known)
     else:
@@ -201,12 +261,16 @@ def _infer(history: Transactions, model: str, initial: Any) -> Inference:
     if orders & PROCESS:
         by_process: dict[Any, list[int]] = {}
         for node in committed:
-            by_process.setdefault(history.items[node].process, []).append(node)
+            by_process.setdefault(known.transactions[node].process, []).append(node)
         for nodes in by_process.values():
             known.graph.add_precedence(nodes, PROCESS)
     if orders & REALTIME:
         known.graph.add_precedence(committed, REALTIME)
     return known
+
+
+def _is_scalar(value: Any) -> bool:
+    return isinstance(value, (int, float, str)) and not isinstance(value, bool)
 
 
 def _search_write_orders(known: Inference, level: Level, anomalies: list[Anomaly]) -> bool:
@@ -282,10 +346,9 @@ def _evidence(anomaly: Anomaly) -> Iterator[str]:
     yield f'  Each arrow means "must come before", so {first} would have to come before itself.'
 
 
-def _notes(transactions: Sequence[Transaction], model: str, report: Report) -> tuple[str, ...]:
+def _summary(transactions: Sequence[Transaction], model: str) -> str:
     outcomes = Counter(txn.outcome for txn in transactions)
-    summary = (
+    return (
         f"Read {count_of(len(transactions), f'{model} transaction')}: {outcomes['ok']} committed, "
         f"{outcomes['fail']} aborted, {outcomes['info']} with an unknown outcome."
     )
-    return (summary, *report.lines(())[1:])

@@ -63,11 +63,16 @@ class Graph:
                 self.add(reader, backward + len(writers) - position, RW, why)
 
     def add_precedence(self, nodes: Sequence[int], kind: int) -> None:
-        """Make each node precede those that began after it ended. `nodes` is sorted by start."""
+        """Make each node precede those that began after it ended. `nodes` is sorted by start.
+
+        A process runs one transaction at a time, even if its clock is too coarse to show that.
+        """
         starts = [self.transactions[node].start for node in nodes]
         first = self._add_hubs(nodes, kind)
-        for node in nodes:
-            later = bisect_right(starts, self.transactions[node].end)
+        for following, node in enumerate(nodes, 1):
+            txn = self.transactions[node]
+            is_in_session = kind == PROCESS and txn.outcome == "ok"
+            later = following if is_in_session else bisect_right(starts, txn.end)
             if later < len(nodes):
                 self.edges[node].append((first + later, kind, None))
 

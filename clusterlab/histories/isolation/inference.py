@@ -24,9 +24,17 @@ class Unordered(NamedTuple):
 
 
 class Inference:
-    """What is known about a history. Transactions are identified by their position in the list."""
+    """What is known about a history. Transactions are identified by their position in the list.
 
-    def __init__(self, transactions: Sequence[Transaction]) -> None:
+    Args:
+        transactions: The history.
+        unknown_aborted: Assume that every transaction with an unknown outcome aborted.
+    """
+
+    def __init__(
+        self, transactions: Sequence[Transaction], *, unknown_aborted: bool = False
+    ) -> None:
+        self._aborted = ("fail", "info") if unknown_aborted else ("fail",)
         self.transactions = transactions
         self.graph = Graph(transactions)
         self.anomalies: dict[tuple[str, Level], Anomaly] = {}
@@ -51,7 +59,7 @@ class Inference:
         # A retry may reuse the values of an attempt that aborted.
         if other is None or self.is_aborted(other):
             writers[value] = node
-        elif txn.outcome != "fail":
+        elif not self.is_aborted(node):
             raise TraceError(
                 f"{txn.where} writes {value_text(value)} to {key_text(key)}, and so does "
                 f"{self.transactions[other].where}: give each write to a key a different value, so "
@@ -60,8 +68,8 @@ class Inference:
         self.writes[key].setdefault(node, []).append(value)
 
     def is_aborted(self, node: int) -> bool:
-        """Whether a transaction definitely aborted."""
-        return self.transactions[node].outcome == "fail"
+        """Whether a transaction is known or assumed to have aborted."""
+        return self.transactions[node].outcome in self._aborted
 
     def report(
         self, name: str, level: Level, nodes: Sequence[int], text: str, *values: Any

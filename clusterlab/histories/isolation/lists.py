@@ -98,14 +98,12 @@ def _version_order(known: Inference, key: Any, reads: list[Read]) -> Elements | 
     for reader, seen in reads:
         if seen != order[: len(seen)]:
             is_consistent = False
-            fork = next(pair for pair in zip(seen, order, strict=False) if pair[0] != pair[1])
-            # Read uncommitted allows a fork if one of its branches may have been rolled back.
-            is_certain = all(known.transactions[writers[e]].outcome == "ok" for e in fork)
-            level = READ_UNCOMMITTED if is_certain else READ_COMMITTED
             text = (
                 "{T[0]} read {0} = {1} and {T[1]} read {2}, but neither is a prefix of the other."
             )
-            known.report("incompatible-order", level, [reader, witness], text, key, seen, order)
+            known.report(
+                "incompatible-order", READ_UNCOMMITTED, [reader, witness], text, key, seen, order
+            )
     counts: dict[int, int] = {}
     for element in order if is_consistent else ():
         writer = writers[element]

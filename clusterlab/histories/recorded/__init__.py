@@ -2,12 +2,12 @@
 
 | step | module |
 |---|---|
-| Read a file as a history | `jepsen`; `preview` samples large files first |
+| Read a file, for any check | `jepsen`; `preview` samples large files first |
 | Split the text into entries | `forms`, `edn`, `tables`, and `telemetry` for spans |
-| Pair calls with returns | `events` and `timed`; `stamps` parses the times |
+| Pair calls with returns | `events` and `timed`; `chronology` and `stamps` order them |
 | Interpret fields, statuses and values | `told`, `statuses`, `spellings` |
 | Convert entries to the operations of a model | `words`, `conversion`, `plausibility` |
+| Convert them to transactions instead | `clusterlab.histories.isolation.conversion` |
 | Record each assumption for the user | `report` |
-| Read the entries of a transactional history | `transactional` |
 | Find the initial value | `initial` |
 """

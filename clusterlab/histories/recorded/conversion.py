@@ -29,6 +29,7 @@ from clusterlab.histories.recorded.plausibility import (
     check_outcomes,
     check_reads_have_results,
     check_values,
+    stated_outcome,
 )
 from clusterlab.histories.recorded.spellings import alike, without_empty
 from clusterlab.histories.recorded.statuses import MEANINGS, Word, word_of
@@ -261,10 +262,7 @@ class Words:
         is_comma_ok = told.nested is not None and told.nested.get("ok") is False
         is_comma_ok = is_comma_ok and not any(map(told.peek, (*HOW, *DID_NOT, *NOT_KNOWN)))
         changed, found = told.flag(CHANGED, "whether it swapped"), told.flag(FOUND, "key exists")
-        how = told.how(strict=self._timed)
-        if one.type == "ok" and how not in (None, "ok", "absent"):
-            problem = "has the type ok, but another field says that it didn't succeed"
-            raise told.entry.wrong(problem, "use the type fail or info, or remove that field")
+        how = stated_outcome(one, told, strict=self._timed)
         if reads:
             return self._read_outcome(one, call, how, found, is_comma_ok=is_comma_ok)
         if how is None and one.type is None:

@@ -12,8 +12,10 @@ r"""A reader for the subset of EDN that histories use (github.com/edn-format/edn
 `;` starts a comment, `#_` discards the next form, and commas are whitespace.
 """
 
+import json
 import math
 import re
+import sys
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Any
@@ -40,6 +42,9 @@ _NUMBER = re.compile(r"[+-]?\d+N?")
 _HEX = re.compile(r"[+-]?0[xX][0-9a-fA-F]+N?")
 _FLOAT = re.compile(r"[+-]?\d+(\.\d*)?([eE][+-]?\d+)?M?")
 _RATIO = re.compile(r"([+-]?\d+)/(\d+)")
+_SIMPLE_MAP = re.compile(r"\s*(?:#jepsen\.history\.Op)?\{(:[-a-z0-9:\[\] ,]*)\}[\s,]*")
+_KEYWORD = re.compile(r":([a-z][-a-z0-9]*)")
+_JSON = json.JSONDecoder()
 _SPECIAL = {"Inf": math.inf, "-Inf": -math.inf, "NaN": math.nan}
 _ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f"}
 _CHARS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t"}
@@ -109,6 +114,47 @@ def read_edn(text: str, name: str = "the text") -> Iterator[Any]:
     [{:type: :ok, :value: (1, None)}]
     """
     return _Reader(text, name).forms()
+
+
+def read_line_maps(text: str) -> list[tuple[int, dict[Any, Any]]] | None:
+    """Parse text that has one map per line, as most large histories do. Otherwise return None.
+
+    This is several times as fast as `read_edn`, because most lines can be translated to JSON.
+    Vectors may therefore become lists, and keywords strings. Each map comes with its line number.
+    """
+    if text[:1] + text[-100:].rstrip()[-1:] in ("[]", "()"):
+        text = text.rstrip()[1:-1]
+    if "\n" not in text.strip():
+        return None
+    maps = []
+    for number, line in enumerate(text.split("\n"), 1):
+        found = _simple_map(line)
+        if found is None:
+            try:
+                forms = list(read_edn(line))
+            except TraceError:
+                return None
+            if not forms:
+                continue
+            if len(forms) > 1 or not isinstance(found := forms[0], dict):
+                return None
+        maps.append((number, found))
+    return maps if len(maps) > 1 else None
+
+
+def _simple_map(line: str) -> dict[Any, Any] | None:
+    """Parse a line with one map of integers, keywords, vectors and nil. Otherwise return None."""
+    found = _SIMPLE_MAP.fullmatch(line)
+    if found is None or "null" in line:
+        return None
+    spaced = found[1].replace(",", " ").replace(" nil", " null")
+    try:
+        translated = "[" + ",".join('"'.join(_KEYWORD.split(spaced)).split()) + "]"
+        items, end = _JSON.raw_decode(translated)
+        fields = dict(zip(map(sys.intern, items[::2]), items[1::2], strict=True))
+    except (ValueError, TypeError, RecursionError):
+        return None
+    return fields if 2 * len(fields) == len(items) and end == len(translated) else None
 
 
 class _Reader:

@@ -20,6 +20,7 @@ from clusterlab.histories.recorded.edn import (
     TOO_LONG,
     oversized,
     read_edn,
+    read_line_maps,
 )
 from clusterlab.histories.recorded.preview import complete_entries, complete_lines
 from clusterlab.histories.recorded.report import Report
@@ -45,6 +46,8 @@ _BLANK = re.compile(r"(?:[\s,]++|(?://|#)[^\n]*)*+")
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 _OPERATIONS = ("operations", "ops", "history", "events", "entries", "records")
 """Names of the list of operations, in files that have other lists as well."""
+
+_COMMON_FIELDS = frozenset(("index", "time", "type", "process", "f", "value", "name"))
 
 _FENCE = re.compile(r"\A\s*```\w*\n|\n```\s*\Z")
 """Matches Markdown code fences that were copied along with the history."""
@@ -95,7 +98,7 @@ def entries_of(text: str, name: str) -> list[Entry]:
         forms = [Entry(f"line {line} of {name}", says, part) for line, part, says in table]
     else:
         raise unknown_form(text, name)
-    return [_named(form) for form in (_unpacked(forms[0], name) if len(forms) == 1 else forms)]
+    return [normalized(form) for form in (_unpacked(forms[0], name) if len(forms) == 1 else forms)]
 
 
 def sample_of(file: IO[str], size: int) -> str:
@@ -113,7 +116,7 @@ def sample_of(file: IO[str], size: int) -> str:
 
 
 def _cleaned(text: str) -> str:
-    text = _COLOUR.sub("", text.removeprefix("\ufeff"))
+    text = _COLOUR.sub("", text.removeprefix("\ufeff").replace("\n\ufeff", "\n"))
     return _FENCE.sub("\n", text) if "```" in text else text
 
 
@@ -126,8 +129,10 @@ def _parser(text: str) -> Callable[[str, str], Iterator[Entry]] | None:
     return _edn if _EDN.match(text) else None
 
 
-def _named(form: Entry) -> Entry:
+def normalized(form: Entry) -> Entry:
     """Return the entry with its field names normalized by `plain_name`."""
+    if form.says.keys() <= _COMMON_FIELDS:
+        return form
     says = {plain_name(k): v for k, v in form.says.items()}
     if len(says) < len(form.says):
         names = [str(k) for k in form.says]
@@ -217,6 +222,8 @@ def _python(text: str, name: str) -> Iterator[Entry]:
 
 def _edn(text: str, name: str) -> Iterator[Entry]:
     """Yield the maps in EDN text, which may be concatenated or in lists. Reject anything else."""
+    if (lines := read_line_maps(text)) is not None:
+        return (Entry(f"line {number} of {name}", says) for number, says in lines)
     parts = count()
 
     def maps(forms: Iterable[Any], part: int) -> Iterator[Entry]:

@@ -33,7 +33,7 @@ treated as unknown, as in Knossos.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -41,20 +41,27 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.history import History, Operation
 from clusterlab.core.names import check_name
 from clusterlab.core.texts import open_text
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.histories.recorded.conversion import Words
 from clusterlab.histories.recorded.edn import TOO_DEEP, TOO_LONG, OversizedValueError, oversized
-from clusterlab.histories.recorded.events import begins, check_entries, events
+from clusterlab.histories.recorded.events import (
+    RequestOf,
+    begins,
+    check_entries,
+    entry_type,
+    events,
+)
 from clusterlab.histories.recorded.forms import Entry, entries_of, plain_name, sample_of
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.telemetry import without_spans
-from clusterlab.histories.recorded.timed import is_timed, recorded
+from clusterlab.histories.recorded.timed import Recorded, is_timed, recorded
 from clusterlab.histories.recorded.told import CLIENT
 from clusterlab.histories.recorded.words import MODELS, Model
 
 FIRST = 10
 SKIPPED = "nemesis"
 """The name of the process that injects faults. Its entries are skipped."""
+_NEMESIS, _CLIENT = (SKIPPED, f":{SKIPPED}"), frozenset(CLIENT)
 LARGE_CHARS = 1_000_000
 """A file longer than this is loaded only if a sample from its beginning looks like a history."""
 SAMPLE_CHARS = 250_000
@@ -76,59 +83,23 @@ def read_history(
     `empty` means that the object initially had no value, so a read of "" may stand for a missing
     value. `report` records how the file was interpreted.
     """
-    ignored = tuple(ignored)
-    try:
-        text = _load(path, model, ignored)
-    except OSError as error:
-        raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
+    model_of(model)
+    reader = Reader(str(path), ignored, report or Report())
+    text = reader.load(
+        path, lambda records: Words(model, records, nil_is_unknown=False).convert_each()
+    )
     if is_trace(text):
-        history = History.of(Trace.parse(text.split("\n"), name=str(path)))
+        history = reader.trace_history(text)
     else:
-        operations = parse_history(
-            text, model, name=str(path), nil_is_unknown=nil_is_unknown, ignored=ignored,
-            empty=empty, report=report,
-        )  # fmt: skip
-        history = History(operations)
+        history = History(_operations(reader, text, model, nil_is_unknown, empty))
     if not history.operations:
         raise TraceError(f"{path} has no client operations: record the history again.")
     return history
 
 
-def _load(path: str | Path, model: str, ignored: Iterable[str]) -> str:
-    """Return the text of a file. If a large file isn't a history, reject it before loading it."""
-    with open_text(path, "backslashreplace") as file:
-        head = file.read(LARGE_CHARS)
-        if head.startswith("PK\x03\x04"):
-            raise TraceError(f"{path} is a zip file or a workbook: unpack it, or save it as CSV.")
-        if len(head) < LARGE_CHARS:
-            return head
-        if not is_trace(head):
-            file.seek(0)
-            _check_sample(sample_of(file, SAMPLE_CHARS), model, str(path), ignored)
-        file.seek(0)
-        return file.read()
-
-
 def is_trace(text: str) -> bool:
     """Whether the text is a clusterlab trace."""
     return bool(re.match(r'\s*\{\s*"clusterlab_trace"', text))
-
-
-def _check_sample(sample: str, model: str, name: str, ignored: Iterable[str]) -> None:
-    """Raise TraceError unless each entry of the sample is understood."""
-    model_of(model)
-    without = {plain_name(field) for field in ignored}
-    with _refusing_oversized_values(name):
-        entries = _entries(sample, name, without, Report())
-        if not entries:
-            raise TraceError(
-                f"{name} is large, and its beginning has no complete operation: "
-                "check that the file is a history."
-            )
-        if _are_timed(entries):
-            Words(model, recorded(entries, without), nil_is_unknown=False).convert_each()
-        else:
-            check_entries(entries)
 
 
 def parse_history(
@@ -148,46 +119,130 @@ def parse_history(
     ['0 Read() returned None (0.0 to 1.0 ms)']
     """
     model_of(model)
-    without = {plain_name(field) for field in ignored}
-    with _refusing_oversized_values(name):
-        entries = _entries(text, name, without, report or Report())
-        if not entries:
-            return []
-        _check_one_run(entries)
-        records = recorded(entries, without) if _are_timed(entries) else events(entries)
+    return _operations(
+        Reader(name, ignored, report or Report()), text, model, nil_is_unknown, empty
+    )
+
+
+def _operations(
+    reader: "Reader", text: str, model: str, nil_is_unknown: bool, empty: bool
+) -> list[Operation]:
+    with reader.reading():
+        records = reader.records(reader.split(text))
         if not records:
             return []
         return Words(model, records, nil_is_unknown=nil_is_unknown).operations(empty=empty)
 
 
-@contextmanager
-def _refusing_oversized_values(name: str) -> Iterator[None]:
-    """Report oversized values that aren't caught with a line number elsewhere, such as times."""
-    try:
-        yield
-    except RecursionError:
-        raise oversized(name, TOO_DEEP) from None
-    except OverflowError:
-        raise oversized(name, TOO_LONG) from None
-    except OversizedValueError as error:
-        raise oversized(name, str(error)) from None
+class Reader:
+    """Reads a history up to the point where the meaning of its values depends on the check.
 
+    Every check uses this class, so a file's clients, order and outcomes mean the same to all.
 
-def _entries(text: str, name: str, ignored: set[str], report: Report) -> list[Entry]:
-    """The entries that describe client operations, without the ignored fields."""
-    everything = without_spans(entries_of(text, name), name, report)
-    described = _without_settings(everything)
-    if len(described) < len(everything):
-        report.remarks["Skipped the first entry, which describes the run"] = 1
-    entries = []
-    for entry in described:
-        if _is_nemesis(entry):
-            report.remarks["Skipped an entry of the nemesis"] += 1
-            continue
-        says = dict(entry.says)
-        removed = {field: says.pop(field) for field in ignored if field in says}
-        entries.append(entry.with_fields(says, report, removed))
-    return entries
+    Args:
+        name: The name of the history, for error messages.
+        ignored: The names of fields that are irrelevant to the verdict.
+        report: Records how the history was interpreted.
+        request_of: Given if the operations are transactions. See `events`.
+    """
+
+    def __init__(
+        self, name: str, ignored: Iterable[str], report: Report, request_of: RequestOf | None = None
+    ) -> None:
+        self.name = name
+        self.report = report
+        self._ignored = {plain_name(field) for field in ignored}
+        self._request_of = request_of
+
+    def load(self, path: str | Path, check_sample: Callable[[list[Recorded]], object]) -> str:
+        """Return the text of a file. If a large file isn't a history, reject it before loading it.
+
+        `check_sample` raises an error unless it understands the first operations.
+        """
+        try:
+            with open_text(path, "backslashreplace") as file:
+                head = file.read(LARGE_CHARS)
+                if head.startswith("PK\x03\x04"):
+                    raise TraceError(
+                        f"{path} is a zip file or a workbook: unpack it, or save it as CSV."
+                    )
+                if len(head) < LARGE_CHARS:
+                    return head
+                if not is_trace(head):
+                    file.seek(0)
+                    sampler = Reader(self.name, self._ignored, Report(), self._request_of)
+                    sampler._check_sample(sample_of(file, SAMPLE_CHARS), check_sample)
+                file.seek(0)
+                return file.read()
+        except OSError as error:
+            raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
+
+    def _check_sample(self, sample: str, check: Callable[[list[Recorded]], object]) -> None:
+        with self.reading():
+            entries = self._client_entries(self.split(sample))
+            if not entries:
+                raise TraceError(
+                    f"{self.name} is large, and its beginning has no complete operation: "
+                    "check that the file is a history."
+                )
+            transactions = self._request_of is not None
+            if _are_timed(entries):
+                check(recorded(entries, self._ignored, transactions=transactions))
+            else:
+                check_entries(entries, transactions=transactions)
+
+    def trace_history(self, text: str) -> History:
+        """Return the client operations of a clusterlab trace."""
+        self.report.real_time = "the times of the trace's events"
+        return History.of(Trace.parse(text.split("\n"), name=self.name))
+
+    def split(self, text: str) -> Sequence[Entry]:
+        """Split text in any supported format into entries."""
+        return without_spans(entries_of(text, self.name), self.name, self.report)
+
+    def records(self, everything: Sequence[Entry]) -> list[Recorded]:
+        """Return the client operations that the entries describe."""
+        entries = self._client_entries(everything)
+        if not entries:
+            return []
+        _check_one_run(entries)
+        if _are_timed(entries):
+            return recorded(entries, self._ignored, transactions=self._request_of is not None)
+        return events(entries, self._request_of)
+
+    def _client_entries(self, everything: Sequence[Entry]) -> list[Entry]:
+        """Return the entries that describe client operations, without the ignored fields."""
+        described = _without_settings(everything)
+        if len(described) < len(everything):
+            self.report.remarks["Skipped the first entry, which describes the run"] = 1
+        entries = []
+        for entry in described:
+            if _is_nemesis(entry):
+                self.report.remarks["Skipped an entry of the nemesis"] += 1
+            elif self._ignored:
+                says = dict(entry.says)
+                removed = {field: says.pop(field) for field in self._ignored if field in says}
+                entries.append(entry.with_fields(says, self.report, removed))
+            else:
+                entry.report = self.report
+                entries.append(entry)
+        return entries
+
+    @contextmanager
+    def reading(self) -> Iterator[None]:
+        """Report oversized values that aren't caught with a line number elsewhere, such as times.
+
+        Also keep the garbage collector from repeatedly scanning millions of live objects.
+        """
+        try:
+            with no_garbage_collection():
+                yield
+        except RecursionError:
+            raise oversized(self.name, TOO_DEEP) from None
+        except OverflowError:
+            raise oversized(self.name, TOO_LONG) from None
+        except OversizedValueError as error:
+            raise oversized(self.name, str(error)) from None
 
 
 def _are_timed(entries: Sequence[Entry]) -> bool:
@@ -195,7 +250,7 @@ def _are_timed(entries: Sequence[Entry]) -> bool:
 
     The first entry may lack a time even if the other entries have times.
     """
-    return any(map(is_timed, entries[:FIRST])) and not begins(entries[0])
+    return not begins(entries[0]) and any(map(is_timed, entries[:FIRST]))
 
 
 def model_of(name: str) -> Model:
@@ -216,23 +271,29 @@ def _without_settings(entries: Sequence[Entry]) -> Sequence[Entry]:
 
 
 def _describes_the_run(first: Entry, second: Entry) -> bool:
-    clients = {"process", "client", "clientid"}
-    operation = {*clients, "f", "op"}
-    return (
-        not is_timed(first)
-        and (is_timed(second) or not clients.isdisjoint(second.says))
-        and operation.isdisjoint(first.says)
+    clients, says = {"process", "client", "clientid"}, first.says
+    is_operation = (
+        not says.keys().isdisjoint((*clients, "f", "op"))
+        or (entry_type(says) is not None and not _CLIENT.isdisjoint(says))
+        or any(isinstance(says.get(name), (list, tuple)) for name in ("value", "ops", "txn"))
+        or is_timed(first)
     )
+    if is_operation:
+        return False
+    return not clients.isdisjoint(second.says) or bool(entry_type(second.says)) or is_timed(second)
 
 
 def _is_nemesis(entry: Entry) -> bool:
-    names = entry.says.keys() & CLIENT
-    return any(entry.says[name] in (SKIPPED, f":{SKIPPED}") for name in names)
+    for name in _CLIENT.intersection(entry.says):  # noqa: SIM110 - faster than any()
+        if entry.says[name] in _NEMESIS:
+            return True
+    return False
 
 
 def _check_one_run(entries: list[Entry]) -> None:
     """Raise TraceError if a file holds several runs, because each run starts from scratch."""
-    for name in ("run", "runid", "test", "testid", "seed"):
+    names = set[str]().union(*(entry.says for entry in entries))
+    for name in filter(names.__contains__, ("run", "runid", "test", "testid", "seed")):
         runs = {str(entry.says[name]) for entry in entries if entry.says.get(name) is not None}
         if len(runs) > 1:
             told = ", ".join(sorted(runs)[:3])

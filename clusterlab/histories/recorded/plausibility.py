@@ -16,7 +16,7 @@ from clusterlab.histories.models import (
     PutVersion,
 )
 from clusterlab.histories.recorded.forms import plain_name
-from clusterlab.histories.recorded.statuses import word_of
+from clusterlab.histories.recorded.statuses import Word, word_of
 from clusterlab.histories.recorded.timed import Recorded
 from clusterlab.histories.recorded.told import (
     DID,
@@ -67,6 +67,19 @@ def check_values(
             problem = f"read {op.value!r}, which was never written and looks like a status"
             advice = "put it in a field `status`, and use null for a missing value"
             raise (one.told or one.asked).entry.wrong(problem, advice)
+
+
+def stated_outcome(one: Recorded, told: Fields, *, strict: bool) -> Word | None:
+    """Remove and return the outcome in a response. Reject one that contradicts the entry's type."""
+    how = told.how(strict=strict)
+    if one.type == "ok" and how not in (None, "ok", "absent"):
+        says = told.entry.says
+        names = [f"`{name}`" for name in _OUTCOME if name in says and name != "type"]
+        problem = (
+            f"has the type ok, but another field says that it didn't succeed ({', '.join(names)})"
+        )
+        raise told.entry.wrong(problem, "use the type fail or info, or remove that field")
+    return how
 
 
 def check_reads_have_results(reads: Sequence[Recorded]) -> None:
@@ -123,14 +136,15 @@ def check_ignored(one: Recorded, *, reads: bool) -> None:
                 role = "result"
             elif not reads and name in VALUE and not one.asked.has(*VALUE, *OLD):
                 role = "value"
-            elif one.type is None and _denies_success(name, value) and not told.has(*HOW, *DID):
+            elif one.type is None and denies_success(name, value) and not told.has(*HOW, *DID):
                 role = "outcome"
             if role:
                 problem = f"has its {role} in `{name}`, so the verdict depends on that field"
                 raise fields.entry.wrong(problem, f"remove --ignore {name}")
 
 
-def _denies_success(name: str, value: Any) -> bool:
+def denies_success(name: str, value: Any) -> bool:
+    """Whether a field says that its operation failed or may have failed."""
     if name in DID:
         return value is False
     if name in (*DID_NOT, *NOT_KNOWN):

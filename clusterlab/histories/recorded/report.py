@@ -1,9 +1,11 @@
 """The assumptions and omissions made while reading a history. They are printed with the verdict."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+from clusterlab.core.errors import TraceError
 from clusterlab.core.history import Operation
 from clusterlab.histories.verdict import count_of
 
@@ -19,6 +21,7 @@ _OBVIOUS = {
     "duration": ("durationus", "durationms", "durationns"),
     "key": ("key",),
     "argument": ("value",),
+    "transaction": ("value", "ops", "txn", "result", "output"),
     "result": ("result", "value", "output"),
     "outcome": ("outcome", "status", "error", "err", "ok"),
 }
@@ -42,8 +45,35 @@ class Report:
     final_reads: set[int] = field(default_factory=set)
     ambiguous_reads: dict[int, str] = field(default_factory=dict)
     """Reads that may have either found no value or failed, each with its location and a reason."""
+    real_time: str = ""
+    """Where the real-time order comes from, such as "`time`"."""
+    no_real_time: str = ""
+    """Why the real-time order is unknown. Only transactions can be checked without it."""
+    no_process_order: str = ""
+    """Why the order of each process's transactions is unknown."""
 
-    def lines(self, operations: Sequence[Operation]) -> list[str]:
+    def lacks_real_time(self, reason: str) -> None:
+        """Record why the real-time order is unknown, unless there already is a reason."""
+        self.no_real_time = self.no_real_time or reason
+
+    def lacks_process_order(self, reason: str) -> None:
+        """Record why the order within a process is unknown, unless there already is a reason."""
+        self.no_process_order = self.no_process_order or reason
+
+    @contextmanager
+    def needing_real_time(self, *, is_optional: bool) -> Iterator[None]:
+        """Run a block that raises TraceError if the real-time order is unknown.
+
+        If that order is optional, record the error instead of raising it.
+        """
+        try:
+            yield
+        except TraceError as error:
+            if not is_optional:
+                raise
+            self.lacks_real_time(str(error))
+
+    def lines(self, operations: Sequence[Operation], *, uses_real_time: bool) -> list[str]:
         """Describe what was read, one sentence per line."""
         outcomes = Counter(operation.outcome for operation in operations)
         summary = (
@@ -59,10 +89,12 @@ class Report:
             "Values": list(self.meanings),
             "Fields not used": [f"`{name[:40]}`" for name in sorted(self.unused - used)],
         }
+        source = [self.real_time] if uses_real_time and self.real_time else []
         return [
             summary,
             *(f"{title}: {_listed(items)}." for title, items in lists.items() if items),
             *(f"{text}{f' ({n} times)' if n > 1 else ''}." for text, n in self.remarks.items()),
+            *(f"Real-time order comes from {fields}." for fields in source),
         ]
 
 

@@ -4,6 +4,7 @@ Similarly, a history may represent a missing value as null or as an empty string
 """
 
 from collections.abc import Iterator, Sequence
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from typing import Any
 
@@ -21,8 +22,8 @@ def alike(operations: Sequence[Operation]) -> list[Operation]:
     operations = _with_keys_alike(operations)
     written = {v for op in operations for v in _given(op) if type(v) in (int, float, str)}
     ids = any(isinstance(op.call, GenerateId) for op in operations)
-    by_text = {str(value): value for value in written}
-    if len(by_text) < len(written) and not ids:
+    by_text = {str(value): value for value in written} if ids else values_by_text(written)
+    if by_text is None:
         return list(operations)
     counts = any(isinstance(op.call, Add) for op in operations)
 
@@ -50,10 +51,19 @@ def alike(operations: Sequence[Operation]) -> list[Operation]:
     return found
 
 
+def values_by_text(written: AbstractSet[Any]) -> dict[str, Any] | None:
+    """Map the text of each written value to the value. Return None if two have the same text."""
+    by_text = {str(value): value for value in written}
+    return by_text if len(by_text) == len(written) else None
+
+
+def keys_as_text(keys: AbstractSet[Any]) -> dict[int, str]:
+    """Map each key that occurs both as a number and as a string to the string."""
+    return {key: str(key) for key in keys if type(key) is int and str(key) in keys}
+
+
 def _with_keys_alike(operations: Sequence[Operation]) -> Sequence[Operation]:
-    """If a key occurs both as a number and as a string, convert it to a string everywhere."""
-    keys = {getattr(op.call, "key", None) for op in operations}
-    as_text = {key: str(key) for key in keys if type(key) is int and str(key) in keys}
+    as_text = keys_as_text({getattr(op.call, "key", None) for op in operations})
     return [
         replace(op, call=type(op.call)(**{**vars(op.call), "key": as_text[vars(op.call)["key"]]}))
         if as_text and vars(op.call).get("key") in as_text

@@ -128,8 +128,8 @@ def on_one_clock(times: Sequence[float | None], written: Sequence[Any]) -> Seque
             f"{zones[True]} has a time zone and {zones[False]} has none, so their order is "
             "unknown: give every time a zone."
         )
-    scales = {_scale(at) for at in known}
-    if len(scales) == 1 or None in scales:
+    lowest, highest = _scale(min(known)), _scale(max(known))
+    if lowest in (None, highest) or any(_scale(at) is None for at in known):
         return times
     return [None if at is None else at * (_scale(at) or 1) for at in times]
 
@@ -155,7 +155,6 @@ def is_unitless(name: str, written: Any) -> bool:
     return not has_unit and bool(_NUMBER.fullmatch(str(written).strip()))
 
 
-@lru_cache
 def _scale(at: float) -> int | None:
     """Return the factor that converts a number to a Unix time in ns.
 

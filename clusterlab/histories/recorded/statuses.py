@@ -39,7 +39,7 @@ def _containing(*phrases: str) -> str:
 
 
 _SUCCESS = _any_of(
-    "ok", "okay", "success(ful)?", "succeeded", "done", "ack(ed|nowledged)?", "committed",
+    "ok", "okay", "success(ful)?", "succeeded", "done", "ack(ed|nowledged)?", "commit(ted)?",
     "applied", "completed?", "true", "none", "nil", "null", "0", r"2(?!02)\d\d( .*)?",
 )  # fmt: skip
 _NO_ANSWER = _containing(
@@ -71,6 +71,8 @@ _FAILURE = _any_of(
     "(fail(ed|ure)?|refused|rejected|abort(ed)?|conflict)",
     "(permission |access )?denied", "invalid( argument| request)?", "(key )?(already )?exists",
     "(already )?locked", "false", r"4\d\d( .*)?",
+    "roll(ed)? ?back", "serialization( failure)?", "could not serialize access( .*)?",
+    "deadlock( detected)?", "40001", "40p01",
 )  # fmt: skip
 
 _RULES: tuple[tuple[Word, str], ...] = (

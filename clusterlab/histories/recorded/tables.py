@@ -178,10 +178,10 @@ def _value(cell: str, where: str) -> Any:
         )
     if found := _NUMBER.fullmatch(cell):
         return int(cell) if found[2] is None else float(cell.replace(",", "."))
-    return _collection(cell, where) if cell[0] in "[({#" else cell
+    return parse_collection(cell, where) if cell[0] in "[({#" else cell
 
 
-def _collection(cell: str, where: str) -> Any:
+def parse_collection(cell: str, where: str) -> Any:
     """Parse a list or set in JSON, Python or EDN syntax. Return any other text unchanged."""
     for read in (json.loads, ast.literal_eval, lambda text: next(read_edn(text, where))):
         try:

@@ -31,7 +31,7 @@ from clusterlab.histories.recorded.words import MODELS, SAME
 
 _TRACES = {"resourcespans", "scopespans", "spans", "traceid", "context"}
 _WHAT = ("op", "operation", "method", "command")
-_OBJECT = {*KEY, *VALUE, *RESULT}
+_OBJECT = {*KEY, *VALUE, *RESULT, "ops", "txn"}
 _CLIENT = ("client", "clientid", "process", "session", "worker")
 _OUTCOME = ("outcome", "status", *DID, *DID_NOT, *NOT_KNOWN)
 _UNDERSTOOD = {*_OBJECT, *OLD, *NEW, *VERSION, *FOUND, *CHANGED, *_WHAT, *_CLIENT, *_OUTCOME}

@@ -29,6 +29,7 @@ from clusterlab.histories.recorded.stamps import (
     moment,
     on_one_clock,
 )
+from clusterlab.histories.recorded.statuses import word_of
 from clusterlab.histories.recorded.told import (
     CLIENT,
     DID,
@@ -39,12 +40,13 @@ from clusterlab.histories.recorded.told import (
     WHAT,
     Fields,
 )
+from clusterlab.histories.recorded.words import TRANSACTION_OPERATIONS
 
 _WHEN = rf"(?:ed)?(?:at|time|ts|timestamp)?{UNIT}"
-_BEGIN = re.compile(
+BEGIN = re.compile(
     rf"(?:t?(?:call|start|invoke|invocation|begin|request)|began|invok|sent|t0){_WHEN}"
 )
-_END = re.compile(
+END = re.compile(
     rf"(?!returned$)(?:t?(?:return|end|finish|complete|completion|stop)|complet|received|t1){_WHEN}"
 )
 _ANSWER = re.compile(rf"returned|response{_WHEN}")
@@ -92,20 +94,31 @@ class Recorded(NamedTuple):
 
 def is_timed(entry: Entry) -> bool:
     """Whether an entry has the time of a call, or is one of Porcupine's events."""
-    return when(entry, _BEGIN) is not None or type(entry.says.get("kind")) is bool
+    return when(entry, BEGIN) is not None or type(entry.says.get("kind")) is bool
 
 
 def has_ended(entry: Entry) -> bool:
     """Whether an entry has the time of a return."""
-    return when(entry, _END) is not None
+    return when(entry, END) is not None
 
 
-def recorded(entries: Sequence[Entry], ignored: Collection[str]) -> list[Recorded]:
-    """Return the operations in file order. `ignored` also applies to nested inputs and outputs."""
+def recorded(
+    entries: Sequence[Entry], ignored: Collection[str], *, transactions: bool = False
+) -> list[Recorded]:
+    """Return the operations in file order.
+
+    `ignored` also applies to nested inputs and outputs. Transactions need no operation name.
+    """
+    report = entries[0].report
     if type(entries[0].says.get("kind")) is bool:
         entries = _paired(entries)
-    spans = _without_timeouts(entries, _spans(entries))
-    report = entries[0].report
+        report.real_time = "the order of the entries"
+    spans = _spans(entries)
+    with report.needing_real_time(is_optional=transactions):
+        check_fine([(begin, end) for (_, begin), (_, end) in spans])
+    spans = _without_timeouts(entries, spans)
+    names = dict.fromkeys(name for span in spans for name, _ in span if name)
+    report.real_time = report.real_time or " and ".join(f"`{name}`" for name in names)
     clock = spans[0][0][0]
     report.unitless_times = is_unitless(clock, entries[0].says.get(clock))
     events = [(begin[1], 0, number) for number, (begin, _) in enumerate(spans)]
@@ -121,7 +134,7 @@ def recorded(entries: Sequence[Entry], ignored: Collection[str]) -> list[Recorde
         entry = entry.with_fields(entry.says, report, removed)  # noqa: PLW2901 - filled below
         asked = Fields(entry, *_inside(outer, _INPUTS, ignored, removed), outer)
         told = Fields(entry, *_inside(outer, _OUTPUTS, ignored, removed), outer)
-        f = asked.take(*WHAT, role="operation")
+        f = _transaction_name(asked) if transactions else asked.take(*WHAT, role="operation")
         if f in (None, ""):
             raise entry.wrong("doesn't name its operation", "add a field `op`: read, write, ...")
         if numbered := _NUMBERED.get(str(f).removesuffix(".0")):
@@ -133,6 +146,17 @@ def recorded(entries: Sequence[Entry], ignored: Collection[str]) -> list[Recorde
         name = f"{NOBODY}{number + 1}" if client is None else str(client)
         found.append(Recorded(name, str(f), asked, told, None, begun, ended))
     return found
+
+
+def _transaction_name(asked: Fields) -> str:
+    """Remove and return the name of a transaction's kind, but leave a field with its outcome."""
+    for name in WHAT:
+        value = asked.peek(name)
+        if isinstance(value, str) and value:
+            is_outcome = name in HOW and plain_name(value) not in ("txn", "tx", "transaction")
+            if not is_outcome and word_of(value) is None:
+                return str(asked.take(name, role="operation"))
+    return "txn"
 
 
 def _inside(
@@ -198,7 +222,20 @@ def _has_empty_output(entry: Entry) -> bool:
     outputs = [says.get(name) for name in (*RESULT, *HOW, *DID, *DID_NOT) if name != "type"]
     if says.keys().isdisjoint(RESULT):
         outputs += [says.get(name) for name in VALUE if name not in _INPUTS]  # a read's result
+    outputs = [one for one in outputs if not _is_bare_transaction(one)]
     return not any(any(one.values()) if isinstance(one, Mapping) else one for one in outputs)
+
+
+def _is_bare_transaction(value: Any) -> bool:
+    """Whether a value is a list of reads and writes in which no read has a result."""
+    return isinstance(value, (list, tuple)) and all(
+        isinstance(op, (list, tuple))
+        and len(op) > 1
+        and isinstance(op[0], str)
+        and (f := TRANSACTION_OPERATIONS.get(plain_name(op[0]))) is not None
+        and (f != "r" or op[2:] in ([], (), [None], (None,)))
+        for op in value
+    )
 
 
 def when(entry: Entry, *patterns: re.Pattern[str]) -> _Time | None:
@@ -255,12 +292,11 @@ def _spans(entries: Sequence[Entry]) -> list[_Span]:
             mend = "swap the times, or omit the return time if there was no response"
             raise entry.wrong(f"returns (at {end}) before it is called (at {begin})", mend)
         found.append(((name, begin), (ends[number][0], end)))
-    check_fine([(begin, end) for (_, begin), (_, end) in found])
     return found
 
 
 def _begin(entry: Entry) -> _Time:
-    begin = when(entry, _BEGIN)
+    begin = when(entry, BEGIN)
     if begin is None or abs(begin[1]) == inf:
         raise entry.wrong("has no call time", "add a field `call`, or remove the entry")
     return begin
@@ -268,10 +304,10 @@ def _begin(entry: Entry) -> _Time:
 
 def _end(entry: Entry, begin: float) -> tuple[str, float | None]:
     """The return time of an operation, computed from its duration if necessary."""
-    end = when(entry, _END, _ANSWER)
+    end = when(entry, END, _ANSWER)
     if end is not None:
         return end if end[1] < NEVER and not end[1] <= 0 < begin else (end[0], None)
-    if any(_unit(_END, name) for name in entry.says):
+    if any(_unit(END, name) for name in entry.says):
         return "", None
     took = when(entry, _LENGTH)
     if took is None:

@@ -50,7 +50,7 @@ HOW = _names(
 DID = _names(
     "ok success succeeded successful acked acknowledged committed applied completed done isok"
 )
-DID_NOT = ("failed", "refused", "rejected", "aborted", "iserror")
+DID_NOT = ("failed", "refused", "rejected", "aborted", "rolledback", "iserror")
 NOT_KNOWN = _names("unknown uncertain indeterminate timeout timedout pending crashed")
 
 _ACKNOWLEDGED = ("acked", "acknowledged", "completed", "done")

@@ -45,6 +45,10 @@ SAME = (
     ("dec", "decr", "decrement"),
 )
 """Groups of names with the same meaning."""
+TRANSACTION_OPERATIONS = {
+    name: f for f in ("r", "w", "append") for names in SAME if f in names for name in names
+}
+"""The standard name of each operation that a transaction can contain."""
 
 
 class Model(NamedTuple):

@@ -14,8 +14,6 @@ from clusterlab.histories.isolation.levels import LEVELS, Order, Strength
 from tests.effort import THOROUGH
 from tests.histories.isolation.notation import concurrent
 
-STRONG = [name for name, level in LEVELS.items() if level.strength >= Strength.SNAPSHOT]
-
 
 def execute(ops, state):
     """Run operations on a copy of the state. Return the completed operations and the new state."""
@@ -87,20 +85,82 @@ def explains(order, level):
     return True
 
 
+def explains_committed_reads(order):
+    """Whether each read returns its transaction's own write, or else some committed state."""
+    states = [{}]
+    for txn in order:
+        for at, op in enumerate(txn["value"] if txn["type"] == "ok" else ()):
+            earlier = txn["value"][:at]
+            is_own = op[1] in written({"value": earlier})
+            visible = states[-1:] if is_own else states
+            if op not in (execute([*earlier, op], state)[0][-1] for state in visible):
+                return False
+        states.append(execute(txn["value"], states[-1])[1])
+    return True
+
+
+def explains_dirty_reads(order, txns):
+    """Whether the committed writes that each read shows agree with this commit order."""
+    final = execute([op for txn in order for op in txn["value"]], {})[1]
+    writers = {op[1:]: txn for txn in txns for op in txn["value"] if op[0] != "r"}
+    for txn in order:
+        for at, (f, key, seen) in enumerate(txn["value"] if txn["type"] == "ok" else ()):
+            if f != "r" or seen is None:
+                continue
+            elements = seen if isinstance(seen, tuple) else (seen,)
+            if len(set(elements)) < len(elements) or any((key, e) not in writers for e in elements):
+                return False
+            kept = tuple(element for element in elements if writers[key, element] in order)
+            if isinstance(seen, tuple):
+                if kept != final.get(key, ())[: len(kept)]:
+                    return False
+            elif kept and key in written(txn) - written({"value": txn["value"][:at]}):
+                writer = writers[key, seen]  # the transaction went on to overwrite this version
+                is_final = execute(writer["value"], {})[1][key] == seen
+                if is_final and order.index(writer) > order.index(txn):
+                    return False
+    return True
+
+
 def is_possible(txns, level):
+    def is_explained(order):
+        if level.strength == Strength.UNCOMMITTED:
+            return explains_dirty_reads(order, txns)
+        if level.strength == Strength.COMMITTED:
+            return explains_committed_reads(order)
+        return explains(order, level)
+
     certain = [txn for txn in txns if txn["type"] == "ok"]
     unknown = [txn for txn in txns if txn["type"] == "info"]
     return any(
-        explains(order, level)
+        is_explained(order)
         for count in range(len(unknown) + 1)
         for committed in combinations(unknown, count)
         for order in permutations([*certain, *committed])
     )
 
 
-def compare(seed, write):
-    txns, history = random_history(Random(seed), write)
-    for name in STRONG:
+def interleaved_history(random, write):
+    """Transactions whose operations interleave freely. Many outcomes are unknown."""
+    txns = [
+        {"type": random.choice(("ok", "ok", "info", "info", "fail")), "value": [], "name": number}
+        for number in range(random.randint(2, 4))
+    ]
+    states = [{}]
+    for value in range(random.randint(4, 10)):
+        op = (random.choice(("r", write)), random.choice("xxy"), value)
+        done, state = execute([op], states[-1] if random.random() < 0.8 else random.choice(states))
+        random.choice(txns)["value"] += done
+        states.append(state)
+    for txn in txns:
+        txn.update(process=txn["name"], start=0, end=1)
+    entries = [{name: txn[name] for name in ("type", "value", "process")} for txn in txns]
+    return txns, [*({**entry, "type": "invoke"} for entry in entries), *entries]
+
+
+def compare(seed, write, generate=random_history, levels=LEVELS):
+    txns, history = generate(Random(seed), write)
+    for name in levels:
         verdict = check_isolation(history, name)
         is_allowed = is_possible(txns, LEVELS[name])
         assert (verdict.valid is not False) == is_allowed, (name, verdict, history)
@@ -117,6 +177,12 @@ def compare(seed, write):
 @given(seed=st.integers(0, 2**32))
 def test_the_verdict_equals_that_of_a_brute_force_search(write, seed):
     compare(seed, write)
+
+
+@pytest.mark.parametrize("write", ["append", "w"])
+def test_an_unknown_outcome_violates_a_level_only_if_both_outcomes_do(write):
+    for seed in range(20_000 if THOROUGH else 400):
+        compare(seed, write, interleaved_history, ["read-uncommitted", "read-committed"])
 
 
 @pytest.mark.parametrize("write", ["append", "w"])

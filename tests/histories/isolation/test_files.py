@@ -2,16 +2,16 @@
 
 import gzip
 import json
+import shlex
 
 import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError, TraceError
-from clusterlab.histories import judge_file
-from clusterlab.histories.recorded.forms import entries_of
-from clusterlab.histories.recorded.transactional import located_entries
+from clusterlab.histories import check_isolation, judge_file
+from clusterlab.histories.recorded.edn import read_edn, read_line_maps
 from tests.bench.isolation import history
-from tests.histories.isolation.notation import WRITE_SKEW
+from tests.histories.isolation.notation import WRITE_SKEW, concurrent
 
 EDN = """\
 {:type :invoke, :process 0, :f :txn, :value [[:r :x nil] [:append :y 1]]}
@@ -58,15 +58,15 @@ def test_each_format_gives_the_same_verdict(tmp_path, name):
 )
 def test_the_fast_path_reads_what_the_general_reader_reads(value):
     text = f"{{:type :ok, :value {value}}}"
-    [(_, fast)], [general] = located_entries(text, "h"), entries_of(text, "h")
-    assert json.dumps(fast) == json.dumps(general.says)
+    (_, fast), _ = read_line_maps(f"{text}\n{text}")
+    assert json.dumps(fast) == json.dumps(next(read_edn(text)))
 
 
 LAST = "[[:r :y []] [:append :x 1]]}"
 MALFORMED = [
     (EDN[:-10], "line 5 .* ends before"),
-    (EDN.split("\n", 1)[1], "line 3 .* hasn't invoked"),
-    (EDN.split("\n", 3)[3] + EDN, "line 1 .* never invoked"),
+    (EDN.split("\n", 1)[1], "line 3 .* has not invoked"),
+    (EDN.split("\n", 3)[3] + EDN, "line 1 .* has not invoked"),
     (EDN + EDN, "line 9 .* writes 1 to y, and so does line 4"),
     (EDN.replace(LAST, "[[:r :y []] [:append :x 2]]}"), "line 5 .* same operations"),
     (EDN.replace(LAST, "[[:r :y []]]}"), "line 5 .* same operations"),
@@ -76,10 +76,10 @@ MALFORMED = [
     (EDN.replace("[]", "#{1}"), "line 5 .* unsupported key or value"),
     (EDN.replace(":x 1", ":x nil"), "line 2 .* unsupported key or value"),
     (EDN.replace(":append :x", ":delete :x"), "line 2 .* unsupported operation"),
-    (EDN.replace(":ok", ":done"), "line 4 .* has the type"),
-    (EDN.replace(":ok", ":ok, :status :aborted"), "line 4 .* `status`"),
-    (EDN.replace(":ok", ":ok, :error :timeout"), "line 4 .* `error`"),
-    (EDN.replace(":f :txn", ":index 0"), "line 2 .* increasing"),
+    (EDN.replace(":ok", ":maybe"), "line 4 .* has the type"),
+    (EDN.replace(":ok", ":ok, :status :aborted"), "line 4 .*`status`"),
+    (EDN.replace(":ok", ":ok, :error :timeout"), "line 4 .*`error`"),
+    (EDN.replace(":ok", ":ok, :result 3"), "line 4 .* `result`"),
     ("{:type :invoke, :process 0, :f :write, :value 3}", "line 1 .* not a transaction"),
 ]
 
@@ -94,12 +94,12 @@ def test_a_malformed_history_is_refused_with_the_line_and_the_cause(tmp_path, te
     ("text", "level", "message"),
     [
         (FORMATS["no process"], "strong-session-serializable", "has no process"),
-        (EDN.replace(":process 1", ":process 0"), "strong-session-serializable", "another one"),
+        (EDN.replace(":process 1", ":process 0"), "strong-session-serializable", "still open"),
         (EDN.split("\n", 3)[3], "strict-serializable", "no invocations"),
         (
             EDN.replace(":invoke", ":invoke, :time 9").replace(":ok", ":ok, :time 1"),
             "strong-serializable",
-            "time in line 4",
+            "line 4 .* is earlier",
         ),
     ],
 )
@@ -135,3 +135,30 @@ def test_the_command_prints_the_verdict_and_saves_the_diagram(tmp_path, capsys, 
     assert "Anomalies found: G2-item." in output
     assert ("T1 (line 4): read x = nil, append 1 to y" in output) == bool(code)
     assert "G2-item" in svg.read_text()
+
+
+@pytest.mark.parametrize(
+    ("transactions", "option", "remaining"),
+    [
+        (("r a 0, w a 1", "r a 1, r b 0"), "0", None),
+        (("r a 5, w a 1", "r a 1, r b 7, r c nil"), """'{"a" 5, "b" 7}'""", None),
+        (("r a 0, w b 0", "r b 0"), """'{"a" 0}'""", None),
+        ((*(f"r {n} {n}" for n in range(30)), "w a 1"), "unknown", None),
+        (("r a 100, w a 90", "r a 100, w a 80"), "100", "G2-item"),
+    ],
+)
+def test_the_suggested_initial_value_explains_the_reads(tmp_path, transactions, option, remaining):
+    text = json.dumps(concurrent(*transactions))
+    sentence = check(tmp_path, text).sentence
+    assert f"add --initial {option}." in sentence
+    assert ("still violates" in sentence) == bool(remaining)
+    violation = check(tmp_path, text, initial=shlex.split(option)[0]).violation
+    assert (violation and violation.name) == remaining
+    assert "add initial=" in check_isolation(concurrent(*transactions)).notes[-1]
+
+
+@pytest.mark.parametrize("reads", ["r a 0, r a 7", "r a nil, r a 7", "r a [7]"])
+def test_no_initial_value_is_suggested_if_none_explains_the_reads(tmp_path, reads):
+    verdict = check(tmp_path, json.dumps(concurrent(*reads.split(", "))))
+    assert verdict.violation.name == "unwritten-read"
+    assert "initial" not in verdict.sentence

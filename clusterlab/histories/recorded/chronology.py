@@ -1,0 +1,225 @@
+"""Put the invocations and completions of a history in real-time order.
+
+The order comes from the entries' times. Without times it comes from an index, and without an index
+from the order of the lines. Files that were joined, or exported newest first, are not in line
+order, so every fallback first looks for signs that it would be wrong.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, cast
+
+from clusterlab.core.errors import TraceError
+from clusterlab.histories.recorded.forms import Entry
+from clusterlab.histories.recorded.stamps import UNIT, is_unitless, moment, on_one_clock
+from clusterlab.histories.recorded.timed import BEGIN, END, when
+from clusterlab.histories.recorded.told import KEY, OUTPUT, VERSION
+
+_CLOCKS = ("time", "timestamp", "ts", "t", "at", "when", "datetime", "date", "clock")
+_SAYS_MORE = rf"(?:event|log|wall|mono|unix)?(?:time|timestamp|ts|at|datetime){UNIT}"
+_TIMES = tuple(map(re.compile, (rf"(?!(?:{'|'.join(_CLOCKS)})$){_SAYS_MORE}", *_CLOCKS)))
+"""Field names for an event's time. The more specific names, such as `time_ms`, come first."""
+_RARE_TIMES = (
+    re.compile(rf"(?:t|clock|epoch|wall(?:clock)?|mono(?:tonic)?|unix){UNIT[:-1]}"),
+    re.compile(r"(?:time|timestamp)utc|(?:created|logged|recorded)at|nanotime"),
+)
+"""Field names that give the time only if no entry has one of the usual names."""
+_INDEXES = ("index", "idx")
+_NUMBERS = (*_INDEXES, "seq", "seqno", "sequence")
+_NOT_CLOCKS = frozenset((*_NUMBERS, *KEY, *OUTPUT, *VERSION))
+_JEPSEN_FIELDS = frozenset(("index", "time", "value"))
+_UNIX_TIME_MIN = 10**9
+OWN_PROCESS = "give each client its own process ID"
+
+
+@dataclass(slots=True, eq=False)
+class Event:
+    """An invocation or a completion."""
+
+    entry: Entry
+    process: str
+    type: str
+    f: str
+    left: dict[str, Any]
+    """The fields that have not been interpreted yet."""
+    clock: str = ""
+    """The name of the field that gives the time."""
+    at: float | None = None
+    """The time in ns."""
+
+    def wrong(self, what: str, mend: str) -> TraceError:
+        """Return an error that says what is wrong with this event and how to fix it."""
+        summary = " ".join(filter(None, (self.process, self.type, self.f)))
+        return self.entry.wrong(f"({summary}) {what}" if summary else what, mend)
+
+
+def sort_by_index(events: list[Event]) -> str:
+    """If each event has a unique sequence number, sort the events by it and return its name."""
+    for name in _NUMBERS:
+        if name not in events[0].entry.says:
+            continue
+        numbers = [event.entry.says.get(name) for event in events]
+        if {*map(type, numbers)} == {int} and len(set(numbers)) == len(numbers):
+            events[0].entry.report.fields[name, "order"] = None
+            events.sort(key=lambda event: cast(int, event.entry.says[name]))
+            return name
+    return ""
+
+
+def read_times(events: Sequence[Event]) -> None:
+    """Give each event its time, if its entry has one."""
+    for event in events:
+        if event.left.keys() <= _JEPSEN_FIELDS and type(event.left.get("time")) is int:
+            event.clock, event.at = "time", event.left["time"]  # a shortcut for large histories
+        else:
+            event.clock, event.at = when(event.entry, *_TIMES) or ("", None)
+    if not any(event.clock for event in events):
+        try:
+            times = [
+                when(event.entry, *_RARE_TIMES, BEGIN if event.type == "invoke" else END)
+                for event in events
+            ]
+        except TraceError:
+            return  # a field such as `request` holds something other than a time
+        if None not in times:
+            for event, time in zip(events, times, strict=True):
+                event.clock, event.at = cast(tuple[str, float], time)
+    for event in events:
+        event.left.pop(event.clock, None)
+
+
+def real_time_order(events: list[Event], index: str) -> Sequence[int] | None:
+    """Return each event's position in real time, or None if that is its position in the list.
+
+    A list that is newest first is reversed. If the times show that per-client files were joined,
+    invocations come first in a tie, so that operations whose order is unknown count as concurrent.
+
+    Args:
+        events: The events, after `sort_by_index` and `read_times`.
+        index: The result of `sort_by_index`.
+
+    Raises:
+        TraceError: The real-time order is unknown.
+    """
+    report = events[0].entry.report
+    written = [event.entry.says.get(event.clock) for event in events]
+    times = on_one_clock([event.at for event in events], written)
+    known = [at for at in times if at is not None]
+    rises = all(a <= b for a, b in pairwise(known))
+    fallback = f"`{index}`" if index else "the order of the entries"
+    if len(known) < len(times):
+        if not rises:
+            raise events[times.index(None)].wrong(
+                "has no timestamp, and the other entries aren't in time order",
+                "add its time, or sort the file",
+            )
+        if not index:
+            _check_not_joined(events)
+        _check_no_other_clock(events)
+        report.real_time = f"{fallback}, because {'not every' if known else 'no'} entry has a time"
+        return None
+    clocks = _describe_clocks(events, written)
+    for event, at in zip(events, known, strict=True):
+        event.at = at
+    report.real_time = clocks
+    is_one_list = len({event.entry.part for event in events}) < 2
+    is_newest_first = events[-1].type == "invoke" or all(e.type != "invoke" for e in events)
+    if not (rises and is_one_list):
+        if not (is_newest_first and all(a >= b for a, b in pairwise(known))):
+            return _merged(events, known)
+        events.reverse()
+    if known[0] == known[-1]:
+        report.real_time = f"{fallback}, because all entries have the same time"
+    elif any(a == b for a, b in pairwise(known)):
+        report.real_time += f", and from {fallback} where times are equal"
+    return None
+
+
+def _describe_clocks(events: Sequence[Event], written: Sequence[Any]) -> str:
+    """Record the time fields in the report, and return their names."""
+    report = events[0].entry.report
+    examples = {event.clock: value for event, value in zip(events, written, strict=True)}
+    unitless = [name for name, value in examples.items() if is_unitless(name, value)]
+    if 0 < len(unitless) < len(examples):
+        event = next(event for event in events if event.clock == unitless[0])
+        if cast(float, event.at) < _UNIX_TIME_MIN:
+            other = next(name for name in examples if name not in unitless)
+            raise event.wrong(
+                f"has its time in `{event.clock}`, without a unit, but other entries use `{other}`",
+                "use the same field and unit in all entries",
+            )
+    report.unitless_times = bool(unitless)
+    report.fields.update({(name, "time"): None for name in examples})
+    return " and ".join(f"`{name}`" for name in examples)
+
+
+def backward_step(events: Sequence[Event]) -> str:
+    """Describe the first event that is earlier than its process's previous one, or return ""."""
+    last: dict[str, float] = {}
+    for event in events:
+        if event.at is not None and event.process:
+            if event.at < last.get(event.process, event.at):
+                what = "is earlier than the previous entry of its process"
+                return str(event.wrong(what, OWN_PROCESS))
+            last[event.process] = event.at
+    return ""
+
+
+def _merged(events: Sequence[Event], times: Sequence[float]) -> list[int]:
+    if problem := backward_step(events):
+        raise TraceError(problem)
+    places = [0] * len(events)
+    order = sorted(range(len(events)), key=lambda n: (times[n], events[n].type != "invoke", n))
+    for place, number in enumerate(order):
+        places[number] = place
+    return places
+
+
+def _check_not_joined(events: Sequence[Event]) -> None:
+    """Raise TraceError if entries without times come from several lists or numbered files."""
+    advice = "give each entry a time, so that the {} can be merged"
+    for event in events:
+        if event.entry.part != events[0].entry.part:
+            raise event.wrong("is in a second list, and has no time", advice.format("lists"))
+    for name in _INDEXES:
+        numbers: list[Any] = [event.entry.says.get(name) for event in events]
+        if {*map(type, numbers)} != {int}:
+            continue
+        drops = [n for n in range(1, len(numbers)) if numbers[n] <= numbers[n - 1]]
+        if drops and drops[0] > 1 and all(numbers[n] <= numbers[0] + 1 for n in drops):
+            raise events[drops[0]].wrong(
+                f"starts `{name}` again, so several files were joined, and it has no time",
+                advice.format("files") + ", or check each run separately",
+            )
+
+
+def _check_no_other_clock(events: Sequence[Event]) -> None:
+    """Raise TraceError if an unknown field behaves like a time, and gives another order."""
+    for name in events[0].left:
+        if name in _NOT_CLOCKS or moment(events[0].left[name]) is None:
+            continue
+        times: list[Any] = [moment(event.left.get(name)) for event in events]
+        if None in times or not _advances_like_a_clock(events, times):
+            continue
+        for event, (before, at) in zip(events[1:], pairwise(times), strict=True):
+            if at < before:
+                raise event.wrong(
+                    f"has a field `{name}` that looks like a time, and is out of order",
+                    f"if it is the time, rename it to `time`; otherwise add --ignore {name}",
+                )
+
+
+def _advances_like_a_clock(events: Sequence[Event], times: Sequence[float]) -> bool:
+    """Whether the values never decrease in a process, and increase during most operations."""
+    last: dict[str, float] = {}
+    increases = []
+    for event, at in zip(events, times, strict=True):
+        before = last.get(event.process, at)
+        if at < before:
+            return False
+        if event.type != "invoke":
+            increases.append(at > before)
+        last[event.process] = at
+    return 2 * sum(increases) > len(increases)
