@@ -40,6 +40,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="your class roster as CSV; --csv then writes a copy with the grades added",
     )
     parser.add_argument(
+        "--groups",
+        type=Path,
+        metavar="FILE",
+        help="a CSV file with each student's group, such as Canvas's export of a group set; "
+        "all members get the grade of the group's submission",
+    )
+    parser.add_argument(
         "--column",
         metavar="TITLE",
         help="put the points into this column of the roster, instead of adding columns",

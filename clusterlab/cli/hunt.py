@@ -10,7 +10,7 @@ from rich.console import Console
 
 from clusterlab.cli.exit_codes import FAILED
 from clusterlab.core.errors import ScenarioError
-from clusterlab.hunts.catalog import PROTOCOLS
+from clusterlab.hunts.catalog import DIFFICULTIES, PROTOCOLS
 
 SUMMARY = "find a planted bug, from a counterexample or in a protocol of your own"
 
@@ -27,18 +27,23 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     actions.add_argument("--reveal", type=Path, metavar="FILE", help="show the bug in this file")
     parser.add_argument("--protocol", choices=PROTOCOLS, help="with --new (default: any)")
     parser.add_argument(
+        "--difficulty",
+        choices=tuple(DIFFICULTIES),
+        help="with --new: harder bugs take more steps to expose (default: any)",
+    )
+    parser.add_argument(
         "--seed", type=int, metavar="N", help="with --new: the same seed gives the same hunt"
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Create, grade or reveal a practice hunt, or play the bug hunt of lab 21."""
-    defaults = dict.fromkeys(("new", "check", "reveal", "protocol", "seed"))
+    defaults = dict.fromkeys(("new", "check", "reveal", "protocol", "difficulty", "seed"))
     options = argparse.Namespace(**defaults | vars(options))  # older programs pass no options
     if options.new is not None:
-        return _new(options.new, options.seed, options.protocol)
-    if options.protocol is not None or options.seed is not None:
-        raise ScenarioError("--protocol and --seed need --new FILE.")
+        return _new(options.new, options.seed, options.protocol, options.difficulty)
+    if options.protocol or options.difficulty or options.seed is not None:
+        raise ScenarioError("--protocol, --difficulty and --seed need --new FILE.")
     if options.check is not None:
         return _check(_read(options.check))
     if options.reveal is not None:
@@ -55,7 +60,7 @@ def run(options: argparse.Namespace) -> int:
     return 0
 
 
-def _new(path: Path, seed: int | None, protocol: str | None) -> int:
+def _new(path: Path, seed: int | None, protocol: str | None, difficulty: str | None) -> int:
     import secrets
     import shlex
 
@@ -67,7 +72,7 @@ def _new(path: Path, seed: int | None, protocol: str | None) -> int:
     if seed is not None and not 0 <= seed < 10**30:
         raise ScenarioError("--seed must be a number of up to 30 digits, and not negative.")
     seed = secrets.randbelow(10**9) if seed is None else seed
-    save_text("the hunt", path, [practice_file(seed, protocol)])
+    save_text("the hunt", path, [practice_file(seed, protocol, difficulty)])
     sys.stdout.write(
         f"Wrote {path}. Complete its three parts, and then run "
         f"`clusterlab hunt --check {shlex.quote(str(path))}`.\n"

@@ -6,11 +6,16 @@ bugs may be appended but never removed or reordered.
 
 import ast
 import json
+from collections.abc import Collection
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from clusterlab.core.errors import ScenarioError
+
 PROTOCOLS = ("commit", "election", "lock", "mutex", "paxos", "replication", "stream")
+DIFFICULTIES = {"easy": 0, "medium": 6, "hard": 9}
+"""The smallest number of steps in the shortest counterexample, for each level of difficulty."""
 BUGS_FILE = Path(__file__).with_name("bugs.json")
 
 
@@ -27,11 +32,33 @@ class Bug(NamedTuple):
     steps: int
     """The length of the shortest counterexample in that model."""
 
+    @property
+    def difficulty(self) -> str:
+        """One of `DIFFICULTIES`, according to how many steps it takes to expose the bug."""
+        return [name for name, steps in DIFFICULTIES.items() if self.steps >= steps][-1]
+
 
 @cache
 def bugs() -> tuple[Bug, ...]:
     """Every bug that can be planted."""
     return tuple(Bug(**entry) for entry in json.loads(BUGS_FILE.read_text(encoding="utf-8")))
+
+
+def select_bugs(protocols: Collection[str], difficulties: Collection[str]) -> list[int]:
+    """The positions in the catalog of the bugs in these protocols with these difficulties.
+
+    Raises:
+        ScenarioError: There is no such bug.
+    """
+    fitting = {n: bug.protocol for n, bug in enumerate(bugs()) if bug.difficulty in difficulties}
+    numbers = [number for number, protocol in fitting.items() if protocol in protocols]
+    if not numbers:
+        others = sorted(set(fitting.values()))
+        raise ScenarioError(
+            f"there is no {' or '.join(difficulties)} bug in {' or '.join(protocols)}. Choose "
+            f"another difficulty, or one of these protocols: {', '.join(others)}."
+        )
+    return numbers
 
 
 def syntax_tree(protocol: str, bug: Bug | None = None) -> ast.Module:

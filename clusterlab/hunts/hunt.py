@@ -9,7 +9,15 @@ from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.hunts import disguise
-from clusterlab.hunts.catalog import Bug, bugs, server_class, syntax_tree
+from clusterlab.hunts.catalog import (
+    DIFFICULTIES,
+    PROTOCOLS,
+    Bug,
+    bugs,
+    select_bugs,
+    server_class,
+    syntax_tree,
+)
 from clusterlab.hunts.protocol import Protocol
 
 _TEMPLATE = Path(__file__).with_name("handout.txt")
@@ -89,9 +97,12 @@ def _assignment(tree: ast.Module, name: str) -> ast.Assign:
     return next(one for one in assignments if ast.unparse(one.targets[0]) == name)
 
 
-def practice_file(seed: int, protocol: str | None = None) -> str:
+def practice_file(seed: int, protocol: str | None = None, difficulty: str | None = None) -> str:
     """The file of a hunt for a learner who has no class. Its ID isn't encrypted."""
-    numbers = [number for number, bug in enumerate(bugs()) if protocol in (None, bug.protocol)]
+    numbers = select_bugs(
+        PROTOCOLS if protocol is None else [protocol],
+        DIFFICULTIES if difficulty is None else [difficulty],
+    )
     number = random.Random(seed).choice(numbers)
     return Hunt(number, str(seed)).handout(f"practice.{number}.{seed}")
 

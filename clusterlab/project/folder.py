@@ -31,13 +31,18 @@ def handout_text(stage: Stage) -> str:
     return text.replace(TESTS_MARKER, "\n".join(table))
 
 
-def start_project(folder: Path) -> list[str]:
-    """Create the files of a project that don't exist yet, and return their names."""
+def starter_files() -> dict[str, str]:
+    """Return the text of each file in a new project, by its path."""
     files = {
         path.name.removesuffix(".in").replace("dot.", "."): path.read_text(encoding="utf-8")
         for path in sorted(STARTER.glob("*.in"))
     }
-    files |= {f"handouts/{stage.handout}": handout_text(stage) for stage in STAGES}
+    return files | {f"handouts/{stage.handout}": handout_text(stage) for stage in STAGES}
+
+
+def start_project(folder: Path) -> list[str]:
+    """Create the files of a project that don't exist yet, and return their names."""
+    files = starter_files()
     with writing("the project", folder, better="a folder"):
         (folder / "handouts").mkdir(parents=True, exist_ok=True)
     missing = [name for name in files if not (folder / name).exists()]

@@ -73,6 +73,9 @@ def gradebook(homework, folder, files, roster):
         ("points = 2", "points = true", "number of 0 or more"),
         ("title", 'due = "Friday"\ntitle', "due: write a date and a time"),
         ("title", "due = 2030-01-31\ntitle", "due: write a date and a time"),
+        ("points = 2", "points = 2\n[extensions]\nann = 2030-01-31T23:59:00", "set `due`"),
+        ("title", "due = 2030-01-31T23:59:00\nextensions.ann = 3\ntitle", "ann: write a date"),
+        ("title", "extensions = 2030-01-31T23:59:00\ntitle", "below .extensions."),
         ("title", 'secret = "abc"\ntitle', "at least 16"),
         ("points = 2", "points = 2\n" + TASK.partition("\n")[2], "listed twice"),
     ],
@@ -134,7 +137,7 @@ def test_canvas_gets_its_own_column_filled_and_no_new_column(homework, tmp_path,
     ]
     text = "\n".join(",".join(f'"{cell}"' for cell in row) for row in roster)
     rows = gradebook(homework, tmp_path, {"leeann_11_5_lab.ipynb": submission(CORRECT)}, text)
-    assert rows == [*roster[:2], ["Lee, Ann", "11", "A", "", "10"]]
+    assert [row[3:] for row in rows] == [["Homework 1 (77)"], ["100.00"], ["10"]]
     assert "maximum is 100.00, but the tasks total 10" in capsys.readouterr().out
 
 

@@ -10,12 +10,14 @@ from clusterlab.classroom.grading.assignment import read_assignment
 from clusterlab.classroom.grading.hunt_handout import write_hunts
 from clusterlab.classroom.grading.hunt_judge import _Grader, _WrongError
 from clusterlab.classroom.grading.hunt_task import HuntTask
+from clusterlab.classroom.grading.names import may_be_same
 from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.reports import Work
-from clusterlab.classroom.grading.roster import Roster, may_be_same
+from clusterlab.classroom.grading.roster import Roster
 from clusterlab.cli import main
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.hunts.hunt import Hunt
+from clusterlab.hunts.catalog import bugs
+from clusterlab.hunts.hunt import Hunt, practice_hunt
 from clusterlab.protocols.transactions.statements import Begin
 from tests import hunt_answers
 
@@ -73,7 +75,7 @@ def test_a_class_gets_hunts_and_grades_without_seeing_a_secret(tmp_path):
     assert main(["grade", str(hunts), "--assignment", str(homework), "--out", str(out)]) == 0
     ann, copier = csv.DictReader((out / "grades.csv").read_text("utf-8-sig").splitlines())
     assert (ann["points"], ann["problems"], copier["points"]) == ("6", "", "0")
-    assert "handed out to another student, Ann Lee" in copier["problems"]
+    assert "handed out to another student, Ann Lee (Participant 1)" in copier["problems"]
 
 
 def test_students_get_different_bugs_and_keep_them_when_the_list_grows():
@@ -82,6 +84,29 @@ def test_students_get_different_bugs_and_keep_them_when_the_list_grows():
     assert len({hunt.number for hunt in hunts}) == len(students)
     assert [hunt for hunt, _ in TASK.deal(students[:5])] == hunts[:5]
     assert [hunt for hunt, _ in HuntTask("hunt", 6, SECRET * 2).deal(students[:5])] != hunts[:5]
+
+
+@pytest.mark.parametrize(
+    ("difficulty", "steps"),
+    [("easy", range(6)), ("medium", range(6, 9)), (["medium", "hard"], range(6, 99))],
+)
+def test_the_difficulty_selects_bugs_by_the_length_of_their_counterexample(difficulty, steps):
+    task = HuntTask("hunt", 6, SECRET, {"difficulty": difficulty})
+    assert task.bug_numbers() == [n for n, bug in enumerate(bugs()) if bug.steps in steps]
+    assert all(hunt.bug.steps in steps for hunt, _ in task.deal([Student(x) for x in "abcde"]))
+
+
+def test_a_practice_hunt_has_the_chosen_difficulty(tmp_path):
+    for seed in range(3):
+        path = tmp_path / f"{seed}.py"
+        assert main(["hunt", "--new", str(path), "--difficulty", "easy", "--seed", str(seed)]) == 0
+        assert practice_hunt(path.read_text()).bug.steps <= 5
+
+
+def test_a_group_may_submit_the_hunt_of_any_member():
+    bens = work("Ben Ito", anns_id(), "2")
+    assert not TASK.candidates(bens._replace(authors=[bens.student, Student("Cy Wu", "3")]))
+    assert TASK.candidates(bens._replace(authors=[bens.student, Student("Ann Lee", "1")]))
 
 
 @pytest.mark.parametrize("position", [-1, -25])
@@ -168,6 +193,9 @@ def test_a_class_list_is_read_in_any_common_layout(tmp_path, text, name, ids):
         (HOMEWORK.replace("secret =", "# "), "needs a `secret`"),
         (HOMEWORK.replace('"hunt"', '"../hunt"'), "file's name"),
         (f'{HOMEWORK}protocols = ["raft"]', "mutex"),
+        (f'{HOMEWORK}difficulty = "tough"', "easy.*medium.*hard"),
+        (f"{HOMEWORK}difficulty = [[]]", "easy.*medium.*hard"),
+        (f'{HOMEWORK}difficulty = "easy"\nprotocols = ["paxos"]', "no easy bug in paxos.*stream"),
         (f'{HOMEWORK}check_owner = "no"', "true or false"),
     ],
 )

@@ -171,3 +171,10 @@ def test_gradescope_gets_the_points_and_every_tests_result(tmp_path):
     results = grade_submission(tmp_path, read_assignment(tmp_path / "hw.toml"), "hidden")
     assert (results["score"], results["output"]) == (20, "Answers found: store.")
     assert "1/outage passed, 2 of 2" in results["tests"][0]["output"]
+
+
+def test_the_files_that_came_with_the_project_are_not_listed_as_skipped(tmp_path):
+    start_project(tmp_path / "ann" / "my-store")
+    write(tmp_path, {"ann/my-store/design.md": "", "ben/store.py": ""})
+    ann, _ = read_class(tmp_path, needs=TASK.needs).works
+    assert ann.skipped == ("ann/my-store/design.md (not a notebook)",)

@@ -274,16 +274,16 @@ def graded(name, row):
 
 def test_summary_rows_are_not_students(tmp_path):
     unmatched = roster_of(tmp_path, CANVAS).unmatched([graded("kim", 2).work])
-    assert unmatched == {"No submission": ["Kim, Min 12 2"]}
+    assert unmatched == {"No submission": ["Kim, Min (12)"]}
 
 
 def test_a_named_column_is_filled_and_nothing_is_added(tmp_path):
     table = roster_of(tmp_path, CANVAS, "Lab 15").table([graded("kim", 2), graded("who", None)])
-    assert [row[2:] for row in table] == [["Lab 15 (77)"], ["3"], ["1.5"], ["2"], ["2"]]
+    assert [row[2:] for row in table] == [["Lab 15 (77)"], ["3"], ["1.5"]]
 
 
 def test_a_canvas_gradebook_gains_only_one_column(tmp_path):
-    assert roster_of(tmp_path, CANVAS).table([graded("kim", 2)])[0][3:] == ["points"]
+    assert roster_of(tmp_path, CANVAS).table([graded("kim", 2)])[0] == ["Student", "ID", "points"]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])

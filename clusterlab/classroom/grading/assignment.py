@@ -9,10 +9,14 @@ secret = "a long random string"
 kind = "exercise"
 name = "15/request-vote"
 points = 3
+
+[extensions]
+"ann@example.org" = 2027-01-18T23:59:00+01:00
 ```
 """
 
 import math
+from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, NotRequired, TypedDict
@@ -32,6 +36,7 @@ KINDS: dict[str, type[Task]] = {
 }
 """The class for each value of a task's `kind`."""
 SECRET_MIN = 16
+_WRITE_A_DATE = "write a date and a time without quotes, such as 2027-01-15T23:59:00."
 _COMMON_KEYS = ("kind", "name", "points")
 
 
@@ -40,6 +45,7 @@ class _File(TypedDict):
     tasks: list[dict[str, object]]
     due: NotRequired[object]
     secret: NotRequired[Code]
+    extensions: NotRequired[object]
 
 
 class Assignment(NamedTuple):
@@ -51,21 +57,25 @@ class Assignment(NamedTuple):
     secret: str = ""
     course: Course | None = None
     """The course whose folder contains the file."""
+    extensions: Mapping[str, datetime] = {}
+    """Later due dates, by a student's name, ID or email address, or by a group's name."""
 
     def needs(self, path: str) -> bool:
         """Whether any task needs the text of a submitted file."""
         return any(task.needs(path) for task in self.tasks)
 
-    def is_late(self, submitted: datetime) -> bool:
-        """Whether a time is after the due date.
+    def is_late(self, submitted: datetime, *extensions: datetime) -> bool:
+        """Whether a time is after the due date, and after all of a student's extensions."""
+        return self.due is not None and all(
+            _is_after(submitted, due) for due in (self.due, *extensions)
+        )
 
-        If either of the two has no time zone, both are compared as local times.
-        """
-        if self.due is None:
-            return False
-        if self.due.tzinfo is None or submitted.tzinfo is None:
-            return submitted.replace(tzinfo=None) > self.due.replace(tzinfo=None)
-        return submitted > self.due
+
+def _is_after(time: datetime, due: datetime) -> bool:
+    """If either of the two has no time zone, both are compared as local times."""
+    if due.tzinfo is None or time.tzinfo is None:
+        return time.replace(tzinfo=None) > due.replace(tzinfo=None)
+    return time > due
 
 
 def read_assignment(path: Path) -> Assignment:
@@ -81,8 +91,8 @@ def read_assignment(path: Path) -> Assignment:
         raise content_error(path, "", f"{problem} Keep the assignment in the original folder.")
     due, secret = content.get("due"), content.get("secret", "")
     if not isinstance(due, datetime | None):
-        problem = "write a date and a time without quotes, such as 2027-01-15T23:59:00."
-        raise content_error(path, "due", problem)
+        raise content_error(path, "due", _WRITE_A_DATE)
+    extensions = _extensions(content.get("extensions", {}), due, path)
     if 0 < len(secret) < SECRET_MIN:
         raise content_error(path, "secret", f"use at least {SECRET_MIN} random characters.")
     tasks: dict[str, Task] = {}
@@ -90,7 +100,21 @@ def read_assignment(path: Path) -> Assignment:
         task = _task(table, secret, path, f"tasks #{number}")
         if tasks.setdefault(task.name, task) is not task:
             raise content_error(path, f"tasks #{number}", f"{task.name!r} is listed twice.")
-    return Assignment(content["title"], tuple(tasks.values()), due, secret, course)
+    return Assignment(content["title"], tuple(tasks.values()), due, secret, course, extensions)
+
+
+def _extensions(table: object, due: datetime | None, path: Path) -> dict[str, datetime]:
+    example = 'write lines such as "Ann Lee" = 2027-01-18T23:59:00 below [extensions].'
+    if not isinstance(table, dict) or any(isinstance(one, dict) for one in table.values()):
+        raise content_error(path, "extensions", example)
+    if table and due is None:
+        raise content_error(path, "extensions", "set `due` at the top of the file too.")
+    for student, time in table.items():
+        if not isinstance(time, datetime):
+            raise content_error(path, f"extensions.{student}", _WRITE_A_DATE)
+    # An extension without an offset is in the time zone of the due date.
+    zone = due and due.tzinfo
+    return {student: time.replace(tzinfo=time.tzinfo or zone) for student, time in table.items()}
 
 
 def _task(table: dict[str, Any], secret: str, path: Path, entry: str) -> Task:

@@ -1,9 +1,23 @@
 """Reads the answers in a submitted notebook or Python file."""
 
 import json
+import re
+import textwrap
+from contextlib import suppress
 from pathlib import PurePath
+from typing import NamedTuple
 
 from clusterlab.exercises.answer_code import Attempt, Shapes, TooMuchCodeError, find_attempts
+
+_CODE = re.compile(r"^(class \w+.*:|def \w+\(|(\w+\.)?check_exercise\(|\w+ = )", re.MULTILINE)
+_FENCED = re.compile(r"^ *```.*\n((?:.*\n)*?) *```", re.MULTILINE)
+_TEXT_MAX = 50_000
+"""The length of the longest text cell that is searched for code."""
+
+
+class _Cell(NamedTuple):
+    kind: str
+    source: str
 
 
 class UnreadableError(Exception):
@@ -30,14 +44,67 @@ def attempts_in(name: str, text: str, shapes: Shapes | None = None) -> dict[str,
         raise UnreadableError(f"has code that can't be analyzed ({error})") from error
 
 
-def _code_cells(text: str) -> list[tuple[str, str]]:
-    """The name and the source of each code cell."""
+def _cells(text: str) -> list[_Cell]:
     try:
         notebook = json.loads(text)
         sheets = notebook.get("worksheets") or [notebook]
-        cells = [cell for sheet in sheets for cell in sheet["cells"]]
-        code = [cell for cell in cells if cell.get("cell_type") == "code"]
-        sources = ["".join(cell.get("source", cell.get("input", ""))) for cell in code]
+        return [
+            _Cell(cell["cell_type"], "".join(cell.get("source", cell.get("input")) or ""))
+            for sheet in sheets
+            for cell in sheet["cells"]
+            if cell.get("cell_type") in ("code", "markdown", "raw")
+        ]
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError) as error:
         raise UnreadableError(f"is not a valid notebook, or is incomplete ({error})") from error
+
+
+def _code_cells(text: str) -> list[tuple[str, str]]:
+    """The name and the source of each code cell."""
+    sources = [cell.source for cell in _cells(text) if cell.kind == "code"]
     return [(f"cell {number}", source) for number, source in enumerate(sources, 1)]
+
+
+def misplaced_answers(
+    name: str, text: str, shapes: Shapes, graded: dict[str, list[Attempt]]
+) -> dict[str, str]:
+    """For each exercise whose answer is in a Markdown or raw cell, a message for the student.
+
+    `graded` is the result of `attempts_in`. An answer is misplaced if it appears or changes once
+    such cells count as code.
+    """
+    if PurePath(name).suffix.lower() == ".py":
+        return {}
+    cells, code_cells = [], iter(_code_cells(text))
+    suspects: dict[str, _Cell] = {}
+    examples = set()
+    for position, cell in enumerate(_cells(text)):
+        source = cell.source.replace("\r\n", "\n")
+        if cell.kind == "code":
+            cells.append(next(code_cells))
+        elif len(source) <= _TEXT_MAX and source.count("```") < 20:
+            code = textwrap.dedent("".join(_FENCED.findall(source)) or source)
+            if _CODE.search(code):
+                cells.append((label := f"<text {position}>", code))
+                suspects[label] = cell._replace(source=code)
+                if "```" in source and _FENCED.sub("", source).strip():
+                    examples.add(label)
+    found: dict[str, list[Attempt]] = {}
+    with suppress(TooMuchCodeError, RecursionError, MemoryError, SyntaxError, ValueError):
+        found = find_attempts(cells, shapes) if suspects else {}
+    messages = {}
+    for exercise, attempts in found.items():
+        known = graded.get(exercise, [])
+        # Code between paragraphs is usually an example, unless the code cells have no answer.
+        ignored = examples if any(not one.undefined for one in known) else set()
+        used = {label for one in attempts if one not in known for label, _ in one.source.sources}
+        labels = [label for label in suspects if label in used]
+        if any(one not in known for one in attempts):
+            labels += [label for label, cell in suspects.items() if exercise in cell.source]
+        if suspect := next((suspects[label] for label in labels if label not in ignored), None):
+            line = suspect.source[next(_CODE.finditer(suspect.source)).start() :].partition("\n")[0]
+            kind = "Markdown" if suspect.kind == "markdown" else "raw"
+            messages[exercise] = (
+                f"In {name}, the code that starts with `{line[:60]}` is in a {kind} cell, and only "
+                "code cells are graded. Change the cell's type to Code, and run it."
+            )
+    return messages

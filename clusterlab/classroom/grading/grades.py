@@ -12,9 +12,10 @@ from typing import NamedTuple
 from rich.console import Console
 from rich.progress import Progress
 
-from clusterlab.classroom.grading import beliefs, reports
+from clusterlab.classroom.grading import beliefs, landlock, moodle, reports
 from clusterlab.classroom.grading.archives import VERDICTS
 from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.deadlines import mark_late
 from clusterlab.classroom.grading.exercise_task import ExerciseTask
 from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.reports import Grade, Work
@@ -185,22 +186,36 @@ def _prepare(options: argparse.Namespace) -> tuple[Class, Sequence[Task], Roster
         assignment = options.assignment and read_assignment(options.assignment)
     title = assignment.title if assignment and options.csv else None
     roster = None if options.roster is None else Roster(options.roster, options.column, title)
+    _check_gradebook_path(roster, options.csv)
+    # Programs written for earlier releases pass no `groups`.
+    groups = Roster(path) if (path := getattr(options, "groups", None)) else None
     tasks: Sequence[Task]
     if assignment:
-        class_, tasks = read_class(options.folder, roster, assignment.needs), assignment.tasks
-        everyone = [Student(work.learner, work.id) for work in class_.works]
-        for number, work in enumerate(class_.works):
-            submitted = work.submitted or (roster and roster.submitted(work.roster_row))
-            late = work.late or bool(submitted and assignment.is_late(submitted))
-            class_.works[number] = work._replace(late=late, class_list=everyone)
+        class_ = read_class(options.folder, roster, assignment.needs, groups)
+        works, warnings = mark_late(class_.works, assignment, roster)
+        everyone = [Student(work.learner, work.id) for work in works]
+        class_.works[:] = [work._replace(class_list=everyone) for work in works]
+        class_.warnings.extend(warnings)
+        tasks = assignment.tasks
     else:
-        class_ = read_class(options.folder, roster)
+        class_ = read_class(options.folder, roster, groups=groups)
         chosen = choose_tasks(class_.works, options.labs, points)
         tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
         class_.warnings.extend(_other_labs(class_.works, chosen))
     if roster is not None:
         class_.warnings.extend(roster.check_maximum(sum(task.points for task in tasks)))
+    class_.warnings.extend(landlock.warnings())
     return class_, tasks, roster
+
+
+def _check_gradebook_path(roster: Roster | None, target: Path | None) -> None:
+    if roster is None or target is None or not roster.is_canvas_export:
+        return
+    if target.exists() and target.samefile(roster.class_list.path):
+        raise ScenarioError(
+            "the file for Canvas leaves out the other assignments, so it would replace your "
+            "export. Give --csv another name."
+        )
 
 
 def _other_labs(works: Sequence[Work], tasks: Iterable[str]) -> Iterable[str]:
@@ -222,6 +237,8 @@ def run(options: argparse.Namespace) -> int:
     with writing("the reports", options.out, better="a folder"):
         (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
     if options.together:
+        for warning in landlock.warnings():
+            console.print(f"Warning: {warning}")
         return _together(class_.works, options, console)
     grades: list[Grade] = []
     interrupted = False
@@ -236,6 +253,7 @@ def run(options: argparse.Namespace) -> int:
     grades.sort(key=lambda grade: grade.work.learner.casefold())
     notes = _notes(class_, grades, roster)
     _save(grades, notes, roster, options)
+    feedback = _save_moodle_feedback([] if interrupted else grades, options.out)
     if options.json:
         print(json.dumps(reports.as_json(grades), indent=2, ensure_ascii=False))  # noqa: T201
     elif grades:
@@ -249,7 +267,7 @@ def run(options: argparse.Namespace) -> int:
         return 130
     console.print(
         f"The reports are in {options.out}: index.html lists the grades, and class.html summarizes "
-        "predictions and common mistakes."
+        f"predictions and common mistakes.{feedback}"
     )
     return 0
 
@@ -290,6 +308,20 @@ def _save(
         reports.save_csv(roster.table(grades), options.csv, roster.delimiter, roster.encoding)
     elif options.csv is not None:
         reports.save_csv(reports.rows(grades), options.csv)
+
+
+def _save_moodle_feedback(grades: Sequence[Grade], folder: Path) -> str:
+    """Write the reports in Moodle's layout, if they are for Moodle, and say how to return them."""
+    path = folder / moodle.FEEDBACK_ZIP
+    with writing("the feedback", path):
+        path.unlink(missing_ok=True)
+    if not any(grade.work.moodle_upload for grade in grades):
+        return ""
+    moodle.save_feedback(grades, path)
+    advice = f"\nTo return the reports, {moodle.UPLOAD}, and upload {path}."
+    if others := [grade.work.learner for grade in grades if not grade.work.moodle_upload]:
+        advice += f" It lacks those for {', '.join(others)}, whose folders have no number."
+    return advice
 
 
 def _together(works: Iterable[Work], options: argparse.Namespace, console: Console) -> int:

@@ -123,7 +123,7 @@ def _read_submission(folder: Path, assignment: Assignment) -> Work:
     with archives.listing(folder / "submission") as entries:
         files = [File(entry, Upload((student,), "Gradescope"), 0) for entry in entries]
         work = read_work(
-            student.name, student, files, None, exercise_shapes(), needs=assignment.needs
+            student.name, student, files, exercise_shapes(), needs=assignment.needs, is_known=False
         )
     created = metadata.get("created_at", "")
     return work._replace(late=bool(created) and assignment.is_late(datetime.fromisoformat(created)))

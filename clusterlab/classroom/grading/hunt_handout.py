@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+from clusterlab.classroom.grading import moodle
 from clusterlab.classroom.grading.assignment import read_assignment
 from clusterlab.classroom.grading.hunt_task import HuntTask
 from clusterlab.classroom.grading.platforms import Student
@@ -10,8 +11,7 @@ from clusterlab.classroom.grading.roster import Roster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.texts import save_text, writing
 
-NAME_MAX = 50
-FOR_MOODLE = 'Zip the folders, and choose "Upload multiple feedback files in a zip" in Moodle.'
+FOR_MOODLE = f"Zip the folders, and {moodle.UPLOAD}."
 
 
 def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) -> list[str]:
@@ -46,8 +46,9 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
     ]
     if key is not None:
         entries = (
-            f"{folder}/{task.file_name} ({hunt.bug.protocol}; the shortest counterexample has "
-            f"{hunt.bug.steps} steps; + marks the correct lines)\n{hunt.solution()}\n\n"
+            f"{folder}/{task.file_name} ({hunt.bug.protocol}; {hunt.bug.difficulty}; the shortest "
+            f"counterexample has {hunt.bug.steps} steps; + marks the correct lines)\n"
+            f"{hunt.solution()}\n\n"
             for task, folder, hunt, _ in dealt
         )
         save_text("the key", key, entries)
@@ -55,7 +56,15 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
         for task, folder, hunt, hunt_id in dealt:
             (target / folder).mkdir(parents=True, exist_ok=True)
             (target / folder / task.file_name).write_text(hunt.handout(hunt_id), "utf-8")
-    warnings = [
+    warnings = [f"Warning: {text}" for text in class_list.warnings]
+    if class_list.class_list.header < 0:
+        warnings.append(f"{roster} has no header, so its first student is {students[0].name}.")
+    if moodle_folders and class_list.class_list.groups():
+        warnings.append(
+            "Warning: in a group assignment, Moodle could give these files to the wrong students. "
+            "Hand them out in an assignment for individuals, with that assignment's worksheet."
+        )
+    warnings += [
         f"Warning: {task.name} has {count} bugs for {len(students)} students, so some students "
         "have the same bug in differently written files."
         for task in tasks
@@ -67,29 +76,23 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
 
 
 def _moodle_folder_names(students: list[Student]) -> list[str]:
-    """The names that Moodle expects in a zip file of feedback, or [] if an ID is unusable.
-
-    Moodle splits a name at its underscores, and reads the participant number from the second part.
-    """
+    """The names that Moodle expects in a zip file of feedback, or [] if an ID is unusable."""
     names = {}
     for student in students:
         number = re.fullmatch(r"\D*(\d{1,20})", student.id)
         if number is None or number[1] in names:
             return []
-        name = _safe(student.name) or "student"
-        names[number[1]] = f"{name}_{number[1]}_assignsubmission_file_"
+        names[number[1]] = moodle.feedback_folder(student.name, number[1])
     return list(names.values())
-
-
-def _safe(text: str) -> str:
-    return re.sub(r"[\W_]+", "-", text).strip("-")[:NAME_MAX]
 
 
 def _folder_names(students: list[Student]) -> list[str]:
     """Names that are safe in a path, and unique even if the file system ignores case."""
     names: dict[str, str] = {}
     for student in students:
-        name = stem = "_".join(filter(None, map(_safe, (student.name, student.id)))) or "student"
+        name = stem = (
+            "_".join(filter(None, map(moodle.safe_name, (student.name, student.id)))) or "student"
+        )
         copies = 1
         while name.casefold() in names:
             copies += 1

@@ -31,6 +31,21 @@ def version() -> int:
     return max(0, _system_call(_CREATE_RULESET, None, 0, _GET_VERSION))
 
 
+def warnings() -> list[str]:
+    """A warning for the lecturer if the sandbox has to run without Landlock."""
+    cause = (
+        "This kernel or container doesn't offer it"
+        if sys.platform == "linux"
+        else "Only Linux has it"
+    )
+    warning = (
+        f"The sandbox runs without Landlock. {cause}. Python's audit hook still restricts the "
+        "students' code, but an exploit of Python itself could change this account's files. If "
+        "that matters, grade on Linux with Landlock enabled, or in a disposable container."
+    )
+    return [] if version() else [warning]
+
+
 def _system_call(*arguments: int | bytes | None) -> int:
     words = [ctypes.c_long(value) if isinstance(value, int) else value for value in arguments]
     return int(ctypes.CDLL(None, use_errno=True).syscall(*words))

@@ -116,6 +116,11 @@ def _canvas(names: Collection[str]) -> dict[str, Upload]:
     matches = _matches(_CANVAS, names)
     # Canvas numbers its files, so `raft_15_2026_ann` and `raft_15_2026_ben` aren't from Canvas.
     uses = Counter(match.group("name", "id", "file") for match in matches.values())
+    # `lab1_23_456_x` is from Canvas only if groups have such names, each with an ID of its own.
+    pairs = {
+        m.group("name", "id") for m in matches.values() if _ASSIGNMENT_WORD.fullmatch(m["name"])
+    }
+    are_groups = 1 < len(pairs) == len(dict(pairs)) == len({number for _, number in pairs})
     return {
         name: Upload(
             (Student(match["name"].strip("_") or match["id"], match["id"]),),
@@ -124,7 +129,7 @@ def _canvas(names: Collection[str]) -> dict[str, Upload]:
         )
         for name, match in matches.items()
         if uses[match.group("name", "id", "file")] == 1
-        and not _ASSIGNMENT_WORD.fullmatch(match["name"])
+        and (are_groups or not _ASSIGNMENT_WORD.fullmatch(match["name"]))
     }
 
 

@@ -41,6 +41,22 @@ class Work(NamedTuple):
     """The time of the latest upload, if the download or the roster has it."""
     class_list: Sequence[Student] = ()
     """Everyone who submitted work for this assignment, including this student."""
+    other_ids: tuple[str, ...] = ()
+    platform: str = ""
+    group: str = ""
+    """The name of the group that shares this submission, if it has one."""
+    authors: Sequence[Student] = ()
+    """Everyone who shares this submission, if the platform or a list of groups says so."""
+    moodle_upload: Student | None = None
+    """The name and the number that Moodle gave this submission. They may be those of a group."""
+    misplaced: Mapping[str, str] = {}
+    """For each exercise whose answer is in a Markdown or raw cell, a message that says so."""
+
+    @property
+    def student(self) -> Student:
+        """The student who gets this grade. The name is "" if nobody is known."""
+        name = self.learner.removesuffix(f" ({self.id})")
+        return Student(name, self.id, self.other_ids)
 
 
 class Grade(NamedTuple):
@@ -156,7 +172,7 @@ def save(
         while name.casefold() in taken:
             name = f"{stem}-{len(taken)}" if name == stem else f"{name}-"
         taken.add(name.casefold())
-        save_text("a report", folder / f"{name}.html", [_student_page(grade)])
+        save_text("a report", folder / f"{name}.html", [student_page(grade)])
         links.append(f"{name}.html")
     header, *body = rows(grades)
     titles = "".join(f"<th>{escape(cell)}</th>" for cell in header[:-1])
@@ -179,11 +195,14 @@ def _section(heading: str, items: Sequence[str]) -> str:
     return f"<h2>{escape(heading)}</h2><ul>{listed}</ul>" if items else ""
 
 
-def _student_page(grade: Grade) -> str:
+def student_page(grade: Grade) -> str:
     """A self-contained page with one student's feedback."""
     work = grade.work
     total = "Not graded." if work.is_ambiguous else f"{grade.total:g} of {grade.most:g} points."
     parts = [f"<p>{total}{' Submitted late.' * work.late}</p>"]
+    if len(work.authors) > 1:
+        names = ", ".join(author.name for author in work.authors)
+        parts.append(f"<p>Group submission by {escape(names)}.</p>")
     parts += [f"<p>{escape(problem)}</p>" for problem in work.problems]
     for name in grade.points:
         feedback = grade.tasks.get(name)

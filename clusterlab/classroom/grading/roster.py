@@ -6,107 +6,34 @@ name. For example, `mueller_anna` matches a row with Müller and Anna. If a matc
 student stays unmatched and is reported.
 """
 
-import csv
-import io
 import re
-import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from datetime import datetime
+from html import escape
 from pathlib import Path
 
+from clusterlab.classroom.grading.class_lists import ClassList
+from clusterlab.classroom.grading.names import (
+    NOT_PART_OF_A_NAME,
+    ids_in,
+    is_made_of,
+    may_be_same,
+    without_umlauts,
+    words_in,
+)
 from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.reports import Grade, Work, rows
-from clusterlab.classroom.grading.settings import decode_text
 from clusterlab.core.errors import ScenarioError
 
-_PLAIN_LETTERS = str.maketrans("ıøłđ", "iold")
-"""Letters that Unicode doesn't decompose into a plain letter and an accent."""
-_NOT_PART_OF_A_NAME = re.compile(
-    r"\d+|v\d+|final|new|neu|lab\d*|homework\d*|hw\d*|assignment\d*|mail|from|von|und|and"
-)
-_SUMMARY_ROW = re.compile(
-    r"(points possible|manual posting|(class )?(totals?|average|mean|median)|summe|gesamt):?",
-    re.IGNORECASE,
-)
 _ID_TITLE = re.compile(r"id\b|ident|user|login|account|matri", re.IGNORECASE)
-_ANY_ID_TITLE = re.compile(rf"{_ID_TITLE.pattern}|mail|number", re.IGNORECASE)
-_ONLY_ID_TITLE = re.compile(
-    r"(\w+[ _])?(id|identifier|number|username|login)|e-?mail( address)?", re.IGNORECASE
-)
-_NAME_TITLE = re.compile(
-    r"student|learner|(full|first|last|given|family|student|sur|vor|nach|vollständiger)?[ _]?name",
-    re.IGNORECASE,
-)
-_CANVAS_HEADERS = (["Student", "ID"], ["LastName", "FirstName", "ID"])
-_MOODLE_GRADE, _MOODLE_MAXIMUM, _MOODLE_TIME = (
-    "Grade",
-    "Maximum Grade",
-    "Last modified (submission)",
-)
-_MOODLE_TIME_FORMATS = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
-
-
-def _words(text: str) -> list[str]:
-    """The words in a string, in lowercase and without accents."""
-    text = re.sub("['’]", "", text).casefold().translate(_PLAIN_LETTERS)
-    letters = (c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
-    return re.findall(r"[^\W_]+", "".join(letters))
-
-
-def _without_umlauts(word: str) -> str:
-    """Normalize the spelling of umlauts, so that `mueller` equals `muller`."""
-    return re.sub("([aou])e", r"\1", word)
-
-
-def _is_made_of(text: str, words: frozenset[str]) -> bool:
-    """Whether a string is a concatenation of these words, using each word at most once."""
-    return not text or any(
-        text.startswith(word) and _is_made_of(text[len(word) :], words - {word}) for word in words
-    )
-
-
-def _ids_in(cell: str) -> set[str]:
-    """The IDs that a cell may stand for, as in `#123`, `Participant 123` or `ann@example.org`."""
-    text = cell.strip().removeprefix("#").casefold()
-    moodle = re.fullmatch(r"[^\d\s]+ ?(\d+)", text) if " " in text or "/" in text else None
-    return {text, text.partition("@")[0], moodle[1] if moodle else text} - {""}
-
-
-def _has_id_of(listed: Student, submitter: Student) -> bool:
-    ids = {value for cell in (listed.name, *listed.other_ids) for value in _ids_in(cell)}
-    return submitter.id.casefold() in ids
-
-
-def is_author(listed: Student, work: Work) -> bool:
-    """Whether a student from a roster submitted this work.
-
-    A similar name is enough, because the roster may have other IDs than the platform, unless a
-    classmate matches both the name and an ID.
-    """
-    submitter = Student(work.learner, work.id)
-    if _has_id_of(listed, submitter):
-        return True
-    return may_be_same(listed, submitter) and not any(
-        _has_id_of(listed, other) and may_be_same(Student(listed.name), Student(other.name))
-        for other in work.class_list
-    )
-
-
-def may_be_same(listed: Student, submitter: Student) -> bool:
-    """Whether a student from a roster has the ID or the name of the author of a submission."""
-    ids = {value for cell in (listed.name, *listed.other_ids) for value in _ids_in(cell)}
-    if ids & {submitter.id.casefold(), submitter.name.casefold()}:
-        return True
-    known = _words(listed.name)
-    given = _words(submitter.name)
-    names = [w for w in given if w in known or not _NOT_PART_OF_A_NAME.fullmatch(w)]
-    folded = [*map(_without_umlauts, known)], [*map(_without_umlauts, names)]
-    return bool(known and names) and any(
-        set(words) <= set(theirs) or _is_made_of("".join(theirs), frozenset(words))
-        for words, theirs in ((known, names), folded)
-    )
+_CANVAS_HEADERS = (["student", "id"], ["lastname", "firstname", "id"])
+_CANVAS_STUDENT_COLUMNS = {
+    *("student", "lastname", "firstname", "id", "sis user id", "sis login id"),
+    *("integration id", "root account", "section"),
+}
+_CANVAS_SETTINGS = re.compile("Points Possible|Manual Posting|Muted")
+_MOODLE_GRADE, _MOODLE_MAXIMUM, _MOODLE_COMMENTS = "Grade", "Maximum Grade", "Feedback comments"
+_COMMENT_START = "Points by task: "
 
 
 class Roster:
@@ -123,73 +50,56 @@ class Roster:
     """
 
     def __init__(self, path: Path, column: str | None = None, title: str | None = None) -> None:
-        try:
-            raw = path.read_bytes()
-        except OSError as error:
-            raise ScenarioError(
-                f"can't read {path} ({error.strerror}): check the path given to --class."
-            ) from error
-        if raw.startswith(b"PK\x03\x04"):
-            raise ScenarioError(f"{path} is a workbook: save the roster as CSV.")
-        text = decode_text(raw)
-        self.delimiter = max(";,\t", key=text.count)
-        self.encoding = "utf-16" if raw[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
-        try:
-            table = list(csv.reader(io.StringIO(text, newline=""), delimiter=self.delimiter))
-        except csv.Error as error:
-            raise ScenarioError(f"{path} is not valid CSV ({error}): save it again.") from error
-        self._width = max(
-            (n for row in table for n, cell in enumerate(row, 1) if cell.strip()), default=0
+        self.class_list = ClassList(path, column)
+        self.delimiter, self.encoding = self.class_list.delimiter, self.class_list.encoding
+        self._rows, self._width = self.class_list.rows, self.class_list.width
+        self._header, self._titles = self.class_list.header, self.class_list.titles
+        titles = [cell.casefold() for cell in self._titles]
+        self._is_canvas = any(titles[: len(start)] == start for start in _CANVAS_HEADERS)
+        self.is_canvas_export = self._is_canvas and (
+            "section" in titles or any(re.search(r" \(\d+\)$", cell) for cell in titles)
         )
-        padding = [""] * self._width
-        self._rows = [(row + padding)[: self._width] for row in table if any(map(str.strip, row))]
-        if not self._rows:
-            raise ScenarioError(f"{path} is empty: give --class your roster, saved as CSV.")
-        self._header = max(range(len(self._rows)), key=lambda n: sum(map(bool, self._rows[n])))
-        self._titles = [cell.strip() for cell in self._rows[self._header]]
-        self._is_canvas = any(self._titles[: len(start)] == start for start in _CANVAS_HEADERS)
-        self.is_moodle = {"Identifier", _MOODLE_GRADE} <= set(self._titles)
+        self.is_moodle = self.class_list.has_columns("Identifier", _MOODLE_GRADE)
         self._adds_details = column is None and not self._is_canvas
+        is_chosen = column is not None
         if column is None:
             column = _MOODLE_GRADE if self.is_moodle else title if self._is_canvas else None
-        self._column = None if column is None else self._find_column(column, path)
+        self._column = None if column is None else self._find_column(column, is_chosen=is_chosen)
         self._words = {
-            n: frozenset(w for cell in row for w in _words(cell) if len(w) > 1 or not w.isascii())
-            for n, row in enumerate(self._rows)
-            if not _SUMMARY_ROW.fullmatch(next(filter(None, map(str.strip, row)), ""))
+            n: frozenset(
+                w for cell in self._rows[n] for w in words_in(cell) if len(w) > 1 or not w.isascii()
+            )
+            for n in sorted({*self.class_list.students, *self.class_list.doubtful_rows})
         }
-        self._folded = {n: frozenset(map(_without_umlauts, w)) for n, w in self._words.items()}
-        self.warnings: list[str] = []
+        self._folded = {n: frozenset(map(without_umlauts, w)) for n, w in self._words.items()}
+        self.warnings = list(self.class_list.warnings)
 
-    def _find_column(self, title: str, path: Path) -> int:
-        titles = self._titles
-        found = [n for n, cell in enumerate(titles) if cell == title]
+    def _find_column(self, title: str, *, is_chosen: bool) -> int:
         # Canvas and Blackboard append a number to the title of an assignment.
-        numbered = re.compile(rf"{re.escape(title)} \(\d+\)")
-        found = found or [n for n, cell in enumerate(titles) if numbered.fullmatch(cell)]
-        found = found or [n for n, cell in enumerate(titles) if cell.startswith(f"{title} ")]
+        patterns = [re.escape(title), rf"{re.escape(title)} \(\d+\)"]
+        patterns += [f"(?i){pattern}" for pattern in patterns]
+        if is_chosen:  # otherwise, "Homework 1" could fill the column "Homework 1 retake"
+            patterns.append(f"{re.escape(title)} .*")
+        matches = (
+            [n for n, cell in enumerate(self._titles) if re.fullmatch(pattern, cell)]
+            for pattern in patterns
+        )
+        found = next(filter(None, matches), [])
         if len(found) != 1:
             raise ScenarioError(
-                f"{path} has {len(found)} columns called {title!r}. --column must name exactly one "
-                f"column of these: {', '.join(titles)}."
+                f"{self.class_list.path} has {len(found)} columns called {title!r}. --column must "
+                f"name exactly one column of these: {', '.join(filter(None, self._titles))}."
             )
         return found[0]
 
     def students(self) -> list[Student]:
         """Everyone in the roster. `other_ids` has all of a student's IDs and email addresses."""
-        names = [n for n, title in enumerate(self._titles) if _NAME_TITLE.fullmatch(title)]
-        ids = [n for n, title in enumerate(self._titles) if _ANY_ID_TITLE.search(title)]
-        has_header = bool(names) or any(_ONLY_ID_TITLE.fullmatch(t) for t in self._titles)
-        students = []
-        for row in (self._rows[n] for n in self._words if n > self._header or not has_header):
-            if not has_header:
-                ids = [n for n, cell in enumerate(row) if re.search(r"[\d@]", cell)]
-                names = [n for n in range(self._width) if n not in ids]
-            name = " ".join(" ".join(row[n] for n in names).split())
-            theirs = tuple(filter(None, (row[n].strip() for n in ids if n not in names)))
-            if name or theirs:
-                students.append(Student(name or theirs[0], theirs[0] if theirs else "", theirs))
-        return students
+        return list(self.class_list.students.values())
+
+    def student(self, row: int) -> Student:
+        """The student in a row, with the ID in the form that the platform's downloads use."""
+        student = self.class_list.students[row]
+        return student._replace(id=min(ids_in(student.id), key=len)) if self.is_moodle else student
 
     def match(self, students: Sequence[Student]) -> dict[Student, int]:
         """The row of each student who can be matched with certainty.
@@ -203,6 +113,12 @@ class Roster:
             found = by_id.get(student, by_name[student])
             if len(found) > 1:
                 self.warnings.append(f"{student.name} matches {len(found)} rows of the roster.")
+            elif found and self.is_moodle and not self._resembles(student, min(found)):
+                # Moodle numbers groups and participants separately, so the numbers can collide.
+                self.warnings.append(
+                    f"{student.name} ({student.id}) has the number of a participant with another "
+                    "name. If it is a group, the worksheet needs its column Group."
+                )
             elif found and by_name[student] and not found <= by_name[student]:
                 self.warnings.append(
                     f"The name and the ID of {student.name} ({student.id}) match different rows "
@@ -221,6 +137,14 @@ class Roster:
             self._header = -1  # the roster has no header row
         return matched
 
+    def _resembles(self, student: Student, row: int) -> bool:
+        listed = self.class_list.students.get(row, Student(""))
+        has_word = not self._words[row].isdisjoint(filter(str.isalpha, words_in(student.name)))
+        is_similar = may_be_same(
+            Student(listed.name, other_ids=listed.other_ids), Student(student.name)
+        )
+        return has_word or is_similar
+
     def _rows_by_id(
         self, students: list[Student], by_name: dict[Student, set[int]]
     ) -> dict[Student, set[int]]:
@@ -233,7 +157,7 @@ class Roster:
         for column in range(self._width):
             index: dict[str, set[int]] = defaultdict(set)
             for row in self._words:
-                for value in _ids_in(self._rows[row][column]):
+                for value in ids_in(self._rows[row][column]):
                     index[value].add(row)
             found = {}
             for student in students:
@@ -257,47 +181,41 @@ class Roster:
         if rows_by_name:
             return 1 if row in rows_by_name else -2
         is_number = self._rows[row][column].strip().isdigit()
-        return int(not is_number or bool(_ID_TITLE.search(self._rows[self._header][column])))
+        return int(not is_number or bool(_ID_TITLE.search(self._titles[column])))
 
     def _rows_by_name(self, name: str) -> set[int]:
-        words = _words(name)
-        letters = [word for word in words if not _NOT_PART_OF_A_NAME.fullmatch(word)]
+        words = words_in(name)
+        letters = [word for word in words if not NOT_PART_OF_A_NAME.fullmatch(word)]
         numbers = [word for word in words if word.isdigit()]
         if not letters:
             return {n for n, known in self._words.items() if words and known.issuperset(words)}
-        plain, folded = "".join(letters), "".join(map(_without_umlauts, letters))
-        found = {n for n, known in self._words.items() if _is_made_of(plain, known)}
-        found = found or {n for n, known in self._folded.items() if _is_made_of(folded, known)}
+        plain, folded = "".join(letters), "".join(map(without_umlauts, letters))
+        found = {n for n, known in self._words.items() if is_made_of(plain, known)}
+        found = found or {n for n, known in self._folded.items() if is_made_of(folded, known)}
         # A number distinguishes students with the same name, as in `ann-1001` and `ann-1002`.
         return {n for n in found if self._words[n].issuperset(numbers)} or found
 
     def unmatched(self, works: Sequence[Work]) -> dict[str, list[str]]:
         """The rows that have no submission and the students who have no row, grouped by heading."""
         taken = {work.roster_row for work in works}
-        absent = [
-            " ".join(filter(None, self._rows[n]))
-            for n in self._words
-            if n > self._header and n not in taken
-        ]
+        absent = [self._describe(n) for n in self.class_list.students if n not in taken]
         strangers = [work.learner for work in works if work.roster_row is None]
         found = {"No submission": absent, "Not matched with the roster": strangers}
         return {heading: names for heading, names in found.items() if names}
 
-    def submitted(self, row: int | None) -> datetime | None:
-        """The submission time in a row of Moodle's grading worksheet, if it can be read."""
-        if row is not None and _MOODLE_TIME in self._titles:
-            text = self._rows[row][self._titles.index(_MOODLE_TIME)].strip()
-            for form in _MOODLE_TIME_FORMATS:
-                with suppress(ValueError):
-                    return datetime.strptime(text, form)  # noqa: DTZ007 - in the teacher's time zone
-        return None
+    def _describe(self, row: int) -> str:
+        if self.is_moodle or self.is_canvas_export:  # their rows are too long to read
+            student = self.student(row)
+            return f"{student.name} ({student.id})"
+        return " ".join(filter(None, self._rows[row]))
 
     def check_maximum(self, points: float) -> Iterator[str]:
         """Yield a warning if the platform's maximum grade differs from the total of the tasks."""
         cells = []
-        titles = [title.casefold() for title in self._titles]
-        if self.is_moodle and _MOODLE_MAXIMUM.casefold() in titles:
-            cells = [row[titles.index(_MOODLE_MAXIMUM.casefold())] for row in self._rows[-1:]]
+        if self.is_moodle:
+            cells = [
+                self.class_list.cell(row, _MOODLE_MAXIMUM) for row in self.class_list.students
+            ][-1:]
         elif self._is_canvas and self._column is not None:
             cells = [row[self._column] for row in self._rows if "Points Possible" in row[0]]
         for cell in cells:
@@ -324,9 +242,36 @@ class Roster:
                 table[number][self._width :] = added
                 if self._column is not None and cells["points"]:
                     table[number][self._column] = cells["points"]
+                    self._add_comment(table[number], grade)
             elif self._column is None and not self._is_canvas:  # platforms reject unknown students
                 table.append([row[0], *[""] * (self._width - 1), *added])
-        return table
+        return self._for_canvas(table, grades) if self.is_canvas_export else table
+
+    def _add_comment(self, row: list[str], grade: Grade) -> None:
+        """Fill in Moodle's feedback comment, unless the lecturer has written one."""
+        if self.is_moodle and _MOODLE_COMMENTS in self._titles:
+            column = self._titles.index(_MOODLE_COMMENTS)
+            if not row[column].strip() or _COMMENT_START in row[column][:30]:
+                points = (
+                    f"{name}: {grade.shown(name) if name in grade.tasks else 'not attempted'}"
+                    for name in grade.points
+                )
+                text = " ".join([f"{_COMMENT_START}{', '.join(points)}.", *grade.work.problems])
+                row[column] = escape(text, quote=False)  # Moodle shows it as HTML
+
+    def _for_canvas(self, table: list[list[str]], grades: Sequence[Grade]) -> list[list[str]]:
+        """Remove every cell that isn't a new grade or the identity of a graded student.
+
+        Canvas imports all cells, even empty ones, so an old export would undo later changes.
+        """
+        graded = {grade.work.roster_row for grade in grades if not grade.work.is_ambiguous}
+        columns = [n for n, t in enumerate(self._titles) if t.casefold() in _CANVAS_STUDENT_COLUMNS]
+        columns.append(self._width if self._column is None else self._column)
+        return [
+            [row[column] for column in columns]
+            for n, row in enumerate(table)
+            if n == self._header or n in graded or _CANVAS_SETTINGS.match("".join(row).strip())
+        ]
 
     def _localized(self, cell: str) -> str:
         """Use a decimal comma if the roster's columns are separated by semicolons."""

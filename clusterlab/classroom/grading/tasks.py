@@ -55,8 +55,12 @@ class Task(ABC):
         """Whether this task needs the text of a submitted file in `Work.files`."""
         return False
 
+    def has_answer(self, work: Work) -> bool:
+        """Whether the submission has something to check. This runs none of the student's code."""
+        return any(not candidate.error for candidate in self.candidates(work))
+
     def problems(self, work: Work) -> list[str]:  # noqa: ARG002 - for subclasses
-        """Anything about this task in a submission that the lecturer should look at."""
+        """What is wrong with the files for this task. Students may see this before the deadline."""
         return []
 
     def combine(self, verdicts: Sequence[Verdict]) -> Verdict:

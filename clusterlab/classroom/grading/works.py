@@ -19,8 +19,9 @@ from clusterlab.classroom.grading.archives import (
     SUBMISSION_MIB,
     printable,
 )
-from clusterlab.classroom.grading.cells import UnreadableError, attempts_in
-from clusterlab.classroom.grading.platforms import Student, original_name
+from clusterlab.classroom.grading.cells import UnreadableError, attempts_in, misplaced_answers
+from clusterlab.classroom.grading.groups import possible_groups, share_submissions
+from clusterlab.classroom.grading.platforms import Student, Upload, original_name
 from clusterlab.classroom.grading.reports import Work
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.classroom.grading.submissions import File
@@ -29,6 +30,8 @@ from clusterlab.core.texts import text_of
 from clusterlab.exercises.answer_code import Attempt, Shapes
 from clusterlab.exercises.catalog import exercises
 from clusterlab.exercises.exercise import Exercise
+from clusterlab.project.code import FILE as PROJECT_FILE
+from clusterlab.project.folder import PROGRESS_FILE, starter_files
 from clusterlab.workspace.my_labs import labs_folder
 
 ATTEMPTS_MAX = 20
@@ -51,11 +54,15 @@ class Class(NamedTuple):
 
 
 def read_class(
-    source: Path, roster: Roster | None = None, needs: Callable[[str], bool] = lambda _: False
+    source: Path,
+    roster: Roster | None = None,
+    needs: Callable[[str], bool] = lambda _: False,
+    groups: Roster | None = None,
 ) -> Class:
     """Read a folder or zip file of submissions, and match the students to the roster.
 
-    `needs` selects the files whose text is kept in `Work.files`.
+    `needs` selects the files whose text is kept in `Work.files`. `groups` lists the students
+    who submit together.
 
     Raises:
         ScenarioError: If the folder or zip file can't be opened, has no submissions or has an
@@ -68,17 +75,25 @@ def read_class(
         owned = [file.entry for files in assigned.files.values() for file in files]
         if not any(e.problem or e.path.lower().endswith((*GRADED, *MAYBE_NOTEBOOK)) for e in owned):
             raise ScenarioError(f"{source} has no notebooks or Python files: check the path.")
+        shared = share_submissions(assigned, roster, groups)
         rows = {} if roster is None else roster.match(list(assigned.files))
+        if roster is not None:
+            alone = {student: row for student, row in rows.items() if student not in shared}
+            assigned.warnings += possible_groups(assigned, roster, alone)
         # Names that match the same roster row are different spellings of one student's name.
         first_in_row: dict[int, Student] = {}
         files: dict[Student, list[File]] = defaultdict(list)
         for student, theirs in assigned.files.items():
             same = first_in_row.setdefault(rows[student], student) if student in rows else student
             files[same] += theirs
-        works = [
-            read_work(label, student, files[student], rows.get(student), shapes, needs=needs)
-            for student, label in _labels(list(files)).items()
-        ]
+        works = []
+        for student, label in _labels(list(files)).items():
+            group = shared.get(student)
+            is_known = student in rows or group is not None
+            work = read_work(label, student, files[student], shapes, needs=needs, is_known=is_known)
+            if group is not None:
+                work = work._replace(group=group.name, authors=group.members)
+            works.append(work._replace(roster_row=rows.get(student)))
     if all(work.is_ambiguous for work in works):
         raise ScenarioError(f"the layout of {source} is ambiguous. {works[0].problems[0]}")
     layouts = {file.upload.platform for theirs in files.values() for file in theirs}
@@ -116,16 +131,21 @@ def read_work(
     label: str,
     student: Student,
     files: list[File],
-    row: int | None,
     shapes: Shapes,
     *,
     needs: Callable[[str], bool],
+    is_known: bool,
 ) -> Work:
-    """Read one student's files, and collect the answers in them."""
+    """Read one student's files, and collect the answers in them.
+
+    Unless the student `is_known` from a list, files that may be from several people aren't graded.
+    """
     known, kept = exercises(), dict[str, str]()
     problems: list[str] = []
     skipped: list[str] = []
     progress = ""
+    misplaced: dict[str, str] = {}
+    files = _without_starter_files(files) if needs(PROJECT_FILE) else files
     by_file: dict[File, dict[str, list[Attempt]]] = {}
     for file, text in _texts(files, problems, skipped, needs):
         path = file.entry.path
@@ -141,6 +161,11 @@ def read_work(
         except UnreadableError as error:
             problems += [] if needs(path) else [printable(f"{path} {error}.")]
             continue
+        for name, message in misplaced_answers(
+            _submitted_parts(file)[-1], text, shapes, found
+        ).items():
+            found.setdefault(name, [])
+            misplaced.setdefault(name, printable(message))
         by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
         if not by_file[file] and not needs(path):
             skipped.append(f"{path} (answers no exercise)")
@@ -153,7 +178,9 @@ def read_work(
             problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
     if not answers and not kept and not problems:
         problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
-    ambiguity = "" if row is not None else _ambiguity(student, by_file)
+    ambiguity = "" if is_known else _ambiguity(student, by_file)
+    upload = files[0].upload if files else Upload((student,))
+    is_from_moodle = upload.platform == "Moodle" and upload.students[0].id
     return Work(
         label,
         late=any(file.upload.late for file in files),
@@ -162,11 +189,29 @@ def read_work(
         progress=progress,
         id=student.id,
         skipped=tuple(skipped),
-        roster_row=row,
         is_ambiguous=bool(ambiguity),
         files={} if ambiguity else kept,
         submitted=_parse_time(max((file.upload.time for file in files), default="")),
+        other_ids=student.other_ids,
+        platform=upload.platform,
+        authors=upload.students if upload.platform == "Gradescope" else (),
+        moodle_upload=upload.students[0] if is_from_moodle else None,
+        misplaced={} if ambiguity else misplaced,
     )
+
+
+def _without_starter_files(files: list[File]) -> list[File]:
+    """Leave out the handouts and other files that every term project has besides its code."""
+    paths = {file: "/".join(_submitted_parts(file)) for file in files}
+    folders = [path for path in paths.values() if path.rpartition("/")[2] == PROJECT_FILE]
+    provided = {path.removesuffix(PROJECT_FILE) + name for path in folders for name in _starter()}
+    return [file for file in files if paths[file] not in provided]
+
+
+@cache
+def _starter() -> list[str]:
+    names = [name for name in starter_files() if not name.endswith(".py")]
+    return [*names, PROGRESS_FILE, "__pycache__", ".pytest_cache", ".ipynb_checkpoints"]
 
 
 def _parse_time(text: str) -> datetime | None:
