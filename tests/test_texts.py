@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unicodedata import normalize
 
 import pytest
 
@@ -12,10 +13,10 @@ from clusterlab import Put, Raft, Trace
 from clusterlab.classroom.grading import reports
 from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import file_name, paragraphs, save_text
+from clusterlab.core.texts import paragraphs, save_text
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.histories.judging import judge_file
-from clusterlab.live.hosted import disk_path, journal_path
+from clusterlab.live.hosted import disk_path, file_stem, journal_path
 from clusterlab.workspace import progress
 
 SAVED: dict[str, Callable[[str], bytes]] = {
@@ -144,7 +145,9 @@ def test_whatever_nodes_and_learners_are_called_each_has_a_file_of_its_own(tmp_p
             journal_path(tmp_path / "disks", name, 1),
         ):
             path.touch(exist_ok=False)
-        assert list((tmp_path / "disks").glob(f"{file_name(name)}.*.journal")) == [path]
+        assert list((tmp_path / "disks").glob(f"{file_stem(name)}.*.journal")) == [path]
+    alike = ("n1", "N1", "\N{LATIN SMALL LETTER U WITH DIAERESIS}", "u\N{COMBINING DIAERESIS}")
+    assert len({normalize("NFD", file_stem(name)).casefold() for name in alike}) == 4, "on macOS"
     reports.save([Grade(Work(name, False, {}), {}, {}, 0) for name in learners], tmp_path)
     index = (tmp_path / "index.html").read_text()
     pages = set(re.findall("<td><a href='(.*?)'>", index))

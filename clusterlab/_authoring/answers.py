@@ -330,7 +330,7 @@ def wait_for(exercise: Exercise, answer: Answer) -> Waited:
         examiner = get_ready(exercise.name)
         assert examiner is not None
         process = psutil.Process(examiner.process.pid)
-        while process.status() != psutil.STATUS_SLEEPING or loaded_s < _used_s(process):
+        while not loaded_s or loaded_s < _used_s(process):  # macOS doesn't report sleeping
             loaded_s = _used_s(process)
             time.sleep(0.5)
     before_s, started = _children_cpu_s(), time.monotonic()

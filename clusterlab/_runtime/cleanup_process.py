@@ -10,7 +10,6 @@ import shutil
 import sys
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import psutil
 
@@ -23,6 +22,7 @@ def working_in(folder: str) -> Iterator[psutil.Process]:
     Servers may leave orphaned child processes, which can be identified only by their working
     directory.
     """
+    folder = os.path.realpath(folder)  # on macOS, /tmp and /var are symlinks
     for process in psutil.process_iter():
         try:
             place = process.cwd()
@@ -54,4 +54,4 @@ if __name__ == "__main__":
     if hasattr(os, "fork") and os.fork():  # detach, because Ray's processes kill their children
         os._exit(0)
     sys.stdin.buffer.read()
-    clean(str(Path(sys.argv[1]).resolve()))
+    clean(sys.argv[1])

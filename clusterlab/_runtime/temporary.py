@@ -9,10 +9,11 @@ from pathlib import Path
 from clusterlab._runtime import cleanup_process
 from clusterlab.core.errors import EngineUnavailable
 
-LETTERS = 17
+LETTERS = 13 if sys.platform == "darwin" else 17
 """The maximum length of the folder's path.
 
-The limit is needed because the paths of Unix sockets in the folder must be short.
+The limit is needed because the paths of Unix sockets in the folder must be short: 107 bytes on
+Linux, and 103 on macOS.
 """
 
 MISSING = f"Set TMPDIR to a writable folder whose path has at most {LETTERS} characters"

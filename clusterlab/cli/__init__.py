@@ -9,6 +9,7 @@ import signal
 import sys
 import traceback
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from importlib import import_module
 from importlib.metadata import version
 from io import TextIOWrapper
@@ -98,6 +99,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             signal.signal(getattr(signal, name), _interrupt)
     if isinstance(sys.stdout, TextIOWrapper):  # some terminals can't print every character
         sys.stdout.reconfigure(errors="replace")
+    _allow_open_files()
     errors = Console(stderr=True, highlight=False)
     try:
         return COMMANDS[options.command](options)
@@ -114,6 +116,17 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except Exception as error:  # noqa: BLE001 - a traceback would exit with 1, which is a verdict
         sys.stderr.write(_describe_crash(error))
     return CRASHED
+
+
+def _allow_open_files() -> None:
+    """Raise macOS's limit of 256 open files, which a large class or cluster exceeds, to Linux's."""
+    with suppress(ImportError, ValueError, OSError):
+        import resource
+
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        wanted = 1024 if hard == resource.RLIM_INFINITY else min(1024, hard)
+        if 0 <= soft < wanted:
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 def _describe_crash(error: Exception) -> str:

@@ -1,20 +1,23 @@
 """Check whether this machine is ready for clusterlab, and suggest fixes.
 
 `inspect_machine` gathers facts, `diagnose` turns them into findings, and `render` formats the
-findings as a table. `try_live` is the final check, which starts a real live cluster.
+findings as a table. `try_exercise` and `try_live` are the final checks, which check a real answer
+and start a real live cluster.
 """
 
 import importlib.metadata
 import os
+import platform
 import re
 import shutil
 import signal
 import sys
+import tempfile
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import psutil
 from rich.console import Group
@@ -22,7 +25,7 @@ from rich.table import Table
 from rich.text import Text
 
 from clusterlab._runtime import temporary
-from clusterlab.core.errors import ClusterlabError, EngineUnavailable
+from clusterlab.core.errors import ClusterlabError, EngineUnavailable, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.live.machine import available_mib
 
@@ -60,6 +63,16 @@ INITS = ("init", "systemd", "launchd", "tini", "dumb-init", "docker-init", "cata
 BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
 OTHER_BROWSERS = ("firefox", "microsoft-edge")
 BROWSER_OF_SYSTEM = {"darwin": "Safari", "win32": "Microsoft Edge"}
+
+EXERCISE = "01/hedge"
+ANSWER = """from clusterlab.protocols.load import Coordinator
+
+class Answer(Coordinator):
+    def on_hedge_due(self, t):
+        for part in sorted(self.missing.get(t.number, ())):
+            self.hedge(t.number, part, self.workers[(part + 1) % len(self.workers)])
+"""
+"""A correct answer to EXERCISE, which is one of the quickest exercises to check."""
 
 
 @dataclass(frozen=True)
@@ -101,6 +114,7 @@ class Machine:
         processors: The number of CPUs.
         disk: The folder for Ray's files and the nodes' disks, or "" if there is none.
         read_only: The folders that aren't writable, out of `/tmp`, `/dev/shm` and `home`.
+        is_intel_mac: Whether this is a Mac for which Ray has no wheels.
     """
 
     python: tuple[int, int, int]
@@ -114,6 +128,7 @@ class Machine:
     processors: int = 1
     disk: str = "/tmp"
     read_only: tuple[str, ...] = ()
+    is_intel_mac: bool = False
 
 
 # ---- gathering facts -----------------------------------------------------------------------------
@@ -138,6 +153,7 @@ def inspect_machine() -> Machine:
         processors=os.cpu_count() or 1,
         disk=disk,
         read_only=tuple(read_only()),
+        is_intel_mac=(sys.platform, platform.machine()) == ("darwin", "x86_64"),
     )
 
 
@@ -188,6 +204,43 @@ def diagnose(machine: Machine | None = None) -> list[Finding]:
     return [*_of_clusters(facts), *_of_notebooks(facts)]
 
 
+def try_exercise() -> Finding:
+    """Check a correct answer as a notebook does, and then in the grader's sandbox."""
+    from clusterlab.classroom.grading.workers import verdicts
+    from clusterlab.exercises.answer_code import find_attempts
+    from clusterlab.exercises.catalog import find_exercise
+    from clusterlab.exercises.exercise import Exercise
+    from clusterlab.exercises.subprocess_check import examine
+
+    name, where, begun = "An exercise", "in a notebook", time.monotonic()
+    try:
+        exercise, names = find_exercise(EXERCISE), {"__name__": "__main__"}
+        assert isinstance(exercise, Exercise)
+        exec(ANSWER, names)  # noqa: S102 - the constant above
+        answer: Any = names["Answer"]
+        verdict = examine(exercise, answer)
+        if verdict["passed"]:
+            cell = f"{ANSWER}\ncheck_exercise({EXERCISE!r}, Answer)"
+            (attempt,) = find_attempts([("cell 1", cell)])[EXERCISE]
+            request = {"exercise": EXERCISE, "source": attempt.source}
+            where = "in the grader"
+            with tempfile.TemporaryDirectory(prefix="clusterlab-") as cache:
+                verdict = dict(verdicts({"answer": request}, Path(cache), 1))["answer"]
+        problem = verdict.get("ungraded") or verdict["sentence"]
+    except SandboxFailed as error:
+        problem = error.reason
+    except Exception as error:  # noqa: BLE001 - any error means that checks don't work
+        problem = f"{type(error).__name__}: {error}"
+    if not problem:
+        found = f"passes in a notebook and in the grader, in {time.monotonic() - begun:.0f} s"
+        return Finding(name, "ok", found)
+    mend = (
+        f"{problem.rstrip('.')}. Reinstall clusterlab ('make clean setup' in a clone). If that "
+        "doesn't help, please report this output."
+    )
+    return Finding(name, "fail", f"a correct answer fails {where}", mend)
+
+
 def try_live() -> Finding:
     """Start and stop a one-node live cluster, to see whether live clusters work on this machine."""
     from clusterlab.live import LiveCluster
@@ -224,7 +277,10 @@ def _of_clusters(facts: Machine) -> Iterable[Finding]:
     ray = facts.packages.get("ray")
     mend = "Run 'pip install ray'. Until then, use engine=\"sim\"."
     found = ray or "not installed, so live clusters are unavailable"
-    yield judged("Ray", found, ray is not None, mend, "fail")
+    if ray is None and facts.is_intel_mac:
+        yield Finding("Ray", "warn", "not available for Intel Macs", "The labs use the simulator.")
+    else:
+        yield judged("Ray", found, ray is not None, mend, "fail")
 
     free_mib = facts.memory_free_mib
     mend = f'Use engine="sim", or free some memory. Five live nodes need {LIVE_MEMORY_MIB} MiB.'

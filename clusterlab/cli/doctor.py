@@ -20,7 +20,10 @@ def run(_options: argparse.Namespace) -> int:
     from clusterlab.cli import diagnosis
 
     findings = diagnosis.diagnose()
-    if diagnosis.worst(findings) != "fail":
+    can_run_live = diagnosis.worst(findings) != "fail" and diagnosis.installed_version("ray")
+    with Console(stderr=True).status("Checking a correct answer to an exercise ..."):
+        findings.append(diagnosis.try_exercise())
+    if can_run_live:
         with Console(stderr=True).status("Starting a live cluster with one node ..."):
             findings.append(diagnosis.try_live())
     Console(highlight=False).print(diagnosis.render(findings))

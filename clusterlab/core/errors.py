@@ -16,6 +16,7 @@ ClusterlabError
     ├── LimitReached          a run hit its limit before its condition became true
     ├── ClusterStopped        a method was called on a stopped cluster
     ├── EngineUnavailable     the engine can't start, for example because Ray is missing
+    ├── SandboxFailed         the process for a learner's code failed before running that code
     └── TraceError            a file or record is not a valid trace
 ```
 
@@ -110,6 +111,27 @@ class LimitReached(ScenarioError):
 
 class EngineUnavailable(ScenarioError):
     """The engine can't start on this machine, for example because Ray isn't installed."""
+
+
+class SandboxFailed(ScenarioError):
+    """The process for a learner's code failed before it ran that code, so there is no verdict."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+    @classmethod
+    def after_exit(cls, exit_code: int | None, stderr: bytes) -> "SandboxFailed":
+        """Return the error for a process that has exited. Its last output is the reason."""
+        lines = stderr.decode(errors="replace").strip().splitlines()
+        return cls(lines[-1][:300] if lines else f"exit code {exit_code}")
+
+    def __str__(self) -> str:
+        return (
+            f"The code wasn't checked, because clusterlab's sandbox failed ({self.reason}). This "
+            "is a problem with clusterlab or with this machine, and says nothing about the code. "
+            "Try again, and if it still fails, run `clusterlab doctor`."
+        )
 
 
 class ClusterStopped(ScenarioError):

@@ -2,7 +2,8 @@
 
 The examiner loads the exercise, and then reads the path of a folder from stdin. The folder contains
 `request.json` and the pickled answer. The examiner writes its status to `progress` and its result
-to `verdict.json` in the same folder. Those files are its only output, and they never contain code.
+to `verdict.json` in the same folder, and creates `started` before it loads the answer. Those files
+are its only output, and they never contain code.
 """
 
 import json
@@ -40,6 +41,7 @@ from clusterlab.exercises.limits import (
     FILE_MIB,
     MEMORY_MIB,
     OF_KINDS,
+    STARTED,
     EndlessError,
     Printed,
     forbid_side_effects,
@@ -78,7 +80,6 @@ def main() -> None:
     if hasattr(signal, "alarm"):
         signal.alarm(0)
     os.chdir(folder / "here")
-    sys.stdout = sys.stderr = printed = Printed()
     request = json.loads((folder / "request.json").read_text(encoding="utf-8"))
     sys.path[:] = request["path"]
     for file, lines in request["sources"].items():
@@ -87,7 +88,12 @@ def main() -> None:
         use_course(location)
     exercise = find_exercise(request["exercise"]) if request["exercise"] else None
     assert isinstance(exercise, Exercise | None)
+    if exercise is not None:
+        take_out(exercise.base, (*exercise.writes, *exercise.hides))
     forbid_side_effects(folder)
+    watch_for_endless_handlers()
+    leave(folder, STARTED, "")
+    sys.stdout = sys.stderr = printed = Printed()
     verdict = _judge(exercise, folder)
     verdict["printed"] = printed.told()
     leave(folder, "verdict.json", json.dumps(verdict))
@@ -96,8 +102,6 @@ def main() -> None:
 
 def _judge(exercise: Exercise | None, folder: Path) -> dict[str, Any]:
     """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
-    if exercise is not None:
-        take_out(exercise.base, (*exercise.writes, *exercise.hides))
     try:
         with _cloudpickle():
             answer, own = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`

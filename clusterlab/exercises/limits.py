@@ -17,6 +17,7 @@ import sys
 import traceback
 import types
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -28,7 +29,19 @@ from clusterlab.core.node import Node, react
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 from clusterlab.replay.changes import in_short
 
+with suppress(ImportError):  # imported early, before a learner's resource.py could shadow it
+    import resource
+
 MEMORY_MIB = 1024
+OVER_MEMORY = (
+    f"Your code exceeded the memory limit of {MEMORY_MIB // 1024} GB. Look for something that "
+    "grows without limit."
+)
+STARTED = "started"
+"""The file that a subprocess creates just before it runs any of the learner's code.
+
+If the subprocess fails without having created this file, the learner's code is not the cause.
+"""
 CPU_S = 120
 """The CPU time limit for a whole check. A correct answer needs about a tenth of it."""
 FILE_MIB = 64
@@ -88,18 +101,31 @@ class Printed(io.TextIOBase):
 
 
 def set_limits(memory_mib: int, cpu_s: int, **others: int) -> None:
-    """Set resource limits for this process, if the operating system supports them."""
-    try:
-        import resource  # noqa: PLC0415 - POSIX only
-    except ImportError:
+    """Set each resource limit that the operating system accepts for this process.
+
+    macOS refuses a memory limit below the process's virtual size, which is many gigabytes from the
+    start (`dosetrlimit` in XNU's kern_resource.c). The parent process must therefore also watch
+    `resident_mib`, and kill a process that uses too much.
+    """
+    if "resource" not in globals():  # Windows, or a browser
         return
-    # macOS accepts a memory limit but doesn't enforce it.
     limits = {"DATA": memory_mib << 20, "CPU": cpu_s, "CORE": 0, **others}
     for name, limit in limits.items():
-        kind = getattr(resource, f"RLIMIT_{name}")
-        _, hard = resource.getrlimit(kind)
-        least = limit if hard == resource.RLIM_INFINITY else min(limit, hard)
-        resource.setrlimit(kind, (least, least))
+        with suppress(ValueError, OSError):
+            kind = getattr(resource, f"RLIMIT_{name}")
+            _, hard = resource.getrlimit(kind)
+            least = limit if hard == resource.RLIM_INFINITY else min(limit, hard)
+            resource.setrlimit(kind, (least, least))
+
+
+def resident_mib(pid: int) -> float:
+    """Return how much memory a process occupies, or 0 if it has ended."""
+    import psutil  # noqa: PLC0415 - must not be loaded into a sandbox
+
+    try:
+        return float(psutil.Process(pid).memory_info().rss) / (1 << 20)
+    except psutil.Error:
+        return 0.0
 
 
 def forbid_side_effects(folder: Path) -> None:
@@ -122,8 +148,10 @@ def forbid_side_effects(folder: Path) -> None:
         if event == "open" and isinstance(arguments[0], str | bytes | os.PathLike):
             path, mode, flags = arguments
             writes = flags & (os.O_WRONLY | os.O_RDWR) if isinstance(flags, int) else mode != "r"
-            place = os.path.abspath(os.fsdecode(path))  # noqa: PTH100
-            if writes and place != os.devnull and os.path.dirname(place) != allowed:  # noqa: PTH120
+            if not writes:
+                return
+            place = os.path.realpath(os.fsdecode(path))  # on macOS, /var and /tmp are symlinks
+            if place != os.devnull and os.path.dirname(place) != allowed:  # noqa: PTH120
                 raise NodeError(
                     f"Your code writes the file {os.fsdecode(path)!r}, which would outlive the "
                     "check. Keep a node's state in its fields instead."

@@ -26,14 +26,12 @@ from pathlib import Path
 from types import FrameType
 from typing import IO, Any, NamedTuple
 
-import psutil
-
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import SandboxFailed, ScenarioError
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.courses import added
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
-from clusterlab.exercises.limits import MEMORY_MIB
+from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.live.session import newest_change_s
 from clusterlab.live.wire import dumps_by_value
 
@@ -69,15 +67,19 @@ def get_ready(name: str) -> Examiner | None:
 
 def _start(name: str) -> Examiner:
     errors = tempfile.TemporaryFile()  # noqa: SIM115 - closed with the process
-    process = subprocess.Popen(
-        [sys.executable, "-P", "-m", MODULE, name],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.DEVNULL,
-        stderr=errors,
-        cwd=tempfile.gettempdir(),
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(_path())},
-        start_new_session=os.name == "posix",  # the parent kills it on Ctrl-C
-    )
+    try:
+        process = subprocess.Popen(
+            [sys.executable, "-P", "-m", MODULE, name],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+            cwd=tempfile.gettempdir(),
+            env={**os.environ, "PYTHONPATH": os.pathsep.join(_path())},
+            start_new_session=os.name == "posix",  # the parent kills it on Ctrl-C
+        )
+    except OSError as error:
+        errors.close()
+        raise SandboxFailed(str(error)) from error
     return Examiner(process, errors, time.time())
 
 
@@ -99,6 +101,7 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
 
     Raises:
         ScenarioError: The answer can't be pickled.
+        SandboxFailed: The subprocess failed before it loaded the answer.
     """
     with tempfile.TemporaryDirectory(prefix="clusterlab-") as name:
         folder = Path(name)
@@ -126,6 +129,13 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
             if verdict.exists():
                 found: dict[str, Any] = json.loads(verdict.read_text(encoding="utf-8"))
                 return found
+            if not (folder / STARTED).exists():
+                examiner.errors.seek(0)
+                raise (
+                    SandboxFailed("it took too much time or memory to start")
+                    if why
+                    else SandboxFailed.after_exit(examiner.process.poll(), examiner.errors.read())
+                )
             return {"passed": False, "sentence": why or _exit_reason(examiner), "covered": []}
         finally:
             if examiner is not None:
@@ -199,18 +209,14 @@ def _sources(answer: Answer) -> dict[str, list[str]]:
 
 def _wait(process: subprocess.Popen[bytes], folder: Path, name: str) -> str:
     """Wait for the process to exit. Return a message if it exceeds a limit, and otherwise ""."""
-    watched = psutil.Process(process.pid)
     started = time.monotonic()
     line = Line()
     try:
         while process.poll() is None:
             time.sleep(POLL_S)
             took = time.monotonic() - started
-            if _memory_mib(watched) > MEMORY_MIB:
-                return (
-                    f"Your code exceeded the memory limit of {MEMORY_MIB // 1024} GB. Look for "
-                    "something that grows without limit."
-                )
+            if resident_mib(process.pid) > MEMORY_MIB:
+                return OVER_MEMORY
             if took > PATIENCE_S:
                 return (
                     f"The check timed out after {PATIENCE_S // 60} minutes. Look for an infinite "
@@ -220,13 +226,6 @@ def _wait(process: subprocess.Popen[bytes], folder: Path, name: str) -> str:
     finally:
         line.clear()
     return ""
-
-
-def _memory_mib(process: psutil.Process) -> float:
-    try:
-        return float(process.memory_info().rss) / (1 << 20)
-    except psutil.Error:
-        return 0.0  # the process has ended
 
 
 def _progress(folder: Path) -> str:
@@ -239,7 +238,8 @@ def _progress(folder: Path) -> str:
 def _end(examiner: Examiner) -> None:
     process = examiner.process
     if os.name == "posix":
-        with suppress(ProcessLookupError):
+        # macOS raises PermissionError if the process has exited but hasn't been waited for.
+        with suppress(ProcessLookupError, PermissionError):
             os.killpg(process.pid, signal.SIGKILL)
     else:
         process.kill()

@@ -25,12 +25,11 @@ from clusterlab.core.errors import ClusterlabError, ClusterStopped, EngineUnavai
 from clusterlab.core.faults import Fault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.texts import file_name
 from clusterlab.core.trace import Trace
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
 from clusterlab.live.disk import lose, newest_frame
-from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path
+from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
 from clusterlab.live.merge import Death
 from clusterlab.live.other_machines import Machines
 from clusterlab.live.processes import CLIENTS, Process, Processes
@@ -130,7 +129,7 @@ class LiveEngine(BaseCluster):
     def _remove_old_files(self, directory: Path, name: HostName) -> None:
         """Remove the disk and journals that an earlier cluster's process left behind."""
         lose(disk_path(directory, name))
-        for old in directory.glob(f"{file_name(name)}.*.journal"):
+        for old in directory.glob(f"{file_stem(name)}.*.journal"):
             old.unlink()
 
     def _create(self, name: HostName) -> Process:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
 from typing import Any, NamedTuple, TypeAlias
+from zlib import crc32
 
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.faults import Fault, Range
@@ -22,14 +23,23 @@ Address: TypeAlias = "str | tuple[str, int]"
 """A listening address: a Unix socket path, or a host and port (0 picks any free port)."""
 
 
+def file_stem(host: HostName) -> str:
+    """Return the start of the names of a process's files.
+
+    macOS ignores case and Unicode normalization, so names such as "A" get a checksum.
+    """
+    is_plain = host.isascii() and host == host.lower()
+    return file_name(host if is_plain else f"{host}-{crc32(host.encode(errors='replace')):08x}")
+
+
 def disk_path(folder: Path, host: HostName) -> Path:
     """Return the path of a process's SQLite file."""
-    return folder / f"{file_name(host)}.sqlite"
+    return folder / f"{file_stem(host)}.sqlite"
 
 
 def journal_path(folder: Path, host: HostName, life: int) -> Path:
     """Return the path of the journal for one incarnation (`life`) of a process."""
-    return folder / f"{file_name(host)}.{life}.journal"
+    return folder / f"{file_stem(host)}.{life}.journal"
 
 
 @dataclass(frozen=True)

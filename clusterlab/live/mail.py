@@ -38,6 +38,7 @@ from collections.abc import Mapping
 from clusterlab.live.hosted import Address, HostName
 
 BACKLOG = 1024
+BUFFER_BYTES = 200_000
 READ_BYTES = 1 << 18
 PROOF_BYTES = 32
 """The length of the listener's random challenge, and of the response."""
@@ -46,7 +47,10 @@ _LENGTH = struct.Struct("!I")
 
 def _socket(address: Address) -> socket.socket:
     if isinstance(address, str):
-        return socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        made = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        if made.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < BUFFER_BYTES:  # 8 kB on macOS
+            made.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, BUFFER_BYTES)
+        return made
     made = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET)
     made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return made

@@ -200,7 +200,10 @@ def _field_names(cls: type) -> tuple[str, ...]:
 
 def dumps_by_value(value: Any) -> bytes:
     """Pickle `value` with cloudpickle, so that classes defined in a notebook are included."""
-    from ray.cloudpickle import CloudPickler  # noqa: PLC0415 - Ray loads when it is first needed
+    try:
+        from ray.cloudpickle import CloudPickler  # noqa: PLC0415 - Ray loads when it is needed
+    except ImportError:  # Intel Macs have no Ray, but they check exercises
+        from cloudpickle import CloudPickler  # type: ignore[no-redef]  # noqa: PLC0415
 
     class Pickler(CloudPickler):
         # dataclasses compares these sentinels by identity, so they must not be copied.

@@ -6,7 +6,8 @@ It listens on the loopback interface only, and it refuses requests that come fro
 import json
 import queue
 from http import HTTPStatus
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
@@ -47,8 +48,13 @@ _EXAMPLES = (
 )
 
 
-class Api(ThreadingHTTPServer):
-    """The HTTP server for one stage's cluster. Port 0 picks a free port."""
+class Api(ThreadingTCPServer):
+    """The HTTP server for one stage's cluster. Port 0 picks a free port.
+
+    This isn't an `HTTPServer`, whose reverse DNS lookup can block for half a minute on macOS.
+    """
+
+    allow_reuse_address = daemon_threads = True
 
     def __init__(self, stage: int, port: int) -> None:
         try:
@@ -58,6 +64,7 @@ class Api(ThreadingHTTPServer):
                 f"Can't listen on {HOST}:{port} ({error}). Choose another port with --port."
             ) from error
         self.stage = stage
+        self.server_port = self.server_address[1]
         self.url = f"http://{HOST}:{self.server_port}"
         self._idle_clients: queue.SimpleQueue[NodeId] = queue.SimpleQueue()
         for name in CLIENTS:

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from collections.abc import Generator, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -14,8 +15,9 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from random import Random
 
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import SandboxFailed, ScenarioError
 from clusterlab.core.texts import writing
+from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest
@@ -25,6 +27,7 @@ RESULT_FILE = "result.json"
 TEST_CPU_S = 180
 """The CPU time limit for one test at the default effort."""
 EFFORT_MAX = 1_000
+POLL_S = 0.05
 
 
 @dataclass(frozen=True)
@@ -82,37 +85,66 @@ class _Workers:
         return ProjectResult(test.id, False, 0, test.points, problem, blocks_stage=True)
 
     def _wait(self, job: Job, folder: Path) -> str:
-        """Run a worker, and return the message to use if it leaves no result."""
-        with self._lock, (folder / "stderr").open("wb") as errors:
+        """Run a worker, and return the message to use if it leaves no result.
+
+        Raises:
+            SandboxFailed: The worker failed before it imported the learner's code.
+        """
+        with self._lock:
             if self._is_stopped:
                 return "The test was interrupted."
-            process = subprocess.Popen(
+            process = _start(job, folder)
+            self._running.add(process)
+        try:
+            exceeded = _enforce_limits(process, job)
+        finally:
+            process.kill()
+            process.wait()
+            with self._lock:
+                self._running.discard(process)
+        errors = (folder / "stderr").read_bytes()
+        if not (folder / STARTED).exists():
+            raise SandboxFailed.after_exit(process.returncode, errors)
+        if exceeded:
+            return exceeded
+        if process.returncode < 0:
+            return (
+                "The test used too much CPU time or memory. Look for an infinite loop, or for a "
+                "field that grows with every message."
+            )
+        lines = errors.decode(errors="replace").strip().splitlines()
+        last = f" Its last output was: {lines[-1][:300]}" if lines else ""
+        return f"Your code ended the process that tests it (exit code {process.returncode}).{last}"
+
+
+def _start(job: Job, folder: Path) -> subprocess.Popen[bytes]:
+    try:
+        (folder / "job.json").write_text(json.dumps(asdict(job)), encoding="utf-8")
+        with (folder / "job.json").open("rb") as request, (folder / "stderr").open("wb") as errors:
+            return subprocess.Popen(
                 [sys.executable, "-P", "-m", "clusterlab.project.worker"],
-                stdin=subprocess.PIPE,
+                stdin=request,
                 stdout=subprocess.DEVNULL,
                 stderr=errors,
                 cwd=folder,
                 env={**os.environ, "PYTHONHASHSEED": "0", "PYTHONBREAKPOINT": "0"},
                 start_new_session=True,  # Ctrl-C reaches only this process, which calls `stop`
             )
-            self._running.add(process)
-        try:
-            process.communicate(json.dumps(asdict(job)).encode(), timeout=3 * job.cpu_s_max)
-        except subprocess.TimeoutExpired:
+    except OSError as error:
+        raise SandboxFailed(str(error)) from error
+
+
+def _enforce_limits(process: subprocess.Popen[bytes], job: Job) -> str:
+    """Wait for a worker to exit. Return a message if it exceeds a limit first, and otherwise ""."""
+    deadline = time.monotonic() + 3 * job.cpu_s_max
+    while process.poll() is None:
+        if resident_mib(process.pid) > MEMORY_MIB:
+            return OVER_MEMORY
+        if time.monotonic() > deadline:
             return "The test timed out. Look for a blocking call, such as time.sleep, in your code."
-        finally:
-            process.kill()
-            process.wait()
-            with self._lock:
-                self._running.discard(process)
-        if process.returncode < 0:
-            return (
-                "The test used too much CPU time or memory. Look for an infinite loop, or for a "
-                "field that grows with every message."
-            )
-        lines = (folder / "stderr").read_text("utf-8", errors="replace").strip().splitlines()
-        last = f" Its last output was: {lines[-1][:300]}" if lines else ""
-        return f"Your code ended the process that tests it (exit code {process.returncode}).{last}"
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(POLL_S)
+    return ""
 
 
 def run_tests(
@@ -184,7 +216,9 @@ def score_project(
         workers: How many tests run at once. The default is one per CPU, up to 8.
 
     Raises:
-        ScenarioError: The folder has no `store.py`, or an argument is invalid.
+        ScenarioError: The folder has no `store.py`, or an argument is invalid. It is also raised
+            if a subprocess fails before it imports the project, since that says nothing about
+            the code.
     """
     wanted = [stage.number for stage in STAGES] if stages is None else stages
     tests = [test for selection in wanted for test in find_tests(selection)]

@@ -18,7 +18,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Protocol
 
-from clusterlab.core.errors import ClusterlabError, is_own, where_raised
+from clusterlab.core.errors import ClusterlabError, SandboxFailed, is_own, where_raised
 from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project.code import Code, ContractError
@@ -164,6 +164,8 @@ def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
     try:
         with redirect_stdout(output):
             _run_seeds(job, subject or _LocalCode(job.folder), test, result, output)
+    except SandboxFailed:
+        raise
     except (ContractError, _TooSlowError) as error:
         result.message, result.blocks_stage = str(error), True
     except limits.EndlessError as error:
@@ -192,6 +194,7 @@ def main() -> None:
     limits.set_limits(limits.MEMORY_MIB, job.cpu_s_max, FSIZE=limits.FILE_MIB << 20)
     limits.forbid_side_effects(Path.cwd())
     limits.watch_for_endless_handlers(awake=True)
+    Path(limits.STARTED).touch()
     result = run_job(job)
     limits.stop_watching()
     result.cpu_s = round(time.process_time(), 2)

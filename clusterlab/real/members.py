@@ -109,11 +109,7 @@ class Members:
 
     def memory_mib(self) -> dict[NodeId, float]:
         """Return each member's memory use in MiB. On Linux, shared pages are split evenly (PSS)."""
-        taken = {}
-        for name in self.folder:
-            full = [process.memory_full_info() for process in self.processes(name)]
-            taken[name] = sum(getattr(one, "pss", one.uss) for one in full) / MIB
-        return taken
+        return {name: sum(map(_memory, self.processes(name))) / MIB for name in self.folder}
 
     def stop(self) -> None:
         """Kill all processes and remove the directories."""
@@ -128,6 +124,14 @@ class Members:
                 process.send_signal(number)
             except psutil.Error:
                 continue
+
+
+def _memory(process: psutil.Process) -> int:
+    try:
+        full = process.memory_full_info()
+    except psutil.AccessDenied:  # on macOS, only root may inspect another process's pages
+        return process.memory_info().rss
+    return getattr(full, "pss", full.uss)
 
 
 # --- finding the process that owns a local socket ---

@@ -57,6 +57,7 @@ def test_a_sound_machine_has_nothing_to_mend() -> None:
         ({"python": (3, 10, 13)}, "Python", "fail", "Install Python 3.11"),
         ({"python": (3, 15, 0)}, "Python", "fail", "Install Python 3.11"),
         ({"packages": packages(ray=None)}, "Ray", "fail", 'engine="sim"'),
+        ({"packages": packages(ray=None), "is_intel_mac": True}, "Ray", "warn", "simulator"),
         ({"memory_free_mib": 1023}, "Memory", "warn", 'engine="sim"'),
         ({"shared_memory_free_mib": 64}, "Shared memory", "warn", "--shm-size"),
         ({"disk_free_mib": 500}, "Disk", "warn", "Free some space"),

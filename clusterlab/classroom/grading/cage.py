@@ -21,6 +21,8 @@ from clusterlab.exercises.limits import set_limits, take_out
 MEMORY_MIB = 512
 CPU_S = 120
 NOBODY = 65534
+READY = b"ready\n"
+"""The line that a sandboxed process writes just before it runs any of the student's code."""
 HARMLESS = {
     *("exec", "compile", "builtins.id", "sys._getframe", "sys._getframemodulename"),
     *("object.__getattr__", "object.__setattr__", "object.__delattr__", "sys.unraisablehook"),
@@ -72,6 +74,11 @@ def forbid() -> Callable[[], None]:
             vars(module).pop(name, None)
     sys.addaudithook(audit)
     return make_fatal
+
+
+def announce_ready() -> None:
+    """Tell the judge that the sandbox is set up, and that the student's code is about to run."""
+    os.write(1, READY)
 
 
 def settle(turn: int) -> list[str]:

@@ -18,8 +18,8 @@ import psutil
 
 from clusterlab._runtime.version import PACKAGE
 from clusterlab.classroom.grading import landlock, learner
-from clusterlab.classroom.grading.cage import MEMORY_MIB
-from clusterlab.core.errors import NodeError
+from clusterlab.classroom.grading.cage import MEMORY_MIB, READY
+from clusterlab.core.errors import NodeError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.courses import added, is_protocol_module
@@ -27,9 +27,12 @@ from clusterlab.exercises.examiner import impure
 from clusterlab.exercises.markers import student_modules
 from clusterlab.exercises.state_outside_nodes import outside
 
-TICK_S = 0.25
-IDLE_TICKS = 40
+TICK_S = 0.1
+IDLE_TICKS = 100
 """The number of idle ticks after which a call counts as blocked."""
+RESIDENT_MIB = MEMORY_MIB + 64
+"""The memory limit where the kernel enforces none. It allows for Python's own machine code."""
+ERRORS_MAX = 4096
 CPU_S = 3.0
 """The CPU time limit for one call. Normally, the student's process reports a timeout sooner."""
 REPLY_MAX = 4 << 20
@@ -52,6 +55,9 @@ class SandboxedProcess:
     Args:
         module: The module that the process runs.
         request: The first line that the process reads. Its reply becomes `described`.
+
+    Raises:
+        SandboxFailed: The process failed before it ran any of the student's code.
     """
 
     def __init__(self, module: str, request: dict[str, Any]) -> None:
@@ -59,21 +65,28 @@ class SandboxedProcess:
         self._number = 0
         self._asked = False
         self._ended = ""
+        self._errors = b""
 
     def __enter__(self) -> Self:
-        self._process = subprocess.Popen(
-            landlock.sandboxed([sys.executable, "-P", "-m", self._module]),
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
-            env={"PYTHONPATH": str(PACKAGE.parent), "PYTHONHASHSEED": "0"}
-            | {name: os.environ[name] for name in ("HOME", "SYSTEMROOT") if name in os.environ},
-        )
+        try:
+            self._process = subprocess.Popen(
+                landlock.sandboxed([sys.executable, "-P", "-m", self._module]),
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                env={"PYTHONPATH": str(PACKAGE.parent), "PYTHONHASHSEED": "0"}
+                | {name: os.environ[name] for name in ("HOME", "SYSTEMROOT") if name in os.environ},
+            )
+        except OSError as error:
+            raise SandboxFailed(str(error)) from error
         self._over = threading.Event()
         self._watch = threading.Thread(target=self._enforce_limits, daemon=True)
         self._watch.start()
+        self._drain = threading.Thread(target=self._read_errors, daemon=True)
+        self._drain.start()
         try:
-            self.described: dict[str, Any] = self._exchange(json.dumps(self._request))
+            self._await_ready()
+            self.described: dict[str, Any] = self._exchange(None)
         except BaseException:
             self.__exit__()
             raise
@@ -84,22 +97,47 @@ class SandboxedProcess:
         self._process.kill()
         self._process.wait()
         self._watch.join()
-        for pipe in (self._process.stdin, self._process.stdout):
+        self._drain.join()
+        for pipe in (self._process.stdin, self._process.stdout, self._process.stderr):
             with suppress(OSError):
                 pipe.close()  # type: ignore[union-attr]
 
-    def _exchange(self, line: str) -> dict[str, Any]:
-        """Send one request line and read the reply."""
+    def _await_ready(self) -> None:
+        """Send the request, and wait until the process is about to run the student's code."""
+        line = self._send_and_read(json.dumps(self._request))
+        while line and not line.endswith(READY):  # a module printed something when it was imported
+            line = self._send_and_read(None)
+        if line:
+            return
+        self._drain.join()  # the process has exited, or `_enforce_limits` will kill it
+        if self._ended:
+            raise SandboxFailed("it took too much time or memory to start")
+        raise SandboxFailed.after_exit(self._process.wait(), self._errors)
+
+    def _read_errors(self) -> None:
+        """Keep the end of the process's standard error. This runs in a separate thread."""
+        assert self._process.stderr is not None
+        while data := os.read(self._process.stderr.fileno(), 1 << 16):
+            self._errors = (self._errors + data)[-ERRORS_MAX:]
+
+    def _send_and_read(self, line: str | None) -> bytes:
+        """Send a line, if any, and return the next line of output, or b"" if there is none."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._asked = True
         try:
-            self._process.stdin.write(line.encode() + b"\n")
-            self._process.stdin.flush()
+            if line is not None:
+                self._process.stdin.write(line.encode() + b"\n")
+                self._process.stdin.flush()
             reply = self._process.stdout.readline(REPLY_MAX)
         except OSError:
             reply = b""
         self._asked = False
+        return reply
+
+    def _exchange(self, line: str | None) -> dict[str, Any]:
+        """Send one request line, if any, and read the reply."""
+        reply = self._send_and_read(line)
         if not reply:
             raise LeftError(
                 self._ended
@@ -118,19 +156,21 @@ class SandboxedProcess:
 
     def _enforce_limits(self) -> None:
         """End the process if a call exceeds a limit. This runs in a separate thread."""
-        process = psutil.Process(self._process.pid)
-        before, idle, busy_s = -1, 0, 0.0
+        before, idle, busy_s, last_s = -1, 0, 0.0, 0.0
         while not self._over.wait(TICK_S):
             try:
-                times = process.cpu_times()
+                process = psutil.Process(self._process.pid)
+                times, status = process.cpu_times(), process.status()
                 cpu_s, memory = times.user + times.system, process.memory_info().rss >> 20
             except psutil.Error:
                 return
             if self._number != before:
                 before, idle, busy_s = self._number, 0, cpu_s
-            sleeps = self._asked and process.status() == psutil.STATUS_SLEEPING
-            idle = idle + 1 if sleeps else 0
-            if memory > 2 * MEMORY_MIB:
+            # macOS reports a sleeping process as running, but its CPU time doesn't increase.
+            is_stalled = status == psutil.STATUS_RUNNING and cpu_s == last_s
+            sleeps = self._asked and (status == psutil.STATUS_SLEEPING or is_stalled)
+            idle, last_s = idle + 1 if sleeps else 0, cpu_s
+            if memory > RESIDENT_MIB:
                 self._ended = TOO_MUCH
             elif cpu_s - busy_s > CPU_S + 10 * (before < 1):
                 self._ended = "Your code doesn't terminate. Look for an infinite loop."

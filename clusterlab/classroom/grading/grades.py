@@ -148,11 +148,17 @@ def _grade_of(
     problems = [*work.problems, *(text for task in tasks for text in task.problems(work))]
     if work.answers and not any(entries) and not work.answers.keys() & points.keys():
         problems.append("The submission only answers exercises that aren't part of this homework.")
+    ungraded = []
     passed_in_notebook = beliefs.passed_exercises(work.progress)
     for task, answers in zip(tasks, entries, strict=True):
         name = task.name
         begun = [(one, known[key]) for one, key in answers if key in known]
         begun = [(one, verdict) for one, verdict in begun if verdict.get("begun", True)]
+        failure = next((verdict for _, verdict in begun if "ungraded" in verdict), None)
+        if failure and (task.HAS_PARTS or not any(verdict["passed"] for _, verdict in begun)):
+            ungraded.append(name)
+            problems.append(f"{name} is not graded. {failure['sentence']}")
+            continue
         if begun and task.HAS_PARTS:
             begun = [(begun[0][0], task.combine([verdict for _, verdict in begun]))]
         if begun:
@@ -169,7 +175,7 @@ def _grade_of(
                 f"The progress file says that {name} was passed, but no submitted answer passes."
             )
     most = sum(task.points for task in tasks)
-    return Grade(work._replace(problems=tuple(problems)), feedback, points, most)
+    return Grade(work._replace(problems=tuple(problems)), feedback, points, most, tuple(ungraded))
 
 
 def _prepare(options: argparse.Namespace) -> tuple[Class, Sequence[Task], Roster | None]:
@@ -269,6 +275,12 @@ def run(options: argparse.Namespace) -> int:
         f"The reports are in {options.out}: index.html lists the grades, and class.html summarizes "
         f"predictions and common mistakes.{feedback}"
     )
+    if count := sum(bool(result.ungraded) for result in grades):
+        console.print(
+            f"The grader failed for {count} of {len(grades)} students, so their totals are blank. "
+            "Fix the problem listed above, and run the same command to grade them."
+        )
+        return 3
     return 0
 
 
@@ -361,7 +373,7 @@ def table(grades: Iterable[Grade]) -> Table:
     """A table with one row per student."""
     rows: dict[str, dict[str, Figure]] = {}
     for result in grades:
-        total = "not graded" if result.work.is_ambiguous else f"{result.total:g} of {result.most:g}"
+        total = f"{result.total:g} of {result.most:g}" if result.has_total else "not graded"
         rows[result.work.learner] = {name: result.shown(name) for name in result.points}
         rows[result.work.learner]["points"] = total
     return Table(rows)

@@ -99,14 +99,16 @@ def grade_submission(folder: Path, assignment: Assignment, visibility: str) -> d
     cache = folder / "results" / archives.VERDICTS
     # The container reports the host's CPU count, but gets only a share of one or two CPUs.
     (result,) = grade([work], assignment.tasks, cache, 1, Progress(disable=True))
-    found = [task.name for task in assignment.tasks if task.name in result.tasks]
+    found = [
+        task.name for task in assignment.tasks if task.name in (*result.tasks, *result.ungraded)
+    ]
     missing = [task.name for task in assignment.tasks if task.name not in found]
     # Students see these lines at once, so they say nothing about the outcome of any test.
     lines = [f"Answers found: {', '.join(found) or 'none'}."]
     lines += [f"No answer found: {', '.join(missing)}."] * bool(missing)
     lines += ["Submitted after the due date."] * work.late
     return {
-        "score": result.total,
+        **({} if result.ungraded else {"score": result.total}),  # see `_test`
         "execution_time": round(time.monotonic() - started_s),
         "output": "\n".join([*lines, *result.work.problems]),
         "visibility": "visible",
@@ -130,6 +132,8 @@ def _read_submission(folder: Path, assignment: Assignment) -> Work:
 
 
 def _test(result: Grade, name: str, points: float, visibility: str) -> dict[str, Any]:
+    if name in result.ungraded:  # Gradescope requires a score, so it can't accept these results
+        return {"name": name, "max_score": points, "output": "Not graded.", "visibility": "visible"}
     return {
         "name": name,
         "score": result.points[name],

@@ -18,7 +18,7 @@ from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.judge import ENGINES
 from clusterlab.classroom.grading.stand_in import function, stand_in
 from clusterlab.classroom.grading.workers import Request, Verdict
-from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.errors import ClusterlabError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import ANSWER_MAX, Source, TooMuchCodeError, find_attempts
 from clusterlab.fuzz.scenario import node_names
@@ -69,6 +69,8 @@ def verdict_on_hunt(request: Request) -> Verdict:
     for name, check in parts.items():
         try:
             passed.append(f"{name}: {check()}")
+        except SandboxFailed:
+            raise
         except (_WrongError, ClusterlabError, TooMuchCodeError) as error:
             failures.append(f"{name}: {error}")
             details = getattr(error, "details", None) or details

@@ -7,6 +7,8 @@ is subjected to the same unit tests, model checking and fuzzing as in a notebook
 import json
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pkgutil import resolve_name
@@ -16,7 +18,7 @@ from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.settings import Settings
 from clusterlab.classroom.grading.stand_in import function, stand_in
 from clusterlab.classroom.grading.together import verdict_on_all
-from clusterlab.core.errors import ClusterlabError, NodeError, ScenarioError
+from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed, ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.values import decode
 from clusterlab.exercises.answer_code import Source
@@ -111,19 +113,31 @@ def _violations_only(check: Storms, answer: Answer, say: Say) -> Finding:
     return Finding(f"{finding.covered} (secret seeds)") if is_ok else finding
 
 
+@contextmanager
+def _preparing() -> Iterator[None]:
+    """Report an error in loading the teacher's files as a failure of the grader."""
+    try:
+        yield
+    except ClusterlabError as error:
+        raise SandboxFailed(str(error)) from error
+
+
 def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
     """Check the answer or answers in a request, and return the verdict.
 
     Raises:
         NodeError: The student's code failed in a way that ends the check.
-        ScenarioError: The request or the answer is invalid.
+        ScenarioError: The answer is invalid.
+        SandboxFailed: The check failed before it ran the student's code.
     """
-    for location, _ in request.get("courses", ()):
-        use_course(location)
+    with _preparing():
+        for location, _ in request.get("courses", ()):
+            use_course(location)
     if "judge" in request:
         verdict: dict[str, Any] = resolve_name(request["judge"])(request)
         return verdict
-    exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
+    with _preparing():
+        exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
     if isinstance(exercise, Quiz):
         return verdict_on_words(exercise, Source(*request["source"]))
     if "together" in request:
@@ -141,6 +155,8 @@ def main() -> None:
     os.dup2(2, 1)  # output from the teacher's settings file must not end up in the verdict
     try:
         verdict = verdict_on_request(request, lambda _: None)
+    except SandboxFailed as error:
+        sys.exit(error.reason)  # without a verdict, the answer stays ungraded
     except (NodeError, ScenarioError) as error:
         verdict = failed(str(error))
     pipe.write(json.dumps(verdict).encode())

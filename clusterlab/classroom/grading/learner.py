@@ -26,7 +26,13 @@ from importlib import import_module
 from typing import Any, TypeVar
 
 from clusterlab.check.world import Envelope, NodeView, World
-from clusterlab.classroom.grading.cage import forbid, limit_resources, settle, take_out_everywhere
+from clusterlab.classroom.grading.cage import (
+    announce_ready,
+    forbid,
+    limit_resources,
+    settle,
+    take_out_everywhere,
+)
 from clusterlab.classroom.grading.source_importer import importable
 from clusterlab.classroom.grading.wire import is_record, read, vocabulary
 from clusterlab.core.effects import Env
@@ -316,7 +322,6 @@ def main() -> None:
     _bind(request["imports"], names)
     sys.stdout = sys.stderr  # which is discarded
     logging.disable()  # a log record reads the clock
-    sys.excepthook = lambda *_: None
     sys.unraisablehook = lambda _: None
     warnings.simplefilter("ignore")
     os.environ.clear()
@@ -324,6 +329,8 @@ def main() -> None:
         signal.signal(signal.SIGPROF, _endless)
     limit_resources()
     make_violations_fatal = forbid()
+    sys.excepthook = lambda *_: None
+    announce_ready()
     try:
         answer = _build_answer(request, names)
         make_violations_fatal()

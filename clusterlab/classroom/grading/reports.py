@@ -69,6 +69,13 @@ class Grade(NamedTuple):
     """The points earned for each exercise that counts toward the grade."""
     most: float
     """The maximum possible score."""
+    ungraded: tuple[str, ...] = ()
+    """The tasks for which the grader itself failed. `work.problems` has the reasons."""
+
+    @property
+    def has_total(self) -> bool:
+        """Whether every task was graded. If not, no report may show a total."""
+        return not self.work.is_ambiguous and not self.ungraded
 
     @property
     def total(self) -> float:
@@ -77,6 +84,8 @@ class Grade(NamedTuple):
 
     def shown(self, task: str) -> str:
         """The points for an exercise as text, or a dash if the exercise wasn't attempted."""
+        if task in self.ungraded:
+            return "not graded"
         return f"{self.points[task]:g}" if task in self.tasks else "–"
 
 
@@ -108,7 +117,7 @@ def rows(grades: Sequence[Grade]) -> list[list[str]]:
             [
                 grade.work.learner,
                 "late" if grade.work.late else "",
-                "" if grade.work.is_ambiguous else f"{grade.total:g}",
+                f"{grade.total:g}" if grade.has_total else "",
                 *(grade.shown(name) for name in tasks),
                 grade.work.id,
                 " ".join(grade.work.problems)[:_CELL_MAX],
@@ -134,11 +143,12 @@ def as_json(grades: Iterable[Grade]) -> list[dict[str, Any]]:
             "learner": grade.work.learner,
             "id": grade.work.id,
             "late": grade.work.late,
-            "points": None if grade.work.is_ambiguous else grade.total,
+            "points": grade.total if grade.has_total else None,
             "problems": list(grade.work.problems),
             "skipped": list(grade.work.skipped),
             "tasks": {
                 name: _task_as_json(points, grade.tasks.get(name))
+                | ({"points": None, "sentence": "Not graded."} if name in grade.ungraded else {})
                 for name, points in grade.points.items()
             },
         }
@@ -198,7 +208,7 @@ def _section(heading: str, items: Sequence[str]) -> str:
 def student_page(grade: Grade) -> str:
     """A self-contained page with one student's feedback."""
     work = grade.work
-    total = "Not graded." if work.is_ambiguous else f"{grade.total:g} of {grade.most:g} points."
+    total = f"{grade.total:g} of {grade.most:g} points." if grade.has_total else "Not graded."
     parts = [f"<p>{total}{' Submitted late.' * work.late}</p>"]
     if len(work.authors) > 1:
         names = ", ".join(author.name for author in work.authors)
@@ -207,7 +217,8 @@ def student_page(grade: Grade) -> str:
     for name in grade.points:
         feedback = grade.tasks.get(name)
         if feedback is None:
-            parts.append(f"<p><b>{escape(name)}</b>: not attempted.</p>")
+            why = "not graded" if name in grade.ungraded else "not attempted"
+            parts.append(f"<p><b>{escape(name)}</b>: {why}.</p>")
         else:
             parts += [feedback._html(), _counterexample(feedback)]
     return page(work.learner, "".join(parts) + _section("Skipped files", work.skipped))

@@ -12,7 +12,7 @@ from typing import Any
 
 from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.stand_in import stand_in
-from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.core.errors import ClusterlabError, SandboxFailed, ScenarioError
 from clusterlab.core.node import Node, durable, volatile
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.answer_code import Source
@@ -59,6 +59,8 @@ def verdict_on_all(
             try:
                 proxy = stand_in(exercise.base, stack.enter_context(process), engines)
                 missing = unwritten(exercise, proxy)
+            except SandboxFailed:
+                raise
             except ClusterlabError as error:
                 missing = str(error)
             classes.append(exercise.base if missing else proxy)

@@ -21,6 +21,7 @@ import psutil
 
 from clusterlab._runtime.version import PACKAGE, source_digest
 from clusterlab.classroom.grading import judge
+from clusterlab.core.errors import SandboxFailed
 from clusterlab.core.texts import save_text
 from clusterlab.exercises.examiner import failed
 from clusterlab.exercises.subprocess_check import uninterrupted
@@ -36,7 +37,10 @@ MEMORY_MIB = 1536
 Request: TypeAlias = dict[str, Any]
 """The input of `judge`."""
 Verdict: TypeAlias = dict[str, Any]
-"""The output of `judge`. A verdict with the key "unfinished" is inconclusive."""
+"""The output of `judge`. A verdict with the key "unfinished" is inconclusive, and isn't cached.
+
+The key "ungraded" holds the reason if the grader itself failed. The task then gets no score.
+"""
 
 
 def key_of(request: Request) -> str:
@@ -68,8 +72,11 @@ def verdicts(
         while waiting or running:
             while waiting and len(running) < workers:
                 key = waiting.pop(0)
-                with uninterrupted():
-                    running[key] = _Worker(requests[key])
+                try:
+                    with uninterrupted():
+                        running[key] = _Worker(requests[key])
+                except OSError as error:
+                    yield key, _ungraded(SandboxFailed(str(error)))
             time.sleep(POLL_S)
             for key, worker in list(running.items()):
                 if (verdict := worker.poll()) is not None:
@@ -100,15 +107,19 @@ class _Worker:
 
     def __init__(self, request: Request) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="clusterlab-")
-        self._process = subprocess.Popen(
-            [sys.executable, "-P", "-m", judge.__name__],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            cwd=self._folder.name,
-            env={**os.environ, "PYTHONPATH": str(PACKAGE.parent), "PYTHONHASHSEED": "0"},
-            start_new_session=os.name == "posix",  # so that Ctrl-C only reaches this process
-        )
+        try:
+            self._process = subprocess.Popen(
+                [sys.executable, "-P", "-m", judge.__name__],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                cwd=self._folder.name,
+                env={**os.environ, "PYTHONPATH": str(PACKAGE.parent), "PYTHONHASHSEED": "0"},
+                start_new_session=os.name == "posix",  # so that Ctrl-C only reaches this process
+            )
+        except OSError:
+            self._folder.cleanup()
+            raise
         self._watched = psutil.Process(self._process.pid)
         self._family = {self._watched}
         self._started_s = time.monotonic()
@@ -124,9 +135,9 @@ class _Worker:
         """The verdict, or None if the check is still running."""
         if not self._reader.is_alive():
             output, errors = self._output
-            lines = errors.decode(errors="replace").strip().splitlines()
-            reason = lines[-1] if lines else f"exit code {self._process.returncode}"
-            return _parse(output) or _unfinished(reason)
+            # No student code runs in this process, so a crash is always the grader's failure.
+            failure = SandboxFailed.after_exit(self._process.returncode, errors)
+            return _parse(output) or _ungraded(failure)
         with suppress(psutil.Error):
             self._family.update(self._watched.children(recursive=True))
             times = self._watched.cpu_times()
@@ -137,7 +148,9 @@ class _Worker:
             if times.user + times.system > CPU_S * self._time_factor:
                 return failed("Checking your answer takes too long. Look for an infinite loop.")
         if time.monotonic() - self._started_s > TIMEOUT_S * self._time_factor:
-            return _unfinished(f"no result after {TIMEOUT_S * self._time_factor // 60} minutes")
+            reason = f"no result after {TIMEOUT_S * self._time_factor // 60} minutes"
+            has_sandbox = len(self._family) > 1
+            return _unfinished(reason) if has_sandbox else _ungraded(SandboxFailed(reason))
         return None
 
     def stop(self) -> None:
@@ -153,3 +166,7 @@ class _Worker:
 
 def _unfinished(reason: str) -> Verdict:
     return failed(f"The grader couldn't check this answer: {reason}.") | {"unfinished": True}
+
+
+def _ungraded(failure: SandboxFailed) -> Verdict:
+    return failed(str(failure)) | {"unfinished": True, "ungraded": failure.reason}

@@ -201,6 +201,10 @@ class Line(WebSocketHandler):
             done.exception()  # retrieve the error, or asyncio would log it
 
 
+_VIRTUAL = ("lo", "docker", "br-", "veth", "virbr", "bridge", "utun", "vmnet")
+"""The prefixes of interfaces that phones can't reach. The last three are from macOS."""
+
+
 def _address(host: str) -> str:
     """The address to put in the link. For a wildcard host, this is an external address."""
     if not ipaddress.ip_address(socket.gethostbyname(host)).is_unspecified:
@@ -208,7 +212,7 @@ def _address(host: str) -> str:
     down = {name for name, stats in psutil.net_if_stats().items() if not stats.isup}
     for name, entries in psutil.net_if_addrs().items():
         # Skip loopback interfaces by name: on WSL, `lo` also has the address 10.255.255.254.
-        if name in down or name.startswith(("lo", "docker", "br-", "veth", "virbr")):
+        if name in down or name.startswith(_VIRTUAL):
             continue
         for entry in entries:
             if entry.family == socket.AF_INET:

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 
 from clusterlab.check.replica_notes import Replica, has_replica_state, replica_of
-from clusterlab.classroom.grading.cage import forbid, limit_resources, settle
+from clusterlab.classroom.grading.cage import announce_ready, forbid, limit_resources, settle
 from clusterlab.classroom.grading.projects import modules
 from clusterlab.classroom.grading.projects.codec import SCALARS, Codec, ProposeCall, loaded_class
 from clusterlab.core.components import classes_in
@@ -296,11 +296,12 @@ def main() -> None:
     connection = _Connection(request["reply_max"])
     calls = settle(request["turn"])
     modules.install(request["files"], request["imports"], allows_provided=request["provided"])
-    _discard_output()
     os.environ.clear()
     gc.set_threshold(GC_ALLOCATIONS)
     limit_resources(request["cpu_s"])
     forbid()
+    _discard_output()
+    announce_ready()
     try:
         nodes = Nodes(_import_project(), connection.choose)
     except BaseException as error:  # noqa: BLE001 - every error becomes feedback

@@ -1,0 +1,152 @@
+"""clusterlab on macOS. On Linux, `stand_in.py` imitates the differences."""
+
+import csv
+
+import pytest
+
+from tests.macos import homework
+from tests.macos.interpreter import LIKE_MACOS, Interpreter
+
+pytestmark = pytest.mark.slow
+
+# The loop is bounded so that a broken limit can't exhaust the machine.
+GROWS = "kept = [b'x' * (16 << 20) for _ in range(100)]; sum(range(10**8))"
+
+
+@pytest.fixture
+def mac(tmp_path):
+    return Interpreter(tmp_path, LIKE_MACOS)
+
+
+def grades(mac, *tasks):
+    mac.write({"homework.toml": homework.assignment(*tasks)})
+    mac.clusterlab("grade", "class", "--assignment", "homework.toml")
+    rows = csv.DictReader((mac.folder / "graded/grades.csv").read_text("utf-8-sig").splitlines())
+    return {row["learner"]: row["points"] for row in rows}
+
+
+def test_the_other_limits_are_set_although_the_memory_limit_is_refused(mac):
+    program = """
+from resource import *
+from clusterlab.exercises.limits import set_limits
+set_limits(512, 120, FSIZE=7)
+print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimit(RLIMIT_FSIZE)[0])
+"""
+    assert mac.run("-c", program) == "False 120 7"
+
+
+def test_the_doctor_passes_an_exercise_in_a_notebook_and_in_the_grader(mac):
+    program = "from clusterlab.cli.diagnosis import *; diagnose(); print(try_exercise())"
+    assert "status='ok', found='passes in a notebook and in the grader" in mac.run("-c", program)
+
+
+@pytest.mark.long
+def test_a_correct_answer_passes_without_ray_as_on_an_intel_mac(mac):
+    mac.at_startup(f"{LIKE_MACOS}import sys; sys.modules['ray'] = None")
+    mac.write({"answer.py": homework.answer()})
+    assert "01/hedge passed" in mac.run("answer.py")
+
+
+def test_a_correct_project_passes(mac):
+    mac.write(homework.project("store"))
+    folder = str(mac.folder / "store")
+    assert "1 of 1 tests passed" in mac.clusterlab(
+        "project", "test", "1/basic_operations", "--folder", folder
+    )
+
+
+@pytest.mark.long
+def test_an_answer_or_a_project_that_grows_is_stopped(mac):
+    mac.write({"answer.py": homework.answer(GROWS), **homework.project("store", GROWS)})
+    assert "exceeded the memory limit of 1 GB" in mac.run("answer.py")
+    printed = mac.clusterlab("project", "test", "1/basic_operations", "--folder", "store", code=1)
+    assert "exceeded the memory limit of 1 GB" in printed
+
+
+@pytest.mark.long
+def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(mac):
+    mac.write(
+        {
+            "class/Ann Lee/answer.py": homework.answer(),
+            **homework.project("class/Ann Lee"),
+            "class/Ben/answer.py": homework.answer(GROWS),
+            **homework.project("class/Ben", GROWS),
+            "class/Cem/answer.py": homework.answer("time.sleep(1000)"),
+        }
+    )
+    assert grades(mac, "01/hedge", "store") == {"Ann Lee": "4", "Ben": "0", "Cem": "0"}
+    assert (mac.folder / "graded/Ben.html").read_text().count("uses too much memory") == 2
+    report = (mac.folder / "graded/Cem.html").read_text()
+    assert "Your code blocks" in report or "tried to sleep" in report  # depends on Python's version
+
+
+def test_an_examiner_that_has_exited_is_cleaned_up(mac):
+    program = """
+import psutil, time
+from clusterlab.exercises import subprocess_check
+examiner = subprocess_check._start("01/hedge")
+examiner.process.kill()
+while psutil.Process(examiner.process.pid).status() != psutil.STATUS_ZOMBIE:
+    time.sleep(0.01)
+subprocess_check._end(examiner)
+print(examiner.process.returncode)
+"""
+    assert mac.run("-c", program) == "-9"
+
+
+def test_servers_are_found_measured_and_killed_through_a_symlink(mac):
+    program = """
+import os, socket, subprocess, sys
+from clusterlab._runtime.cleanup_process import working_in
+from clusterlab.live.machine import available_mib, is_alive
+from clusterlab.real.members import Members
+
+with subprocess.Popen(["cat"], cwd=os.environ["TMPDIR"], stdin=subprocess.PIPE) as child:
+    assert [process.pid for process in working_in(os.environ["TMPDIR"])] == [child.pid]
+assert available_mib() > 0
+members = Members(["n1"])
+with socket.create_server(("127.0.0.1", 0)) as server:
+    port = server.getsockname()[1]
+    call = f"import socket; socket.create_connection(('127.0.0.1', {port})).recv(1)"
+    members.start("n1", [sys.executable, "-S", "-c", call])
+    connection, (_, theirs) = server.accept()
+    assert members.caller(theirs, port) == "n1"
+    assert members.memory_mib()["n1"] > 1
+    (process,) = members.processes("n1")
+    members.kill("n1")
+    assert not is_alive(process.pid)
+members.stop()
+"""
+    mac.run("-c", program)
+
+
+def test_a_batch_larger_than_the_default_socket_buffer_survives_its_sender(mac):
+    program = """
+from clusterlab.live.mail import Mail
+sender, receiver = Mail("a"), Mail("b")
+sender.meet({"b": ("b", 0)})
+sender.send("b", bytes(100_000))
+sender.close()
+print([len(batch) for _ in range(100) for batch in receiver.receive(0)])
+"""
+    assert mac.run("-c", program) == "[100000]"
+
+
+def test_commands_may_open_many_files_and_look_up_no_host_name(mac):
+    program = """
+import os
+from clusterlab import cli
+from clusterlab.project.http_api import Api
+cli.main(["project", "start"])
+files = [os.dup(1) for _ in range(900)]
+Api(1, 0).server_close()
+"""
+    mac.run("-c", program)
+
+
+@pytest.mark.long
+def test_a_maelstrom_node_passes(mac):
+    mac.clusterlab("maelstrom", "new", "python", "echo")
+    flags = ["--node-count", "1", "--operation-count", "5", "--init-timeout", "60"]
+    printed = mac.clusterlab("maelstrom", "test", "-w", "echo", "--bin", "echo/node.py", *flags)
+    assert "verdict: valid" in printed
