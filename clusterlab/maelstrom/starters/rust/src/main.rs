@@ -1,35 +1,24 @@
 //! A Maelstrom node that replies to `echo`. Add an arm to `handle` for each new type of message.
+//! The helpers for replies, RPC and the key-value stores are in network.rs.
 
+mod network;
+
+use network::{text, Requests};
 use serde_json::{json, Value};
-use std::sync::{Arc, Mutex};
-use std::{io, thread, time::Duration};
+use std::{io, time::Duration};
 
 const TICK: Duration = Duration::from_millis(200);
+const RPC_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The node's state. Only one of its methods runs at a time.
 #[derive(Default)]
-struct Node {
+pub struct Node {
     id: String,
     peers: Vec<String>,
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().expect("a string")
+    requests: Requests,
 }
 
 impl Node {
-    /// Standard output is only for messages, so log with `eprintln!`.
-    fn send(&self, dest: &str, body: Value) {
-        println!("{}", json!({"src": self.id, "dest": dest, "body": body}));
-    }
-
-    /// The reply to a request of type `x` has the type `x_ok`.
-    fn reply(&self, src: &str, request: &Value, mut body: Value) {
-        body["type"] = json!(format!("{}_ok", text(&request["type"])));
-        body["in_reply_to"] = request["msg_id"].clone();
-        self.send(src, body);
-    }
-
     fn handle(&mut self, src: &str, body: &Value) {
         match text(&body["type"]) {
             "init" => {
@@ -39,6 +28,8 @@ impl Node {
                 self.reply(src, body, json!({}));
             }
             "echo" => self.reply(src, body, json!({"echo": body["echo"]})),
+            // A reply that nothing waits for, perhaps after a timeout, needs no handler.
+            _ if !body["in_reply_to"].is_null() => {}
             other => panic!("no handler for {other}"),
         }
     }
@@ -49,15 +40,5 @@ impl Node {
 }
 
 fn main() -> io::Result<()> {
-    let node = Arc::new(Mutex::new(Node::default()));
-    let ticking = Arc::clone(&node);
-    thread::spawn(move || loop {
-        thread::sleep(TICK);
-        ticking.lock().unwrap().tick();
-    });
-    for line in io::stdin().lines() {
-        let message: Value = serde_json::from_str(&line?)?;
-        node.lock().unwrap().handle(text(&message["src"]), &message["body"]);
-    }
-    Ok(())
+    Node::default().serve()
 }
