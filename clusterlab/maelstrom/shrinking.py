@@ -9,7 +9,7 @@ That can make a slow but correct node fail, so the result is confirmed with the 
 import shutil
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -193,15 +193,19 @@ class Search:
         """Apply each pass once, and return whether any of them succeeded."""
         before = self._best
         self._speed_up()
+        self._repeat(simplify.halves)
         self._remove(is_fault=True)
         self._remove(is_fault=False)
         self._speed_up()
-        for alternatives in (simplify.plainer_faults, simplify.plainer_networks):
-            while any(map(self._take, alternatives(self._best))):
-                pass
+        self._repeat(simplify.plainer_faults)
+        self._repeat(simplify.plainer_networks)
         plan = self._best
         self._minimize(plan.options.node_ids, partial(simplify.on_nodes, plan))
         return self._best is not before
+
+    def _repeat(self, alternatives: Callable[[Plan], Iterable[Plan]]) -> None:
+        while any(map(self._take, alternatives(self._best))):
+            pass
 
     def _restore_kind(self) -> None:
         """Prefer an order of the nodes in which exactly the original problem is reported."""
@@ -227,7 +231,7 @@ class Search:
         fixed = [step for step in steps if step.is_fault != is_fault]
 
         def with_only(part: Sequence[Step]) -> Plan:
-            return simplify.trimmed(plan.with_steps([*fixed, *part]), like=plan)
+            return plan.with_steps(sorted([*fixed, *part], key=lambda step: step.start_s))
 
         self._minimize([step for step in steps if step.is_fault == is_fault], with_only)
 

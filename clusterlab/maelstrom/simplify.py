@@ -93,12 +93,16 @@ TIMINGS: tuple[Callable[[Plan], Plan], ...] = (
 """Ways to run a plan in less time, from the quickest to the most faithful."""
 
 
-def trimmed(plan: Plan, like: Plan) -> Plan:
-    """Close the gaps that removing many steps has left. A short plan keeps its times."""
-    times = [0, *(moment.at_s for moment in moments(like.steps or ()))]
-    longest_s = max((b - a for a, b in pairwise(times)), default=0)
-    is_long = len(like.steps or ()) > NEIGHBORS
-    return _with_gaps(plan, lambda *_: longest_s if is_long else times[-1])
+def halves(plan: Plan) -> Iterator[Plan]:
+    """Yield shorter plans with the first, second or middle half of a long plan's operations."""
+    steps = plan.steps or ()
+    faults, ops = [s for s in steps if s.is_fault], [s for s in steps if not s.is_fault]
+    if len(ops) > NEIGHBORS:
+        times = [0, *(moment.at_s for moment in moments(steps))]
+        longest_s, size = max(b - a for a, b in pairwise(times)), ceil(len(ops) / 2)
+        for start in (0, len(ops) - size, size // 2):
+            half = plan.with_steps([*faults, *ops[start : start + size]])
+            yield _with_gaps(half, lambda *_: longest_s)
 
 
 # --- faults and nodes ---

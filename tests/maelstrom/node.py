@@ -43,6 +43,10 @@ def echo(body):
         send("n99", {"type": "hello"})
     elif MODE == "crash":
         raise KeyError("no such thing")
+    elif MODE == "panic":
+        stacks = "".join(f"goroutine {n} [running]:\nmain.f()\n" for n in range(10_000))
+        sys.stderr.write(f"panic: nil map\n\n{stacks}")
+        sys.exit(2)
     elif MODE == "endless":
         os.write(1, b"x" * 5000)
     elif MODE == "flood":
@@ -76,6 +80,7 @@ def broadcast(body):
 
 def add(body):
     if "element" in body:
+        assert (MODE, body["element"]) != ("allergic", 7)
         elements.append(body["element"])
     else:
         values["sum"] = values.get("sum", 0) + body["delta"]

@@ -1,5 +1,6 @@
 """`clusterlab maelstrom`: whole tests, their files and their exit codes."""
 
+import re
 import signal
 import subprocess
 import sys
@@ -87,7 +88,7 @@ def test_bad_arguments_exit_with_254_and_create_nothing(command, tmp_path, monke
 
 
 @pytest.mark.slow
-def test_ctrl_c_leaves_no_process_behind(tmp_path):
+def test_ctrl_c_keeps_the_history_and_leaves_no_process_behind(tmp_path, command):
     program, *arguments = node()
     words = ["-w", "echo", "--bin", program, *flags(10**8), "--rate=5", "--log-net-send"]
     with subprocess.Popen(
@@ -100,6 +101,10 @@ def test_ctrl_c_leaves_no_process_behind(tmp_path):
         assert any("echo_ok" in line for line in runner.stdout)
         children = psutil.Process(runner.pid).children()
         runner.send_signal(signal.SIGINT)
-        assert "Interrupted" in runner.stdout.read()
+        output = runner.stdout.read()
+    assert "Interrupted" in output
+    *check, history = re.search(r"clusterlab (maelstrom check .*)", output)[1].split()
+    assert ":f :echo" in (tmp_path / history).read_text()
+    assert "The test was interrupted" in command(*check, str(tmp_path / history), code=2)
     assert (runner.returncode, len(children) >= 5) == (130, True)
     assert not any(child.is_running() for child in children)
