@@ -61,6 +61,8 @@ class Load:
     operations: int = 0
     duration_s: float = 0
     """The length of the phase in which clients send requests."""
+    total_s: float = 0
+    """The same, including the recovery and the final reads."""
     waiting_s: float = 0
     """The time in which an operation was due, but every client was waiting for a reply."""
     late_s: float = 0
@@ -81,7 +83,7 @@ class Load:
         """Whether the tester's own delays were large enough to affect the results."""
         return (
             self.worst_s > OVERLOADED_STALL_S
-            or self.late_s > OVERLOADED_SHARE * max(1, self.duration_s)
+            or self.late_s > OVERLOADED_SHARE * max(1, self.duration_s, self.total_s)
             or (self.own_cpu > OVERLOADED_CPU and self.duration_s > 1)
         )
 
@@ -115,4 +117,5 @@ class Monitor:
     def stop(self) -> None:
         """Stop measuring."""
         self._measure()
+        self._load.total_s = self._loop.time() - self._start_s
         self._timer.cancel()

@@ -16,6 +16,7 @@ from clusterlab.maelstrom.wire import show
 
 FILE_NAME = "plan.json"
 FORMAT = 1
+CRASH_PREFIX = "a node "
 
 
 class Step(NamedTuple):
@@ -80,6 +81,11 @@ class Plan:
     """The kind of problem that the test found."""
     suspects: Sequence[int] = ()
     """The positions of the steps that demonstrate the problem."""
+
+    @property
+    def has_crash(self) -> bool:
+        """Whether the problem is that a node crashed or broke the protocol."""
+        return self.failure is not None and self.failure.startswith(CRASH_PREFIX)
 
     def with_steps(self, steps: Iterable[Step]) -> "Plan":
         """Return a plan with other steps."""

@@ -13,7 +13,7 @@ from clusterlab.maelstrom import store as files
 from clusterlab.maelstrom.cluster import Command, ProgramCluster
 from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.plan import Plan
+from clusterlab.maelstrom.plan import CRASH_PREFIX, Plan
 from clusterlab.maelstrom.process import Limits, ProgramError, find_command
 from clusterlab.maelstrom.report import INTERRUPTED, Report
 from clusterlab.maelstrom.session import Session
@@ -97,8 +97,9 @@ def describe_size(plan: Plan) -> str:
 def failures_in(report: Report) -> list[str]:
     """Name the kinds of problems in a report. The names don't depend on which node had them."""
     if report.failure:
-        sentence = re.split(r"\.\s| \(", str(report.failure).removeprefix(report.failure.node))[0]
-        return [f"a node {re.sub(r'(?<!code )(?<![0-9])[0-9][0-9,]*', 'N', sentence).strip()}"]
+        text = str(report.failure).removeprefix(f"{report.failure.node} ")
+        clause = re.split(r"\.\s| \(", text)[0]
+        return [CRASH_PREFIX + re.sub(r"\b(?<!code )(?<!signal )n?\d[\d,.]*", "N", clause)]
     problems = (*report.findings.problems, *report.findings.strict)
     return list(dict.fromkeys(problem.kind for problem in problems))
 

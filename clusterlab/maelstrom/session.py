@@ -91,7 +91,7 @@ class Session:
         if workload.has_probes:
             await repair_all(nodes)
             await asyncio.gather(*map(self._probe, self._clients[: len(nodes.names)]))
-        if self.plan.steps is not None:
+        if self.plan.has_crash:
             await asyncio.sleep(POLL_S)  # to notice a crash that the last step caused
 
     async def _main_phase(self, monitor: Monitor) -> None:

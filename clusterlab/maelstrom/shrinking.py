@@ -102,8 +102,10 @@ def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | N
         f"\n{failure.report}\n\nThe smallest failing case after {effort} has {_summary(case.plan)}:"
     )
     steps, nodes = case.plan.steps or (), case.plan.options.node_ids
-    for step in steps[:STEPS_SHOWN]:
-        say(timed(1000 * step.start_s, step.describe(nodes)))
+    for number, step in enumerate(steps[:STEPS_SHOWN]):
+        overlaps = any(step.start_s < one.end_s and not one.is_fault for one in steps[:number])
+        note = " (concurrently)" if overlaps and not step.is_fault else ""
+        say(timed(1000 * step.start_s, step.describe(nodes) + note))
     if len(steps) > STEPS_SHOWN:
         say(f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json.")
     say(f"It failed in {len(case.failures)} of {count_of(case.runs, 'run')}.")
@@ -184,24 +186,31 @@ class Search:
     def _guess(self) -> None:
         """Find any rerun that fails, starting with the quickest."""
         parts = list(simplify.likely_parts(self._original))
+        timings = list(simplify.TIMINGS)
+        if not self._original.suspects:  # such as a wrong total, which a race may have caused
+            timings.sort(key=lambda retime: retime is not simplify.bunched)
         for _ in range(GUESS_ROUNDS):
             self._passed.clear()
-            if any(self._take(retime(part)) for retime in simplify.TIMINGS for part in parts):
+            if any(self._take(retime(part)) for retime in timings for part in parts):
                 return
 
     def _improve(self) -> bool:
         """Apply each pass once, and return whether any of them succeeded."""
         before = self._best
         self._speed_up()
-        self._repeat(simplify.halves)
+        self._repeat(simplify.stretches)
         self._remove(is_fault=True)
+        self._repeat(simplify.without_a_kind)
+        self._remove_nodes()
         self._remove(is_fault=False)
         self._speed_up()
         self._repeat(simplify.plainer_faults)
         self._repeat(simplify.plainer_networks)
-        plan = self._best
-        self._minimize(plan.options.node_ids, partial(simplify.on_nodes, plan))
+        self._remove_nodes()
         return self._best is not before
+
+    def _remove_nodes(self) -> None:
+        self._minimize(self._best.options.node_ids, partial(simplify.on_nodes, self._best))
 
     def _repeat(self, alternatives: Callable[[Plan], Iterable[Plan]]) -> None:
         while any(map(self._take, alternatives(self._best))):
@@ -261,16 +270,13 @@ class Search:
         if plan in self._passed:
             return False
         quick = replace(plan, options=replace(plan.options, recovery_time=self._wait_s))
-        for copies in (1, 2):
-            case = self._rerun(quick, min(copies, _copies(plan)), self._deadline_s)
-            if not case.failures and copies > case.runs:
-                case = self._rerun(quick, 1, self._deadline_s)
-            if not case.failures:
-                self._passed.append(plan)
-                return False
+        runs = (self._rerun(quick, 1, self._deadline_s).failures for _ in range(3))
+        if not (first := next(runs)) or not any(runs):
+            self._passed.append(plan)
+            return False
         if self._best is self._original or _summary(plan) != _summary(self._best):
             self._tell(f"  It still fails with {_summary(plan)}.")
-        self._best, self._found = plan, failures_in(case.failures[0].report)
+        self._best, self._found = plan, failures_in(first[0].report)
         return True
 
     def _confirm(self, plan: Plan) -> Case:

@@ -1,5 +1,6 @@
 """Ways to make a plan simpler. `shrinking` reruns the results to see whether they still fail."""
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -93,16 +94,28 @@ TIMINGS: tuple[Callable[[Plan], Plan], ...] = (
 """Ways to run a plan in less time, from the quickest to the most faithful."""
 
 
-def halves(plan: Plan) -> Iterator[Plan]:
-    """Yield shorter plans with the first, second or middle half of a long plan's operations."""
+def stretches(plan: Plan) -> Iterator[Plan]:
+    """Yield plans with a consecutive part of a long plan's operations, from a tenth to a half."""
     steps = plan.steps or ()
     faults, ops = [s for s in steps if s.is_fault], [s for s in steps if not s.is_fault]
     if len(ops) > NEIGHBORS:
         times = [0, *(moment.at_s for moment in moments(steps))]
-        longest_s, size = max(b - a for a, b in pairwise(times)), ceil(len(ops) / 2)
-        for start in (0, len(ops) - size, size // 2):
-            half = plan.with_steps([*faults, *ops[start : start + size]])
-            yield _with_gaps(half, lambda *_: longest_s)
+        longest_s, half = max(b - a for a, b in pairwise(times)), ceil(len(ops) / 2)
+        for part in (ops[: len(ops) // 10], ops[:half], ops[-half:], ops[half // 2 :][:half]):
+            yield _with_gaps(plan.with_steps([*faults, *part]), lambda *_: longest_s)
+
+
+# --- operations ---
+
+
+def without_a_kind(plan: Plan) -> Iterator[Plan]:
+    """Yield the plans that lack all operations of one type, or all operations on one node."""
+    steps, size = plan.steps or (), len(plan.options.node_ids)
+    kinds = [() if s.client is None else (s.f, s.client % size) for s in steps]
+    operations = sum(map(bool, kinds))
+    for kind, number in Counter(kind for both in kinds for kind in both).most_common():
+        if 1 < number < operations:
+            yield plan.with_steps(s for s, own in zip(steps, kinds, strict=True) if kind not in own)
 
 
 # --- faults and nodes ---

@@ -174,6 +174,7 @@ def _overload(report: Results) -> Iterator[str]:
     shortfall = f"Only {load.operations:,} of about {intended:,.0f} intended operations ran"
     if load.is_overloaded:
         how = f"It ran up to {load.worst_s * 1000:,.0f} ms late, and {load.late_s:.1f} s in total."
+        how += f" It used {load.own_cpu:.0%} of a core." if load.own_cpu > 0.5 else ""
         yield (
             f"The tester was overloaded. {how} {f'{shortfall}. ' if is_low else ''}Latencies and "
             "timeouts include this delay, so they may not be your node's fault. Close other "
