@@ -4,6 +4,8 @@ Source: github.com/ept/hermitage (CC BY 4.0). The table starts with x = 10 and y
 takes three open sessions, and asserts what they see at a level that the suite covers.
 """
 
+import re
+
 from clusterlab.experiments.transactions import Database
 
 RC, RR, S = "read committed", "repeatable read", "serializable"
@@ -19,8 +21,10 @@ def at(*levels):
 
 
 def run(scenario, level, engine):
+    """Run a scenario, and return each error message with the name of its session."""
     db = Database({"x": 10, "y": 20}, level, engine=engine)
     scenario(level, db.begin("a"), db.begin("b"), db.begin("c"))
+    return re.findall(r"(\w+): .*ERROR: (.*)", str(db))
 
 
 @at(RC)
@@ -178,3 +182,12 @@ def deadlock(level, a, b, c):
     a.write("y", 22)
     b.write("x", 12)
     assert sorted((a.state, b.state)) == ["aborted", "open"]
+
+
+def update_of_a_deleted_row(level, a, b, c):
+    """Not part of Hermitage: a session updates a row that was deleted after its snapshot."""
+    assert a.read("x") == 10
+    b.delete(equals=10)
+    b.commit()
+    a.add(1, key="x")
+    assert a.state == "aborted"

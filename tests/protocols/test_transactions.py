@@ -172,3 +172,16 @@ def test_a_saga_compensates_a_step_that_timed_out():
     assert cluster.state("n2")["booked"] == {"ada"}
     cluster.run(1_000)
     assert cluster.state("n1")["taken"] == cluster.state("n2")["taken"] == 0
+
+
+@pytest.mark.parametrize(
+    ("scenario", "cause"),
+    [
+        (hermitage.g_single_write_predicate, "concurrent update"),
+        (hermitage.update_of_a_deleted_row, "concurrent delete"),
+        (hermitage.g2_item, "read/write dependencies among transactions"),
+    ],
+)
+def test_a_serialization_failure_names_its_cause_as_postgres_does(scenario, cause):
+    [(_, error)] = hermitage.run(scenario, hermitage.S, "sim")
+    assert error == f"could not serialize access due to {cause}"

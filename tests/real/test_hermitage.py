@@ -18,9 +18,11 @@ def server():
         PostgresBackend.server = None
 
 
-@pytest.mark.parametrize(("scenario", "level"), hermitage.CASES)
-def test_postgres_gives_the_published_result(scenario, level):
-    hermitage.run(scenario, level, "postgres")
+@pytest.mark.parametrize(
+    ("scenario", "level"), [*hermitage.CASES, (hermitage.update_of_a_deleted_row, hermitage.RR)]
+)
+def test_postgres_gives_the_published_result_and_the_simulated_errors(scenario, level):
+    assert hermitage.run(scenario, level, "postgres") == hermitage.run(scenario, level, "sim")
 
 
 def test_a_deadlock_aborts_one_session():

@@ -33,8 +33,11 @@ from clusterlab.protocols.transactions.statements import (
     problem_with,
 )
 
+# These are PostgreSQL's messages, word for word.
 DEADLOCK = "deadlock detected"
-CONFLICT = "could not serialize access due to a concurrent update"
+CONFLICT = "could not serialize access due to concurrent update"
+_DELETED = "could not serialize access due to concurrent delete"
+_STALE_READS = "could not serialize access due to read/write dependencies among transactions"
 
 
 class Version(NamedTuple):
@@ -176,7 +179,7 @@ class ReadCommittedStore(Node):
             txn.results.append(self.execute(txn, statement))
             txn.todo, txn.targets, txn.waiting = txn.todo[1:], None, False
             if not self.may_continue(txn):
-                self.end(txn, Refused(txn.serial, CONFLICT))
+                self.end(txn, Refused(txn.serial, self._why_invalid(txn)))
             elif txn.todo:
                 self.set_timer(NextStatement(txn.client), self.statement_ms)
             else:
@@ -268,7 +271,7 @@ class ReadCommittedStore(Node):
     def commit(self, txn: Transaction) -> None:
         """Validate the transaction, and install its writes as new versions."""
         if not self.may_commit(txn):
-            self.end(txn, Refused(txn.serial, CONFLICT))
+            self.end(txn, Refused(txn.serial, self._why_invalid(txn)))
             return
         self.commits += 1
         horizon = min(self.visible_commit(other) for other in self.active.values())
@@ -278,6 +281,13 @@ class ReadCommittedStore(Node):
                 chain = chain[1:]
             self.versions[key] = chain
         self.end(txn, Reply(txn.serial, _completed(txn.script, txn.results) if txn.script else {}))
+
+    def _why_invalid(self, txn: Transaction) -> str:
+        """Return the error message for a transaction that failed validation."""
+        for key in txn.writes:
+            if self.last_commit(key) > txn.snapshot:
+                return _DELETED if self.versions[key][-1].value is None else CONFLICT
+        return _STALE_READS
 
     def end(self, txn: Transaction, reply: Reply | Refused) -> None:
         """Close a transaction, which releases its locks."""
