@@ -275,7 +275,7 @@ def solution(name: str, solutions: Path | None = None) -> tuple[str, dict[str, A
     solutions = solutions or next((lab.course.solutions for lab in labs(number)), None) or Path()
     for path in sorted(solutions.glob(f"{number}*/*.ipynb"), key=lambda p: p.stem != p.parent.name):
         cells = {}
-        for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
+        for cell in json.loads(path.read_text(encoding="utf-8-sig"))["cells"]:
             source = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
             with suppress(SyntaxError):  # a cell with IPython's own syntax
                 cells[source] = ast.parse(source)

@@ -101,7 +101,7 @@ def _end(path: Path, found: list[Path]) -> str:
 
 def _title(path: Path) -> str:
     """The title of a notebook, from its first line."""
-    first = json.loads(path.read_text(encoding="utf-8"))["cells"][0]["source"]
+    first = json.loads(path.read_text(encoding="utf-8-sig"))["cells"][0]["source"]
     return _text(first).partition("\n")[0].removeprefix("# ")
 
 
@@ -124,24 +124,24 @@ def labs_from(solutions: Path) -> dict[Path, str]:
             f"There are no notebooks in {solutions}. Run this in the project's root folder."
         )
     texts = {
-        figure.relative_to(solutions): figure.read_text(encoding="utf-8")
+        figure.relative_to(solutions): figure.read_text(encoding="utf-8-sig")
         for figure in solutions.glob(f"*/{FIGURES}")
     }
     terms = {}
     if (page := solutions.with_name("docs") / GLOSSARY).exists():
-        texts[Path(GLOSSARY)] = glossary.for_labs(page.read_text(encoding="utf-8"))
+        texts[Path(GLOSSARY)] = glossary.for_labs(page.read_text(encoding="utf-8-sig"))
         terms = glossary.headings(texts[Path(GLOSSARY)])
     if (page := solutions.with_name("docs") / PROJECT).exists():
-        texts[Path(PROJECT)] = glossary.for_labs(page.read_text(encoding="utf-8"))
+        texts[Path(PROJECT)] = glossary.for_labs(page.read_text(encoding="utf-8-sig"))
     for path in found:
-        lab = release(json.loads(path.read_text(encoding="utf-8")))
+        lab = release(json.loads(path.read_text(encoding="utf-8-sig")))
         for cell in lab["cells"]:
             cell["source"] = glossary.link_key_terms(cell["source"], terms)
         _add_end(lab, _end(path, found))
         texts[path.relative_to(solutions)] = as_text(lab)
     readme = solutions.with_name("labs") / "README.md"
     if readme.exists():
-        texts[Path(readme.name)] = map_of_labs(readme.read_text(encoding="utf-8"), found)
+        texts[Path(readme.name)] = map_of_labs(readme.read_text(encoding="utf-8-sig"), found)
     return texts
 
 
@@ -152,7 +152,7 @@ def unlisted(solutions: Path) -> Iterator[str]:
     named["labs/README.md"] = [f"\n| [{number} " for number in numbers]
     named["docs/lesson-plans.md"] = [f"\n| {number} " for number in numbers]
     for page, rows in named.items():
-        text = (solutions.parent / page).read_text(encoding="utf-8")
+        text = (solutions.parent / page).read_text(encoding="utf-8-sig")
         yield from (f"{page} is missing {row.strip()!r}" for row in rows if row not in text)
     for number in set(numbers) - set(WAYS[0].labs):
         yield f"WAYS[0] in clusterlab/exercises/catalog.py is missing lab {number}"
@@ -169,7 +169,7 @@ def stale(solutions: Path, labs: Path) -> list[Path]:
     differing = [
         path
         for path, text in wanted.items()
-        if not (labs / path).exists() or (labs / path).read_text(encoding="utf-8") != text
+        if not (labs / path).exists() or (labs / path).read_text(encoding="utf-8-sig") != text
     ]
     return sorted([*differing, *(there - set(wanted))])
 

@@ -35,6 +35,7 @@ from clusterlab.core.texts import read_text
 Code = NewType("Code", str)
 """A string whose whitespace matters."""
 Schema = TypeVar("Schema")
+_WITHOUT_SECONDS = re.compile(r"(=\s*\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d)(?![:\d])")
 _TOML_TYPES: dict[type, str] = {str: "a string", list: "an array", dict: "a table"}
 
 
@@ -58,10 +59,24 @@ def load(path: Path, schema: type[Schema]) -> Schema:
     except (OSError, UnicodeDecodeError) as error:
         raise content_error(path, "", f"cannot read the file: {error}") from error
     try:
-        content = tomllib.loads(text)
+        content = _parse(text)
     except tomllib.TOMLDecodeError as error:
         raise _syntax_error(path, text, error) from error
     return cast("Schema", _validate(content, schema, path, ""))
+
+
+def _parse(text: str) -> dict[str, Any]:
+    """Parse TOML. As in TOML 1.1, a date and time may omit the seconds."""
+    lines = text.split("\n")
+    while True:
+        try:
+            return tomllib.loads("\n".join(lines))
+        except tomllib.TOMLDecodeError as error:
+            position = re.search(r"at line (\d+)", str(error))
+            at = int(position[1]) - 1 if position else -1
+            lines[at], count = _WITHOUT_SECONDS.subn(r"\1:00", lines[at])
+            if not count:
+                raise
 
 
 def require_one_of(name: str, names: Collection[str], path: Path, entry: str) -> None:

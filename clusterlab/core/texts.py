@@ -9,12 +9,16 @@ import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, cast
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 
 _GZIP = b"\x1f\x8b"
 _MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+_NOT_WESTERN = re.compile(
+    r"[^\t\n\r -~À-ÖØ-öø-üœŒ€°§·«»¿¡\xa0\u2013\u2014\u2018-\u201e…•]|[À-ÿ]{3}|[ÂÃâ][^ -~]"
+)
+"""Matches what other code pages, or damaged UTF-8, look like when read as Windows-1252."""
 MENDS = {
     **dict.fromkeys((errno.ENOSPC, errno.EDQUOT), "free some space"),
     **dict.fromkeys((errno.EMFILE, errno.ENFILE), "allow more open files, with `ulimit -n 4096`"),
@@ -114,13 +118,28 @@ def read_text(path: str | Path, errors: str = "strict") -> str:
     """Read a text file, removing any byte-order mark and normalizing line endings.
 
     The file can be UTF-8, or UTF-16 with a byte-order mark, and it may be compressed with gzip.
+    Unless you pass `errors`, it can also be Western European text in Windows-1252.
 
     Raises:
         OSError: The file can't be read, or is larger than MAX_FILE_MB.
         UnicodeDecodeError: The file is not in a supported encoding.
     """
     with open_text(path, errors) as file:
-        return file.read()
+        try:
+            return file.read()
+        except UnicodeDecodeError as error:
+            file.seek(0)
+            raw = cast(io.TextIOWrapper, file).buffer.read()
+            text = raw.decode("cp1252", "replace")
+            if _NOT_WESTERN.search(text):
+                raise _NotUtf8Error(error.encoding, raw, error.start, error.end, "") from None
+            return text_of(text.encode())
+
+
+class _NotUtf8Error(UnicodeDecodeError):
+    def __str__(self) -> str:
+        line = self.object.count(b"\n", 0, self.start) + 1
+        return f"line {line} is not UTF-8 text, so save the file again with the encoding UTF-8"
 
 
 @contextmanager

@@ -75,7 +75,7 @@ def next_lab(number: str) -> str | None:
 def asked_in(lab: str) -> tuple[str, ...]:
     """Return the names of the questions that a lab's notebook asks."""
     (path,) = labs_folder().glob(f"{lab}_*/*.ipynb")
-    return tuple(re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8")))
+    return tuple(re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8-sig")))
 
 
 class Lab(NamedTuple):

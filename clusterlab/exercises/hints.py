@@ -73,7 +73,7 @@ def worked_solution(name: str) -> str:
     folders = filter(None, (lab.course.solutions for lab in labs(number)))
     for path in (path for folder in folders for path in folder.glob(f"{number}_*/*.ipynb")):
         latest = ""  # the check may be in a later cell than the solution
-        for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
+        for cell in json.loads(path.read_text(encoding="utf-8-sig"))["cells"]:
             source = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
             found = check.search(source)
             if "# BEGIN SOLUTION" in source:

@@ -95,7 +95,9 @@ def play_scenario(
         name = text.name
         try:
             text = read_text(text)
-        except (OSError, UnicodeDecodeError) as error:
+        except UnicodeDecodeError as error:
+            raise ScenarioError(f"Cannot read {name}: {error}.") from error
+        except OSError as error:
             raise ScenarioError(
                 f"Cannot read {name} ({error}). Pass the path of a scenario file."
             ) from error

@@ -92,7 +92,7 @@ def cells_around(source: str) -> list[Cell]:
 
 def _code_cells(path: Path) -> list[Cell]:
     try:
-        cells = json.loads(path.read_text(encoding="utf-8"))["cells"]
+        cells = json.loads(path.read_text(encoding="utf-8-sig"))["cells"]
         return [read_cell("".join(one["source"])) for one in cells if one["cell_type"] == "code"]
     except (OSError, ValueError, KeyError, TypeError):
         return []

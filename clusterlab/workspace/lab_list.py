@@ -24,7 +24,7 @@ class ListedLab(NamedTuple):
 def listed_labs() -> list[ListedLab]:
     """Return the labs in the order of the table. Rows without a notebook are left out."""
     labs = labs_folder()
-    rows = _ROW.findall((labs / "README.md").read_text(encoding="utf-8"))
+    rows = _ROW.findall((labs / "README.md").read_text(encoding="utf-8-sig"))
     return [
         ListedLab(number, title, Path(path), minutes.strip(), needs.strip(), goals.strip())
         for number, title, path, minutes, needs, goals in rows

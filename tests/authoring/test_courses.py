@@ -158,3 +158,13 @@ def test_an_exercise_outside_any_course_can_be_checked(monkeypatch):
     assert "should be 2, but it is -2" in check_exercise(exercise, Mine).sentence
     monkeypatch.setitem(globals(), "EXERCISES", (exercise,))
     assert exercise_for("90/add", Mine) is exercise
+
+
+def test_a_notebook_with_a_byte_order_mark_is_read_like_any_other(course):
+    def read():
+        return handout.student_files(use_course(course)), worked_solution(EXERCISE)
+
+    expected = read()
+    for path in course.glob("solutions/*/*.ipynb"):
+        path.write_bytes(b"\xef\xbb\xbf" + path.read_bytes())
+    assert read() == expected

@@ -1,5 +1,6 @@
 """Content files are validated, and every error names the file and the entry."""
 
+from datetime import datetime
 from typing import Literal, NotRequired, TypedDict
 
 import pytest
@@ -31,6 +32,36 @@ def test_prose_is_unwrapped_and_code_is_kept(tmp_path):
 
 def test_a_file_saved_on_windows_is_read(tmp_path):
     assert loaded(tmp_path, '\ufeff[a]\r\nsame_as = "b"\r\n') == {"a": {"same_as": "b"}}
+
+
+def test_western_text_in_windows_1252_is_read(tmp_path):
+    path, title = tmp_path / "content.toml", "Übung 3 \u2013 Größe, “élection”, ação"
+    path.write_bytes(f'title = "{title}"\r\n'.encode("cp1252"))
+    assert load(path, dict[str, str]) == {"title": title}
+
+
+@pytest.mark.parametrize(
+    "title",
+    [
+        "Задание".encode("cp1251"),
+        "Łódź".encode("cp1250"),
+        "作业一".encode("gbk"),
+        "Größe".encode() + b" \xe9",
+    ],
+)
+def test_another_encoding_is_refused_instead_of_garbled(tmp_path, title):
+    path = tmp_path / "content.toml"
+    path.write_bytes(b'a = "b"\ntitle = "%s"\n' % title)
+    with pytest.raises(ContentError, match=r"line 2 .* with the encoding UTF-8"):
+        load(path, dict[str, str])
+
+
+@pytest.mark.parametrize("due", ["2030-01-31T23:59", "2030-01-31 23:59", "2030-01-31T23:59+01:00"])
+def test_a_time_may_omit_the_seconds(tmp_path, due):
+    path = tmp_path / "content.toml"
+    path.write_text(f'text = "due = {due}"\ndue = {due}  # Friday\nlate = {due}')
+    time = datetime.fromisoformat(due)
+    assert load(path, dict[str, object]) == {"text": f"due = {due}", "due": time, "late": time}
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ def hand_out(lab: str, form: str, folder: Path) -> Path:
     """
     path = find_lab(labs_folder(), lab)
     name = path.stem
-    notebook = json.loads(path.read_text(encoding="utf-8"))
+    notebook = json.loads(path.read_text(encoding="utf-8-sig"))
     place = folder / "source" / name if form == "nbgrader" else folder / name
     if place.exists():
         raise ScenarioError(f"{place} already exists. Move it, or choose another folder.")
