@@ -9,7 +9,7 @@ That can make a slow but correct node fail, so the result is confirmed with the 
 import shutil
 import threading
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -21,6 +21,7 @@ from typing import TypeVar
 
 from clusterlab._runtime.waiting import Line
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.texts import save_text
 from clusterlab.fuzz.shrink import shrink
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom import simplify
@@ -98,26 +99,30 @@ def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | N
         shutil.move(failure.logs, folder / "node-logs")
     failure.run.save_history(folder)
     failure.run.save_results(folder, failure.report)
-    say(
-        f"\n{failure.report}\n\nThe smallest failing case after {effort} has {_summary(case.plan)}:"
-    )
+    summary = "\n".join(_describe(case, effort, is_cut_short=search.is_cut_short))
+    save_text("the report", folder / "report.txt", [f"{failure.report}\n\n{summary}\n"])
+    say(f"\n{failure.report}\n\n{summary}")
+    return failure.report
+
+
+def _describe(case: Case, effort: str, *, is_cut_short: bool) -> Iterator[str]:
     steps, nodes = case.plan.steps or (), case.plan.options.node_ids
+    yield f"The smallest failing case after {effort} has {_summary(case.plan)}:"
     for number, step in enumerate(steps[:STEPS_SHOWN]):
         overlaps = any(step.start_s < one.end_s and not one.is_fault for one in steps[:number])
         note = " (concurrently)" if overlaps and not step.is_fault else ""
-        say(timed(1000 * step.start_s, step.describe(nodes) + note))
+        yield timed(1000 * step.start_s, step.describe(nodes) + note)
     if len(steps) > STEPS_SHOWN:
-        say(f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json.")
-    say(f"It failed in {len(case.failures)} of {count_of(case.runs, 'run')}.")
-    if search.is_cut_short:
-        say("The search was cut short, so shrinking this case again may make it smaller.")
-    return failure.report
+        yield f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json."
+    yield f"It failed in {len(case.failures)} of {count_of(case.runs, 'run')}."
+    if is_cut_short:
+        yield "The search was cut short, so shrinking this case again may make it smaller."
 
 
 def obstacle(plan: Plan) -> str | None:
     """Explain why a test can't be shrunk, or return None if it can."""
     if plan.failure is None:
-        return "This test found no problem, so there is nothing to shrink."
+        return "This test passed or was interrupted, so there is nothing to shrink."
     if not plan.steps:
         return "The node failed before the first operation, so there is nothing to shrink."
     is_share = plan.failure == "unavailable" and plan.options.availability != 1
@@ -164,6 +169,9 @@ class Search:
                 self._restore_kind()
             except (_OutOfTimeError, KeyboardInterrupt):
                 self.is_cut_short = True
+                if time.monotonic() < self._deadline_s:
+                    self._end_s = 0
+                    self._tell("Stopping the search. To quit without a result, press Ctrl-C again.")
             if self._best is self._original:
                 break
             self._tell("Checking how often this case fails ...")
@@ -309,7 +317,9 @@ class Search:
                     for number, run in enumerate(runs, self.runs)
                 ]
                 self.runs += copies
-                if wait(futures, deadline_s and deadline_s - time.monotonic()).not_done:
+                if wait(
+                    futures, None if deadline_s is None else deadline_s - time.monotonic()
+                ).not_done:
                     raise _OutOfTimeError
             finally:
                 for run in runs:

@@ -17,6 +17,8 @@ TYPES_SHOWN = 10
 QUANTILES = (0.5, 0.95, 0.99, 1)
 LOW_RATE = 0.7
 """A test that reaches less than this share of the requested rate gets a warning."""
+FLOOD = 1_000
+"""More messages than this for each intended operation suggest that nodes are in a loop."""
 
 _FAULT_NAMES = {"isolate": "isolated node", "link": "changed link"}
 
@@ -175,11 +177,13 @@ def _overload(report: Results) -> Iterator[str]:
     if load.is_overloaded:
         how = f"It ran up to {load.worst_s * 1000:,.0f} ms late, and {load.late_s:.1f} s in total."
         how += f" It used {load.own_cpu:.0%} of a core." if load.own_cpu > 0.5 else ""
-        yield (
-            f"The tester was overloaded. {how} {f'{shortfall}. ' if is_low else ''}Latencies and "
-            "timeouts include this delay, so they may not be your node's fault. Close other "
-            "programs, send fewer messages or lower --rate, and test again."
+        advice = (
+            "Latencies and timeouts include this delay, so they may not be your node's fault. "
+            "Close other programs, send fewer messages or lower --rate, and test again."
         )
+        if (sent := report.messages.get("servers", 0)) > FLOOD * max(intended, len(report.ops)):
+            advice = f"The likely cause is that the nodes sent {sent:,} messages. Look for a loop."
+        yield f"The tester was overloaded. {how} {f'{shortfall}. ' if is_low else ''}{advice}"
     elif is_low and not report.failure:
         waiting = min(1, load.waiting_s / load.duration_s)
         advice = "Reply sooner, or raise --concurrency."

@@ -150,7 +150,7 @@ def test_a_starter_never_overwrites_files(command, tmp_path):
 def test_the_broadcast_of_the_guide_survives_a_partition(command, tmp_path):
     command("maelstrom", "new", "python", str(tmp_path))
     blocks = re.findall(r"```py\n(.*?)```", GUIDE.read_text(encoding="utf-8"), re.DOTALL)
-    classes = "\n".join(block for block in blocks if "(Node):" in block or "(Naive):" in block)
+    classes = "\n".join(block for block in blocks if "Naive(Node):" in block or "(Naive):" in block)
     program = tmp_path / "broadcast.py"
     program.write_text(classes.replace("run(Naive())", ""))
     slow_ms = 1000 * SLOW_S
@@ -161,3 +161,15 @@ def test_the_broadcast_of_the_guide_survives_a_partition(command, tmp_path):
         cluster.heal()
         cluster.run_until(lambda c: c.trace.of("deliver", node="n1")[1:], slow_ms)
         assert cluster.request("n1", {"type": "read"}, slow_ms)["messages"] == [5]
+
+
+def test_the_counter_of_the_guide_counts_concurrent_adds(command, tmp_path):
+    command("maelstrom", "new", "python", str(tmp_path))
+    blocks = re.findall(r"```py\n(.*?)```", GUIDE.read_text(encoding="utf-8"), re.DOTALL)
+    starter, program = tmp_path / "node.py", tmp_path / "counter.py"
+    starter.write_text(starter.read_text().replace("TIMEOUT_S = 1.0", f"TIMEOUT_S = {SLOW_S}"))
+    program.write_text(next(block for block in blocks if "Counter(Node):" in block))
+    with ProgramCluster([sys.executable, "-S", program], 1, init_timeout=SLOW_S) as cluster:
+        cluster.start_workload("g-counter", operation_count=40, concurrency=8, **UNTIMED)
+        cluster.run_until(lambda c: len(c.history) >= 40, 1000 * SLOW_S)
+        assert cluster.check().strictly_valid

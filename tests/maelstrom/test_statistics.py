@@ -111,6 +111,11 @@ def test_a_missed_target_is_excused_only_if_the_testers_delay_explains_it(
     assert (report.strictly_valid, "overloaded" in str(report)) == (verdict, is_overloaded)
 
 
+def test_an_overload_that_a_flood_of_messages_caused_is_blamed_on_the_flood():
+    load = Load(requested=10, operations=10, duration_s=1, late_s=1, worst_s=0.1)
+    assert "nodes sent 50,000 messages. Look for a loop" in text_of(slow_broadcast(load, 50_000))
+
+
 def test_a_low_rate_is_reported_even_if_the_tester_was_on_time():
     load = Load(requested=1000, operations=322, duration_s=10, waiting_s=9.5)
     expected = "Only 322 of about 10,000 intended operations ran. For 95% of the time, every client"
