@@ -2,15 +2,20 @@
 
 from collections.abc import Awaitable, Callable
 from itertools import count
-from typing import Any
+from typing import Any, Literal, TypeAlias
 
 from clusterlab.histories.recorded.edn import MAX_DEPTH
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.nodes import Nodes
 from clusterlab.maelstrom.options import Options
+from clusterlab.maelstrom.router import Packet
+from clusterlab.maelstrom.timeouts import TIMEOUT, Outages
 from clusterlab.maelstrom.wire import DEFINITE, ERRORS, Body, Shape, is_integer, reply_problem
 
-TIMEOUT, INVALID_REPLY = "net-timeout", "invalid-reply"
+INVALID_REPLY = "invalid-reply"
+
+Failures: TypeAlias = Literal["all", "definite", "none"]
+"""Which errors Maelstrom records as failures. The others have an unknown outcome."""
 
 
 class RequestError(Exception):
@@ -27,7 +32,8 @@ class Recorder:
     def __init__(self, nodes: Nodes) -> None:
         self.ops: list[Op] = []
         self.warned: set[tuple[str, str]] = set()
-        """The errors and request types that have been reported. Each is reported only once."""
+        """The kinds of warnings that have been given. Each is given only once."""
+        self.outages = Outages(nodes.router.trace)
         self._router = nodes.router
         self._indexes = count()
 
@@ -45,8 +51,10 @@ class Recorder:
 class Client:
     """A client. After an unknown outcome it continues under a new process number, as in Jepsen."""
 
-    def __init__(self, number: int, nodes: Nodes, recorder: Recorder, options: Options) -> None:
-        self.number = self.process = number
+    def __init__(
+        self, number: int, nodes: Nodes, recorder: Recorder, options: Options, process: int = 0
+    ) -> None:
+        self.number, self.process = number, process or number
         self.name, self.node = f"c{number}", nodes.names[number % len(nodes.names)]
         self.flags: dict[str, Any] = {}
         """Extra keys for the history entries of the next operations, such as `final?`."""
@@ -55,7 +63,12 @@ class Client:
         nodes.router.join(self.name)
 
     async def perform(
-        self, f: str, value: Any, action: Callable[[Op], Awaitable[Any]], *, is_read: bool = False
+        self,
+        f: str,
+        value: Any,
+        action: Callable[[Op], Awaitable[Any]],
+        *,
+        failures: Failures = "definite",
     ) -> Op:
         """Run one operation and record it.
 
@@ -63,7 +76,7 @@ class Client:
             f: The type of the operation.
             value: The value of its invocation.
             action: Sends the requests, and returns the value of the completion.
-            is_read: Whether a timeout or an indefinite error counts as a failure.
+            failures: The errors that count as a failure. An invalid reply never does.
         """
         router = self._nodes.router
         op = self._recorder.begin(self.process, f, value)
@@ -74,7 +87,8 @@ class Client:
             op.result, op.outcome = await action(op), "ok"
         except RequestError as error:
             op.error = error.args
-            if error.is_definite or (is_read and error.args[0] != INVALID_REPLY):
+            is_failure = failures == "all" or (failures == "definite" and error.is_definite)
+            if is_failure and error.args[0] != INVALID_REPLY:
                 op.outcome = "fail"
             else:
                 self.process += self._client_count
@@ -91,15 +105,11 @@ class Client:
         Raises:
             RequestError: The reply is an error, is invalid or didn't arrive in time.
         """
-        kind = body["type"]
+        kind, sent_ms = body["type"], self._nodes.router.now_ms
         request, future = self._nodes.router.request(self.name, self.node, body, self._timeout_s)
         packet = await future
         if packet is None:
-            problem = f"didn't reply to {kind} within {self._timeout_s:g} s"
-            if self._nodes.members[self.node].health == "up":
-                hint = self._nodes.missing_reply_hint(request)
-                self._warn(TIMEOUT, kind, f"{problem}. {hint}" if hint else problem, request.line)
-            raise RequestError(TIMEOUT, f"{self.node} {problem}")
+            raise self._timeout(request, kind, sent_ms)
         reply: Body = packet.body
         if packet.line.count(b"[") + packet.line.count(b"{") > MAX_DEPTH and _is_deep(reply):
             flaw: str | None = f"it is nested more than {MAX_DEPTH} levels deep"
@@ -111,7 +121,8 @@ class Client:
             flaw = reply_problem(kind, reply, shape)
         if flaw:
             problem = f"sent an invalid reply to {kind}: {flaw}"
-            self._warn(INVALID_REPLY, kind, problem, packet.line)
+            if self._is_first(INVALID_REPLY, kind):
+                self._warn(problem, packet.line)
             raise RequestError(INVALID_REPLY, f"{self.node} {problem}")
         return reply
 
@@ -122,7 +133,7 @@ class Client:
         fields: Body,
         shape: Shape | None = None,
         *,
-        is_read: bool = False,
+        failures: Failures = "definite",
     ) -> Op:
         """Perform an operation that is one request. If `shape` has a key, that is the result."""
 
@@ -130,12 +141,33 @@ class Client:
             reply = await self.request({"type": f, **fields}, shape or {})
             return reply[next(iter(shape))] if shape else value
 
-        return await self.perform(f, value, action, is_read=is_read)
+        return await self.perform(f, value, action, failures=failures)
 
-    def _warn(self, error: str, kind: str, problem: str, line: bytes) -> None:
-        process = self._nodes.members[self.node].process
-        if (error, kind) not in self._recorder.warned and process is not None:
-            self._recorder.warned.add((error, kind))
+    def _timeout(self, request: Packet, kind: str, sent_ms: float) -> RequestError:
+        """Return the error for a missing reply, and warn about it unless it's nothing new."""
+        problem = f"didn't reply to {kind} within {self._timeout_s:g} s"
+        outage = self._recorder.outages.since(sent_ms, self.node)
+        is_up = self._nodes.members[self.node].health == "up"
+        if is_up and (hint := self._nodes.missing_reply_hint(request)):
+            if self._is_first("hint", kind):
+                self._warn(f"{problem}. {hint}", request.line)
+        elif is_up and not outage:
+            if self._is_first(TIMEOUT, "without a fault"):
+                self._warn(problem, request.line)
+        elif is_up and self._is_first(TIMEOUT, "during a fault"):
+            self._nodes.setup.warn(
+                f"{self.node} {problem} {outage}. That is normal for a node that has to wait for "
+                "others. The report counts all timeouts."
+            )
+        return RequestError(TIMEOUT, f"{self.node} {problem} {outage}".rstrip())
+
+    def _is_first(self, error: str, detail: str) -> bool:
+        is_first = (error, detail) not in self._recorder.warned
+        self._recorder.warned.add((error, detail))
+        return is_first
+
+    def _warn(self, problem: str, line: bytes) -> None:
+        if (process := self._nodes.members[self.node].process) is not None:
             self._nodes.setup.warn(process.describe(problem, line))
 
 

@@ -1,6 +1,7 @@
 """`ProgramCluster`: a cluster whose nodes are programs that speak Maelstrom's protocol."""
 
 import asyncio
+import json
 import os
 import sys
 import threading
@@ -29,7 +30,8 @@ from clusterlab.core.names import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.maelstrom.explain import Clue, Explainer
+from clusterlab.maelstrom.clues import Clue
+from clusterlab.maelstrom.explain import Explainer
 from clusterlab.maelstrom.nodes import Nodes, Setup
 from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.plan import Plan
@@ -140,6 +142,8 @@ class ProgramCluster(BaseCluster):
         self.clues: list[Clue] = []
         """The events that explain the first problem that `check` found."""
         self._random = Random(seed)
+        self._requests: list[Body] = []
+        """The user's own requests, whose effects the workload can't account for."""
         self._session: tuple[Session, Future[None]] | None = None
         self._engine = engine = _Engine()
         # Also stop the nodes on garbage collection, such as when a notebook cell is rerun.
@@ -256,7 +260,8 @@ class ProgramCluster(BaseCluster):
     def request(self, node: NodeId, body: Body, limit_ms: float = OPERATION_LIMIT_MS) -> Body:
         """Send a request to a node and return the body of its reply.
 
-        For example, `cluster.request("n0", {"type": "broadcast", "message": 7})`.
+        For example, `cluster.request("n0", {"type": "broadcast", "message": 7})`. A workload
+        doesn't check the elements and keys that such requests change.
 
         Raises:
             OperationFailed: The reply is an error that means that the request had no effect.
@@ -278,7 +283,8 @@ class ProgramCluster(BaseCluster):
         return reply
 
     async def _exchange(self, client: str, node: str, body: Body, limit_ms: float) -> Body | None:
-        _, future = self._nodes.router.request(client, node, body, limit_ms / 1000)
+        sent, future = self._nodes.router.request(client, node, body, limit_ms / 1000)
+        self._requests.append(json.loads(sent.line)["body"])
         packet = await self._nodes.guard(future, only=node)
         return None if packet is None else dict(packet.body)
 
@@ -383,10 +389,11 @@ class ProgramCluster(BaseCluster):
                 session.messages,
                 session.load,
                 is_partial=session.plan.is_shrunk,
+                outside=self._requests,
             )
         report.traffic, report.load, report.seed = session.traffic, session.load, self.seed
         router = self._nodes.router
-        explainer = Explainer(self.trace, router.lines, router.full_at_ms)
+        explainer = Explainer(ops, self.trace, router.lines, router.full_at_ms)
         for problem, _ in report.shown_problems():
             clues = explainer.clues(problem)
             report.evidence[problem.kind] = explainer.lines(clues)

@@ -12,9 +12,10 @@ from clusterlab.core.history import Operation, Outcome
 from clusterlab.core.node import Message
 from clusterlab.core.texts import read_text
 from clusterlab.histories.recorded.edn import Keyword, read_edn
-from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.wire import DEFINITE, ERRORS, show
 
 _STANDARD_KEYS = ("index", "time", "type", "process", "f", "value", "error", "node", "client")
+_REFUSALS = {ERRORS[code] for code in DEFINITE}
 
 
 @dataclass(eq=False)
@@ -48,6 +49,14 @@ class Op:
         return self.outcome == "ok"
 
     @property
+    def is_refused(self) -> bool:
+        """Whether the node promised that the operation had no effect.
+
+        Maelstrom's counter and `g-set` workloads record an unknown outcome even then.
+        """
+        return self.outcome == "fail" or (self.error is not None and self.error[0] in _REFUSALS)
+
+    @property
     def is_final(self) -> bool:
         """Whether the operation ran after the network had healed and the nodes had recovered."""
         return bool(self.extra.get("final?"))
@@ -72,7 +81,7 @@ class Op:
         if self.is_ok:
             end = "succeeded" if self.result == self.value else f"returned {show(self.result)}"
         else:
-            end = "failed" if self.outcome == "fail" else "has an unknown outcome"
+            end = "failed" if self.is_refused else "has an unknown outcome"
             end += f" ({show(self.error[0])[1:-1]})" if self.error else ""
         name = f"T{self.index} by " if self.f == "txn" else ""
         return f"{name}{self.who}: {'final ' * self.is_final}{asked} {end}"

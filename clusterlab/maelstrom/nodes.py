@@ -62,7 +62,7 @@ class Nodes:
     """Runs one copy of a program for each server in the trace, connected by a `Router`."""
 
     def __init__(self, trace: Trace, network: Network, random: Random, setup: Setup) -> None:
-        self.router = Router(trace, network, random, self._receive)
+        self.router = Router(trace, network, random, self._receive, setup.warn)
         self.names: list[str] = list(trace.meta["servers"])
         self.setup = setup
         self.members: dict[str, Member] = {}

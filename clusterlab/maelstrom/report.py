@@ -16,7 +16,7 @@ from clusterlab.maelstrom.measurements import Load, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
 from clusterlab.maelstrom.statistics import WIDTH, is_excused, rows
-from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.wire import Body, show
 from clusterlab.maelstrom.workloads import create_workload
 from clusterlab.maelstrom.workloads.base import Findings, Problem
 
@@ -149,13 +149,16 @@ def check_ops(
     load: Load | None = None,
     *,
     is_partial: bool = False,
+    outside: Sequence[Body] = (),
 ) -> Report:
     """Check the clients' operations with the workload's checks and the checks for all workloads.
 
     If `is_partial` is true, the operations are only a part of a test, so it is no problem if all
-    operations of some type have failed.
+    operations of some type have failed. The data that the requests in `outside` may have changed
+    is not checked.
     """
-    findings = create_workload(options, Random()).check(ops)
+    workload = create_workload(options, Random())
+    findings = workload.check(workload.excluding(ops, outside) if outside else ops)
     report = Report(options, [op for op in ops if not op.is_probe], findings, messages, load=load)
     findings.problems[:0] = _unavailable(report.ops, options.availability)
     findings.problems[:0] = () if is_partial else _never_successful(report.ops)

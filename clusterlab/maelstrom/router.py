@@ -6,7 +6,8 @@ which link it uses, even if another node forwarded it. Everything here runs on o
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
 from random import Random
@@ -70,10 +71,16 @@ class Router:
         network: The conditions between nodes. Links to services share only its latency.
         random: The source of delays and losses.
         to_node: Called with each packet that arrives at a node.
+        warn: Called the first time that a service ignores a message.
     """
 
     def __init__(
-        self, trace: Trace, network: Network, random: Random, to_node: Callable[[Packet], None]
+        self,
+        trace: Trace,
+        network: Network,
+        random: Random,
+        to_node: Callable[[Packet], None],
+        warn: Callable[[str], None],
     ) -> None:
         self.trace = trace
         self.nodes = frozenset(trace.meta["servers"])
@@ -92,7 +99,7 @@ class Router:
         self._loop = asyncio.get_running_loop()
         self._start_s = self._loop.time()
         self._switch, self._random, self._to_node = Switch(network), random, to_node
-        self._services = start_services(random)
+        self._services, self._warn, self._has_warned = start_services(random), warn, False
         self._recorded_bytes = self._bytes_in_flight = 0
         self._in_flight: dict[int | None, Packet] = {}
         self._ids = count()
@@ -120,6 +127,15 @@ class Router:
             self.record(name, "state", {"role": role})
             if role == "client":
                 self.clients.add(name)
+
+    @contextmanager
+    def uncounted(self) -> Iterator[None]:
+        """Leave the messages that are sent in this context out of the statistics."""
+        kept, self.counts, self.traffic = (self.counts, self.traffic), Counter(), Traffic()
+        try:
+            yield
+        finally:
+            self.counts, self.traffic = kept
 
     # --- sending ---
 
@@ -249,11 +265,22 @@ class Router:
             if packet.dest in self.clients:
                 self._match(packet, body.get("in_reply_to"))
             elif packet.src not in self._services:
-                reply = self._services[packet.dest].handle(packet.src, body)
-                self.traffic.count_result(body, reply)
-                reply["in_reply_to"] = body.get("msg_id")
-                line = line_of(packet.dest, packet.src, reply)
-                self._send(Packet(packet.dest, packet.dest, packet.src, reply, line))
+                self._serve(packet, body)
+
+    def _serve(self, packet: Packet, body: Body) -> None:
+        service = self._services[packet.dest]
+        if body.get("type") in service.requests:
+            reply = service.handle(packet.src, body)
+            self.traffic.count_result(body, reply)
+            reply["in_reply_to"] = body.get("msg_id")
+            line = line_of(packet.dest, packet.src, reply)
+            self._send(Packet(packet.dest, packet.dest, packet.src, reply, line))
+        elif not self._has_warned:
+            self._has_warned = True
+            self._warn(
+                f"{packet.dest} ignored a message of type {show(body.get('type'))} from "
+                f"{packet.src}. It replies only to {', '.join(service.requests)}."
+            )
 
     def _match(self, packet: Packet, number: Any) -> None:
         if type(number) is int and 0 < number <= self._last_request[packet.dest]:

@@ -15,6 +15,7 @@ from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.plan import CRASH_PREFIX, Plan
 from clusterlab.maelstrom.process import Limits, ProgramError, find_command
+from clusterlab.maelstrom.replay import save_replay
 from clusterlab.maelstrom.report import INTERRUPTED, Report
 from clusterlab.maelstrom.session import Session
 from clusterlab.maelstrom.workloads import create_workload
@@ -169,7 +170,7 @@ class Run:
         failure = next(iter(failures_in(report)), None)
         replace(self._with_steps(), failure=failure, suspects=self.suspects(report)).save(folder)
         if self._cluster is not None:
-            files.save_replay(folder, self._cluster.trace, self._cluster.clues)
+            save_replay(folder, self._cluster.trace, self._cluster.clues, report)
 
     def save_interrupted(self, folder: Path) -> str:
         """Save what has happened so far, and return a message about it."""

@@ -8,40 +8,28 @@ from random import Random
 from typing import Any, Protocol
 
 from clusterlab.core.values import equal
-from clusterlab.maelstrom.wire import (
-    MALFORMED,
-    MISMATCH,
-    NO_SUCH_KEY,
-    NOT_SUPPORTED,
-    Body,
-    error_body,
-    show,
-)
+from clusterlab.maelstrom.wire import MISMATCH, NO_SUCH_KEY, Body, error_body, show
 
 STATES_KEPT = 32
 """How many of its latest states `seq-kv` can serve a request from."""
 
+_STORE_REQUESTS = ("read", "write", "cas")
 _MISSING: Any = object()
 
 
 class Service(Protocol):
     """A service, which replies to each request immediately."""
 
+    requests: tuple[str, ...]
+    """The types of request that it knows. As in Maelstrom, other messages get no reply."""
+
     def handle(self, sender: str, request: Body) -> Body:
         """Return the body of the reply, without `in_reply_to`."""
 
 
-def _refusal(request: Body) -> Body | None:
-    """Return an error if a key-value store can't understand the request."""
-    kind = request.get("type")
-    if kind not in ("read", "write", "cas"):
-        return error_body(NOT_SUPPORTED, f"use read, write or cas instead of {show(kind)}")
-    # Some JSON libraries leave out null values, so only the key is required.
-    return None if "key" in request else error_body(MALFORMED, f'{kind} needs a "key"')
-
-
-def _key(request: Body) -> str:
-    return json.dumps(request["key"], sort_keys=True)
+def key_of(request: Body) -> str:
+    """Return a request's key as JSON. As in Maelstrom, a missing key is the key null."""
+    return json.dumps(request.get("key"), sort_keys=True)
 
 
 def _apply(request: Body, value: Any, *, can_create: bool = True) -> tuple[Any, Body]:
@@ -62,15 +50,15 @@ def _apply(request: Body, value: Any, *, can_create: bool = True) -> tuple[Any, 
 class LinearizableStore:
     """`lin-kv`: every request sees the latest state."""
 
+    requests: tuple[str, ...] = _STORE_REQUESTS
+
     def __init__(self, *, can_create: bool = True) -> None:
         self._values: dict[str, Any] = {}
         self._can_create = can_create
 
     def handle(self, sender: str, request: Body) -> Body:  # noqa: ARG002 - the same for all senders
         """Read, write or compare-and-set one key."""
-        if refusal := _refusal(request):
-            return refusal
-        key = _key(request)
+        key = key_of(request)
         old = self._values.get(key, _MISSING)
         new, reply = _apply(request, old, can_create=self._can_create)
         if new is not _MISSING:
@@ -84,6 +72,8 @@ class SequentialStore:
     A sender never sees a state that is older than one it has already seen.
     """
 
+    requests: tuple[str, ...] = _STORE_REQUESTS
+
     def __init__(self, random: Random) -> None:
         self._random = random
         self._values: dict[str, Any] = {}
@@ -94,9 +84,7 @@ class SequentialStore:
 
     def handle(self, sender: str, request: Body) -> Body:
         """Try the request on a random recent state, or on the latest state if it changes data."""
-        if refusal := _refusal(request):
-            return refusal
-        key = _key(request)
+        key = key_of(request)
         age = self._random.randint(
             0, min(len(self._undo), self._version - self._seen.get(sender, 0))
         )
@@ -119,6 +107,8 @@ class SequentialStore:
 class ReplicatedStore:
     """`lww-kv`: each request goes to one of two replicas. As in Maelstrom, they never merge."""
 
+    requests: tuple[str, ...] = _STORE_REQUESTS
+
     def __init__(self, random: Random) -> None:
         self._random = random
         self._replicas = [LinearizableStore(can_create=False) for _ in range(2)]
@@ -131,13 +121,13 @@ class ReplicatedStore:
 class TimestampOracle:
     """`lin-tso`: returns 0, 1, 2 and so on."""
 
+    requests: tuple[str, ...] = ("ts",)
+
     def __init__(self) -> None:
         self._next = count()
 
     def handle(self, sender: str, request: Body) -> Body:  # noqa: ARG002 - the same for all senders
         """Return the next timestamp."""
-        if request.get("type") != "ts":
-            return error_body(NOT_SUPPORTED, f"use ts instead of {show(request.get('type'))}")
         return {"type": "ts_ok", "ts": next(self._next)}
 
 

@@ -21,6 +21,8 @@ CATCH_UP_S = 0.05
 SLACK_S = 0.02
 """The same for a rerun, in which the time between a fault and an operation must be kept."""
 PROBE_INTERVAL_S = 0.5
+SPARE_PROCESSES = 1_000_000
+"""The gap between the process numbers of spare clients, which keeps them all distinct."""
 
 
 class Session:
@@ -47,6 +49,11 @@ class Session:
         self._clients = [
             Client(number, nodes, self.recorder, options) for number in range(options.client_count)
         ]
+        self._spares = [
+            Client(number, nodes, self.recorder, options, process=SPARE_PROCESSES * number)
+            for number in range(options.client_count, len(nodes.names))
+        ]
+        """Clients for the strict check of the nodes that have no client of their own."""
         self._is_over = asyncio.Event()
         self._steps: list[Step] = []
         self._start_s = self._loop.time()
@@ -82,15 +89,17 @@ class Session:
                 await repair_all(nodes)
                 self._say(f"Waiting {options.recovery_time:g} s for the nodes to recover ...")
                 await asyncio.sleep(options.recovery_time)
-                for client in self._clients:
-                    client.flags = {"final?": True}
-                await asyncio.gather(*map(workload.finish, self._clients))
+                if workload.probes_first:
+                    await self._probe()
+                await self._finish(self._clients, {"final?": True})
         finally:
             monitor.stop()
         self.messages, self.traffic = dict(nodes.router.counts), deepcopy(self.traffic)
-        if workload.has_probes:
+        if workload.has_final_phase:
+            await self._finish(self._spares, {"final?": True, "probe?": True})
+        if workload.has_probes and not workload.probes_first:
             await repair_all(nodes)
-            await asyncio.gather(*map(self._probe, self._clients[: len(nodes.names)]))
+            await self._probe()
         if self.plan.has_crash:
             await asyncio.sleep(POLL_S)  # to notice a crash that the last step caused
 
@@ -213,9 +222,22 @@ class Session:
                 tasks[position] = group.create_task(work)
             delay_s = max(delay_s, self._now_s - at_s - SLACK_S)
 
-    async def _probe(self, client: Client) -> None:
-        """Repeat the strict check's reads until they succeed, or the node has had time enough."""
-        client.flags = {"probe?": True}
+    # --- the end of a test ---
+
+    async def _finish(self, clients: Sequence[Client], flags: dict[str, Any]) -> None:
+        for client in clients:
+            client.flags = flags
+        await asyncio.gather(*map(self._workload.finish, clients))
+
+    async def _probe(self) -> None:
+        """Repeat the strict check's reads until the nodes agree, or have had time enough."""
+        clients = [*self._clients, *self._spares][: len(self._nodes.names)]
         deadline = self._loop.time() + self.options.recovery_time
-        while not await self._workload.probe(client) and self._loop.time() < deadline:  # noqa: ASYNC110
-            await asyncio.sleep(PROBE_INTERVAL_S)
+        with self._nodes.router.uncounted():
+            for attempt in count(1):
+                is_last = self._loop.time() >= deadline
+                for client in clients:
+                    client.flags = {"probe?": True, "attempt": attempt}
+                if await self._workload.probe(clients) or is_last:
+                    return
+                await asyncio.sleep(min(PROBE_INTERVAL_S, deadline - self._loop.time()))

@@ -9,6 +9,7 @@ from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.measurements import Load, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
+from clusterlab.maelstrom.timeouts import summarize_timeouts
 from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, printable
 from clusterlab.maelstrom.workloads.base import Findings
 
@@ -49,6 +50,7 @@ def rows(report: Results) -> Iterator[str]:
     if not report.failure:
         sections[:0] = [
             ("Operations", _operations),
+            ("Timeouts", _timeouts),
             ("Rate", _rate),
             ("Latency", _latency),
             ("Messages", _messages),
@@ -81,6 +83,11 @@ def _operations(report: Results) -> Iterator[str]:
         f"{len(report.ops):,}: {outcomes['ok']:,} ok, {outcomes['fail']:,} failed, "
         f"{outcomes['info']:,} unknown"
     )
+
+
+def _timeouts(report: Results) -> Iterator[str]:
+    if summary := summarize_timeouts(report.ops):
+        yield summary
 
 
 def _rate(report: Results) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 import shlex
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
 from itertools import count
@@ -11,17 +11,14 @@ from typing import Any
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.texts import read_text, save_text, writing
-from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
-from clusterlab.maelstrom.explain import Clue, excerpt
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
 from clusterlab.maelstrom.measurements import Load, Traffic
 from clusterlab.maelstrom.options import Options, flags_for
 from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.report import Report
 from clusterlab.maelstrom.statistics import comparison, latencies_ms, metrics
-from clusterlab.views import save_html
 
 _VERDICTS = {True: "passed", False: "failed"}
 
@@ -90,17 +87,6 @@ def check_command(folder: Path, options: Options) -> str:
 def save_history(folder: Path, ops: Sequence[Op]) -> None:
     """Write `history.edn`."""
     save_text("the history", folder / "history.edn", history_lines(ops))
-
-
-def save_replay(folder: Path, trace: Trace, clues: Sequence[Clue]) -> None:
-    """Write `replay.html`, with one chapter for each clue."""
-
-    def at(seq: int) -> Callable[[TraceEvent], bool]:
-        return lambda event: event.seq >= seq
-
-    short, marks = excerpt(trace, clues)
-    chapters = [(at(seq or 0), text) for seq, text in marks]
-    save_html(short, folder / "replay.html", chapters=chapters or None)
 
 
 def _results(report: Report, plan: Plan) -> dict[str, Any]:

@@ -81,7 +81,7 @@ def broadcast(body):
 def add(body):
     if "element" in body:
         assert (MODE, body["element"]) != ("allergic", 7)
-        elements.append(body["element"])
+        elements[:] = {*elements, body["element"]}
     else:
         values["sum"] = values.get("sum", 0) + body["delta"]
 

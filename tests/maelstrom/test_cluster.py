@@ -8,7 +8,7 @@ import pytest
 from clusterlab.core.errors import BadFault, ClusterStopped, OperationFailed, OperationUnknown
 from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace
-from clusterlab.maelstrom import Limits, ProgramCluster, ProgramError, explain
+from clusterlab.maelstrom import Limits, ProgramCluster, ProgramError, replay
 from clusterlab.views.feed import Feed
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 
@@ -142,8 +142,8 @@ def test_a_lost_broadcast_is_traced_to_the_message_that_was_dropped(monkeypatch)
     assert re.search(r'n. -> n. \{"type":"gossip".*, dropped by a partition', str(report))
     assert "and none arrived" in str(report)
 
-    monkeypatch.setattr(explain, "REPLAY_EVENTS", 12)
-    short, marks = explain.excerpt(cluster.trace, cluster.clues)
+    monkeypatch.setattr(replay, "REPLAY_EVENTS", 12)
+    short, marks = replay.excerpt(cluster.trace, cluster.clues)
     assert len(short) < len(cluster.trace) / 2
     assert {short[mark.seq].kind for mark in marks} == {"partition", "drop", "return"}
     for event in short.of("deliver", "drop"):

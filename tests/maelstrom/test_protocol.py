@@ -74,7 +74,7 @@ def test_lin_kv_reads_writes_and_compares_any_json():
     assert ask("cas", **{"from": True, "to": 2}) == 22
     assert ask("cas", **{"from": 1, "to": [2]}) == "ok"
     assert ask("read") == [2]
-    assert ask("delete") == 10
+    assert store.handle("n0", {"type": "read"})["code"] == 20, "a missing key is the key null"
 
 
 def test_seq_kv_reads_may_be_stale_but_never_go_back_or_miss_own_writes():

@@ -155,6 +155,22 @@ A, B, C = (0, 1), (5, 2), (9, 3)
         ([poll(A, B, C, commit={"k": 9}), listed({"k": 9}, **PROBE)], ("", "")),
         ([poll(A, B, C, commit={"k": 9}), listed({"k": 99})], ("", "wrong committed offset")),
         ([poll(A, B, C, commit={"k": 9}), listed({}, **PROBE)], ("", "lost commit")),
+        (
+            [poll(A, commit={"k": 0}), poll(B, C, commit={"k": 9}), listed({"k": 0}, **PROBE)],
+            ("", "lost commit"),
+        ),
+        (
+            [
+                poll(A, B, C, commit={"k": 9}),
+                poll(A, node=2, commit={"k": 0}),
+                listed({"k": 0}, **PROBE),
+            ],
+            ("", ""),
+        ),
+        (
+            [poll(A, B, C), poll(outcome="fail", commit={"k": 9}), listed({"k": 9})],
+            ("", "wrong committed offset"),
+        ),
     ],
 )
 def test_kafka_anomalies(check, ops, kinds):
@@ -182,6 +198,26 @@ def txn(node, *steps, **extra):
 def test_transaction_anomalies(check, last, model, kinds):
     first = txn(0, ("r", 9, None), ("w", 1, 1))
     assert found(check("txn-rw-register", first, last, consistency_models=model)) == kinds
+
+
+def test_a_value_is_invented_even_if_a_client_writes_it_later(check):
+    ops = [txn(0, ("r", 1, 5)), txn(0, ("w", 1, 5))]
+    report = check("txn-rw-register", *ops, consistency_models="read-uncommitted")
+    assert found(report) == ("", "unwritten-read")
+
+
+def test_final_values_are_compared_only_if_the_probes_waited_for_agreement(check):
+    def kinds(workload, f, values, **flags):
+        writes = [txn(0, ("r", 9, None), (f, 1, 1)), txn(1, (f, 1, 2))]
+        probes = [txn(node, ("r", 1, value), **PROBE, **flags) for node, value in enumerate(values)]
+        return found(check(workload, *writes, *probes, consistency_models="read-committed"))[1]
+
+    assert kinds("txn-rw-register", "w", [1, 2], attempt=1) == "not converged"
+    assert kinds("txn-rw-register", "w", [2, 2], attempt=1) == ""
+    assert kinds("txn-rw-register", "w", [1, 2]) == "", "as recorded by earlier releases"
+    assert kinds("txn-rw-register", "w", [7, 7], attempt=1) == "unwritten-read"
+    assert kinds("txn-list-append", "append", [[1], [1]], attempt=1) == "not replicated"
+    assert kinds("txn-list-append", "append", [[1, 2], [2, 1]], attempt=1) == "not converged"
 
 
 def test_a_history_of_another_workload_or_another_file_is_refused(check, tmp_path):

@@ -30,6 +30,8 @@ class Problem:
     """The operations that demonstrate the problem. The last one reveals it."""
     element: Any = None
     """The value that should have reached the node of the last operation, if there is one."""
+    is_stale: bool = False
+    """Whether that node lacked data, so that a message that it didn't get could be the cause."""
 
 
 @dataclass
@@ -56,6 +58,8 @@ class Workload(ABC):
     """Whether the test ends by healing the network, waiting, and calling `finish`."""
     has_probes: ClassVar[bool] = False
     """Whether the strict check needs `probe` to be called after that."""
+    probes_first: ClassVar[bool] = False
+    """Whether to call `probe` before `finish`, which would overwrite the state that it checks."""
 
     def __init__(self, options: Options, random: Random) -> None:
         self.options = options
@@ -79,9 +83,16 @@ class Workload(ABC):
     async def finish(self, client: Client) -> None:  # noqa: B027 - optional
         """Perform a client's final operations."""
 
-    async def probe(self, client: Client) -> bool:
-        """Perform extra reads for the strict check. Return False to be called again shortly."""
+    async def probe(self, clients: Sequence[Client]) -> bool:
+        """Perform extra operations for the strict check, with one client for each node.
+
+        Return False if the nodes need more time, to be called again shortly.
+        """
         return True
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Remove the data that the user's own `requests` may have changed."""
+        return ops
 
     @abstractmethod
     def check(self, ops: Sequence[Op]) -> Findings:
@@ -127,9 +138,16 @@ def problems_in(verdict: Verdict, ops: Sequence[Op]) -> list[Problem]:
 
 def failed_final_reads(ops: Sequence[Op]) -> list[Problem]:
     """Report final reads that didn't succeed. Maelstrom ignores them."""
-    sentence = "{} didn't answer a final read, so its state couldn't be checked."
-    return [
-        Problem("failed final read", sentence.format(op.node or "A node"), (op,))
-        for op in ops
-        if op.is_final and not op.is_ok
-    ]
+    return [failed_final_read(op) for op in ops if op.is_final and not op.is_ok]
+
+
+def failed_final_read(op: Op) -> Problem:
+    """Report a read at the end of the test that didn't succeed."""
+    node = op.node or "A node"
+    sentence = f"A final read on {node} didn't succeed, so its state couldn't be checked."
+    return Problem("failed final read", sentence, (op,))
+
+
+def without_probes(ops: Sequence[Op]) -> list[Op]:
+    """Return the operations that Maelstrom would have performed too."""
+    return [op for op in ops if not op.is_probe]

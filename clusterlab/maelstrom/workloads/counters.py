@@ -1,13 +1,15 @@
 """The `g-counter` and `pn-counter` workloads: the final reads must equal the sum of the adds."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.core.spec import Add, Read
 from clusterlab.histories.convergence import check_final_reads
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import Verdict, count_of
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.wire import Body, is_integer
 from clusterlab.maelstrom.workloads.base import (
     INTEGER,
     Findings,
@@ -15,6 +17,7 @@ from clusterlab.maelstrom.workloads.base import (
     Workload,
     failed_final_reads,
     problems_in,
+    without_probes,
 )
 
 
@@ -33,29 +36,60 @@ class Counter(Workload):
     async def perform(self, client: Client, f: str, value: Any) -> None:
         """Add or read."""
         if f == "add":
-            await client.call(f, value, {"delta": value})
+            await client.call(f, value, {"delta": value}, failures="none")
         else:
             await self.finish(client)
 
     async def finish(self, client: Client) -> None:
         """Read the counter."""
-        await client.call("read", None, {}, {"value": INTEGER})
+        await client.call("read", None, {}, {"value": INTEGER}, failures="none")
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Allow for the user's adds, as if they had begun first and had an unknown outcome."""
+        deltas = [body["delta"] for body in requests if is_integer(body.get("delta"))]
+        return [*(Op(-n, "add", delta, 0, -n) for n, delta in enumerate(deltas, 1)), *ops]
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Check the final reads. The strict check also bounds the earlier reads."""
-        verdict = check_final_reads(
-            op.as_operation(Add(op.value)) if op.f == "add" else op.as_operation(Read(), op.result)
-            for op in ops
-            if op.f == "add" or op.is_final
-        )
+        verdict = _check_final_reads(without_probes(ops))
         findings = Findings(
             f"{count_of(verdict.judged, 'final read')} included every acknowledged add.",
-            problems_in(verdict, ops),
-            [*_impossible_reads(ops), *failed_final_reads(ops)],
+            _wrong_totals(verdict, ops),
         )
+        if not findings.problems:
+            findings.strict = _wrong_totals(_check_final_reads(ops), ops) or _refused_adds(ops)
+        findings.strict += [*_impossible_reads(ops), *failed_final_reads(ops)]
         if not verdict.judged:
             findings.strict_unknown = "No final read succeeded."
         return findings
+
+
+def _check_final_reads(ops: Sequence[Op]) -> Verdict:
+    return check_final_reads(
+        op.as_operation(Add(op.value)) if op.f == "add" else op.as_operation(Read(), op.result)
+        for op in ops
+        if op.f == "add" or op.is_final
+    )
+
+
+def _wrong_totals(verdict: Verdict, ops: Sequence[Op]) -> list[Problem]:
+    return [replace(problem, is_stale=True) for problem in problems_in(verdict, ops)]
+
+
+def _refused_adds(ops: Sequence[Op]) -> list[Problem]:
+    """Find final reads that are only possible if an add took effect after a definite error."""
+    refused = [op for op in ops if op.f == "add" and op.is_refused]
+    if not refused:
+        return []
+    verdict = _check_final_reads([op for op in ops if not op.is_refused])
+    advice = (
+        f" The nodes answered {count_of(len(refused), 'add')} with an error code that promises "
+        "that the request had no effect. If an add may have taken effect, reply with code 0 or 13."
+    )
+    return [
+        Problem("refused add applied", problem.sentence + advice, (refused[0], *problem.ops))
+        for problem in problems_in(verdict, ops)
+    ]
 
 
 def _impossible_reads(ops: Sequence[Op]) -> list[Problem]:
@@ -63,7 +97,7 @@ def _impossible_reads(ops: Sequence[Op]) -> list[Problem]:
     low = high = 0
     problems = []
     for op in sorted(ops, key=lambda op: (op.f == "read" and op.return_index) or op.index):
-        if op.f == "add" and op.outcome != "fail":
+        if op.f == "add" and not op.is_refused:
             low, high = low + min(op.value, 0), high + max(op.value, 0)
         elif op.f == "read" and op.is_ok and not op.is_final and not low <= op.result <= high:
             sentence = f"{op.who} read {op.result}, but the adds so far allow only {low} to {high}."

@@ -4,17 +4,22 @@ import asyncio
 import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
 from clusterlab.maelstrom.client import Client, RequestError
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import is_integer
+from clusterlab.maelstrom.timeouts import TIMEOUT
+from clusterlab.maelstrom.wire import Body, is_integer
 from clusterlab.maelstrom.workloads.base import INTEGER, Findings, Keys, Workload
 from clusterlab.maelstrom.workloads.kafka_checks import check_logs
+from clusterlab.maelstrom.workloads.kafka_commits import unsettled_keys
 
-ASSIGN_SHARE = 1 / 64
+ASSIGN_SHARE = 1 / 8
+"""As in Maelstrom 0.2.3, which Gossip Glomers uses. Maelstrom 0.2.4 lowered it to 1/64."""
+KEYS_PER_PROBE = 16
 CRASH_INTERVAL_S = 30
 """The average time between two crashes of one client."""
 FINAL_POLLS_S, FINAL_POLL_INTERVAL_S = 10, 0.2
@@ -39,7 +44,7 @@ class Kafka(Workload):
     """Each client polls the keys that are assigned to it, and commits after each nonempty poll."""
 
     operations = ("send", "poll", "assign", "crash")
-    has_final_phase = has_probes = True
+    has_final_phase = has_probes = probes_first = True
 
     def __init__(self, options: Options, random: Random) -> None:
         super().__init__(options, random)
@@ -48,7 +53,8 @@ class Kafka(Workload):
         """For each process, the next offset to poll for each assigned key."""
         self._sent: dict[str, int] = {}
         self._polled: dict[str, int] = {}
-        self._committed: set[str] = set()
+        self._commits: list[Op] = []
+        """The polls that committed offsets, and the probes that listed them."""
 
     def choose(self, client: Client) -> tuple[str, Any]:
         """Pick a send or a poll. Occasionally assign other keys, or crash the client."""
@@ -83,24 +89,33 @@ class Kafka(Workload):
         await self._assign(client, list(ends), from_start=True)
         deadline = time.monotonic() + FINAL_POLLS_S
         seen: dict[str, int] = {}
-        while ends and time.monotonic() < deadline:
+        while ends:
             if not self._positions[client.process]:  # an unknown outcome started a new process
                 await self._assign(client, list(ends), from_start=True)
             before = dict(seen)
             await self._poll(client)
             for key, position in self._positions[client.process].items():
                 seen[key] = max(position, seen.get(key, position))
-            if all(seen.get(key, 0) > end for key, end in ends.items()):
+            is_complete = all(seen.get(key, 0) > end for key, end in ends.items())
+            if is_complete or time.monotonic() > deadline:
                 return
             if seen == before:
                 await asyncio.sleep(FINAL_POLL_INTERVAL_S)
 
-    async def probe(self, client: Client) -> bool:
-        """List the committed offsets of all keys that have an acknowledged commit."""
-        if not self._committed:
-            return True
-        op = await self._assign(client, sorted(self._committed))
-        return op.is_ok and self._committed <= op.extra["committed"].keys()
+    async def probe(self, clients: Sequence[Client]) -> bool:
+        """List the committed offsets on every node, before the final polls commit them again."""
+        nodes = [client.node for client in clients]
+        keys = unsettled_keys(self._commits, nodes)
+
+        async def list_offsets(client: Client) -> None:
+            for start in range(0, len(keys), KEYS_PER_PROBE):
+                op = await self._assign(client, keys[start : start + KEYS_PER_PROBE])
+                self._commits.append(op)
+                if op.error and op.error[0] == TIMEOUT:
+                    return
+
+        await asyncio.gather(*map(list_offsets, clients))
+        return not unsettled_keys(self._commits, nodes)
 
     async def _crash(self, client: Client) -> None:
         async def action(_: Op) -> None:
@@ -121,7 +136,7 @@ class Kafka(Workload):
             self._positions[op.process] = {key: positions.get(key, 0) for key in keys}
             return keys
 
-        return await client.perform("assign", keys, action, is_read=True)
+        return await client.perform("assign", keys, action, failures="all")
 
     async def _send(self, client: Client, key: str, message: int) -> None:
         async def action(_: Op) -> list[Any]:
@@ -143,11 +158,28 @@ class Kafka(Workload):
                 self._polled[key] = max(offset, self._polled.get(key, offset))
             if last:
                 op.extra["commit"] = last
+                self._commits.append(op)
                 await client.request({"type": "commit_offsets", "offsets": last}, {})
-                self._committed.update(last)
             return [["poll", logs]]
 
         await client.perform("poll", [["poll"]], action)
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Remove the keys that the user sent to or committed."""
+        keys = {str(body.get("key")) for body in requests if body["type"] == "send"}
+        for body in requests:
+            if body["type"] == "commit_offsets" and type(body.get("offsets")) is dict:
+                keys.update(map(str, body["offsets"]))
+
+        def others(value: Any) -> Any:
+            return {k: v for k, v in value.items() if k not in keys}
+
+        def without_keys(op: Op) -> Op:
+            extra = {k: others(v) if type(v) is dict else v for k, v in op.extra.items()}
+            result = [["poll", others(op.result[0][1])]] if op.f == "poll" and op.is_ok else None
+            return replace(op, extra=extra, result=result or op.result)
+
+        return [without_keys(op) for op in ops if op.f != "send" or op.value[0][1] not in keys]
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Check the logs and the committed offsets."""

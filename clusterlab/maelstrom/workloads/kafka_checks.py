@@ -9,7 +9,8 @@ from typing import Any
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import show
-from clusterlab.maelstrom.workloads.base import Findings, Problem
+from clusterlab.maelstrom.workloads.base import Findings, Problem, without_probes
+from clusterlab.maelstrom.workloads.kafka_commits import wrong_commits
 
 
 def _entries(op: Op) -> dict[str, list[tuple[int, Any]]]:
@@ -27,16 +28,19 @@ def _entries(op: Op) -> dict[str, list[tuple[int, Any]]]:
 
 def check_logs(ops: Sequence[Op]) -> Findings:
     """Check a history of sends, polls and assigns."""
-    logs = _Logs(ops)
+    logs = _Logs(without_probes(ops))
     findings = Findings(
         f"{count_of(len(logs.acknowledged), 'acknowledged message')} in "
         f"{count_of(len(logs.offsets), 'log')}, all polled in order.",
-        [*logs.conflicts, *logs.out_of_order(), *logs.impossible_polls(), *logs.never_polled()],
+        logs.anomalies(),
     )
-    invented = list(logs.invented())
-    findings.strict = [*invented, *logs.wrong_starts(), *logs.unconverged(), *_wrong_commits(ops)]
-    if invented:
+    if any(logs.invented()):
         findings.unknown = "Maelstrom's checker fails on a message that was never sent."
+    if any(op.is_probe and op.f == "poll" for op in ops):  # some nodes had no client of their own
+        logs = _Logs(ops)
+        findings.strict = [] if findings.problems else logs.anomalies()
+    findings.strict += [*logs.invented(), *logs.wrong_starts(), *logs.unconverged()]
+    findings.strict += wrong_commits(ops)
     return findings
 
 
@@ -68,6 +72,11 @@ class _Logs:
         self.offsets: dict[str, list[int]] = defaultdict(list)
         for key, offset in sorted(self.at_offset):
             self.offsets[key].append(offset)
+
+    def anomalies(self) -> list[Problem]:
+        """Return the problems that Maelstrom looks for."""
+        found = (self.conflicts, self.out_of_order(), self.impossible_polls(), self.never_polled())
+        return [problem for problems in found for problem in problems]
 
     def _step(self, key: str, before: int, after: int, ops: tuple[Op, ...]) -> Iterator[Problem]:
         """Check two offsets that one client saw one after the other."""
@@ -121,9 +130,10 @@ class _Logs:
                         "lost-write",
                         f"{text}, although later messages were polled.",
                         (send, passed),
+                        is_stale=True,
                     )
                 else:
-                    yield Problem("unseen", f"{text}.", (send, *last_polls))
+                    yield Problem("unseen", f"{text}.", (send, *last_polls), is_stale=True)
 
     # --- The strict checks ---
 
@@ -164,35 +174,5 @@ class _Logs:
                     f"The final polls on {node} miss {count_of(len(missing), 'message')}, starting "
                     f"with message {message} of key {show(key)}."
                 )
-                yield Problem("not converged", text, (self.sends[key, message], last[node]))
-
-
-def _wrong_commits(ops: Sequence[Op]) -> Iterator[Problem]:
-    """Check the offsets that nodes listed as committed. Maelstrom never looks at them."""
-    attempted: dict[str, set[int]] = defaultdict(set)
-    acknowledged: dict[str, Op] = {}
-    last_probes: dict[str, Op] = {}
-    for op in sorted(ops, key=lambda op: (op.f == "assign" and op.return_index) or op.index):
-        for key, offset in op.extra.get("commit", {}).items():
-            attempted[key].add(offset)
-            if op.is_ok:
-                acknowledged[key] = op
-        for key, offset in op.extra.get("committed", {}).items():
-            if offset > 0 and offset not in attempted[key]:  # many nodes list 0 for "none"
-                text = (
-                    f"{op.node} listed {offset} as the committed offset of key {show(key)}, but "
-                    "no client had committed that offset."
-                )
-                yield Problem("wrong committed offset", text, (op,))
-        if op.is_probe and op.is_ok:
-            last_probes[op.node] = op
-    for node, probe in last_probes.items():
-        listed = probe.extra["committed"]
-        # A listed 0 means "none" too, unless some client committed 0.
-        lost = [k for k in acknowledged if k not in listed or listed[k] < min(attempted[k])]
-        if lost:
-            text = (
-                f"At the end, {node} has no committed offset for {count_of(len(lost), 'key')} "
-                f"with an acknowledged commit, such as {show(lost[0])}."
-            )
-            yield Problem("lost commit", text, (acknowledged[lost[0]], probe))
+                shown = (self.sends[key, message], last[node])
+                yield Problem("not converged", text, shown, is_stale=True)

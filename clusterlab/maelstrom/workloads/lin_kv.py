@@ -13,7 +13,7 @@ from clusterlab.histories.verdict import Verdict, count_of
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, show
+from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, Body, show
 from clusterlab.maelstrom.workloads.base import ANY, Findings, Problem, Workload
 
 PROCESSES_PER_KEY = 20
@@ -54,11 +54,16 @@ class LinKv(Workload):
             return [key, reply["value"]]
 
         if f == "read":
-            await client.perform(f, value, read, is_read=True)
+            await client.perform(f, value, read, failures="all")
         elif f == "write":
             await client.call(f, value, {"key": key, "value": argument})
         else:
             await client.call(f, value, {"key": key, "from": argument[0], "to": argument[1]})
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Remove the keys that the user wrote to."""
+        keys = {str(body.get("key")) for body in requests if body["type"] != "read"}
+        return [op for op in ops if str(op.value[0]) not in keys]
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Check linearizability.
@@ -94,9 +99,9 @@ def _as_operation(op: Op) -> Operation:
 
 def _with_errors_as_results(op: Op) -> Operation:
     error = op.error[0] if op.error else None
-    if op.f == "read" and error == ERRORS[NO_SUCH_KEY]:
-        return replace(_as_operation(op), outcome="ok", value=None)
-    if op.f == "cas" and error in (ERRORS[NO_SUCH_KEY], ERRORS[MISMATCH]):
+    if error == ERRORS[NO_SUCH_KEY]:  # whatever the request was, this is a read that found nothing
+        return replace(op.as_operation(Get(str(op.value[0]))), outcome="ok")
+    if op.f == "cas" and error == ERRORS[MISMATCH]:
         return replace(_as_operation(op), outcome="ok", value=False)
     return _as_operation(op)
 
@@ -118,4 +123,4 @@ def _problem(verdict: Verdict, ops: Sequence[Op]) -> Problem:
         f"No order of the operations on key {misfit.value[0]} explains the result of a {misfit.f} "
         f"by {misfit.who}. At the end of the longest valid order, the key {state}."
     )
-    return Problem("not linearizable", sentence, (*changes[-2:], misfit))
+    return Problem("not linearizable", sentence, (*changes[-2:], misfit), is_stale=True)

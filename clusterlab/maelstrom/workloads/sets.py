@@ -1,8 +1,9 @@
 """The `broadcast` and `g-set` workloads: every acknowledged element must reach every node."""
 
-import json
+import asyncio
 import math
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random
 from typing import Any, ClassVar
@@ -11,10 +12,10 @@ from clusterlab.core.history import Operation
 from clusterlab.histories.models import AddElement, ReadSet
 from clusterlab.histories.tallies import check_set
 from clusterlab.histories.verdict import count_of
-from clusterlab.maelstrom.client import Client
+from clusterlab.maelstrom.client import Client, Failures
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import Body
+from clusterlab.maelstrom.wire import Body, is_integer, show
 from clusterlab.maelstrom.workloads.base import (
     LIST,
     Findings,
@@ -22,6 +23,7 @@ from clusterlab.maelstrom.workloads.base import (
     Workload,
     failed_final_reads,
     problems_in,
+    without_probes,
 )
 
 QUANTILES = (0, 0.5, 0.95, 0.99, 1)
@@ -53,6 +55,7 @@ class GrowOnlySet(Workload):
 
     operations: ClassVar[tuple[str, ...]] = ("add", "read")
     has_final_phase = True
+    has_probes: ClassVar[bool] = True
     add_type: ClassVar[str] = "add"
     add_key: ClassVar[str] = "element"
     read_key: ClassVar[str] = "value"
@@ -60,6 +63,7 @@ class GrowOnlySet(Workload):
     def __init__(self, options: Options, random: Random) -> None:
         super().__init__(options, random)
         self._added = 0
+        self._acknowledged: list[int] = []
 
     def choose(self, client: Client) -> tuple[str, Any]:
         """Pick an add or a read, with equal probability."""
@@ -72,27 +76,47 @@ class GrowOnlySet(Workload):
         """Add or read."""
         if f == "read":
             await self.finish(client)
-        else:
-            await client.call(f, value, {self.add_key: value})
+            return
+        failures: Failures = "definite" if self.add_type == "broadcast" else "none"
+        if (await client.call(f, value, {self.add_key: value}, failures=failures)).is_ok:
+            self._acknowledged.append(value)
 
     async def finish(self, client: Client) -> None:
         """Read the set."""
-        is_read = self.add_type == "broadcast"  # Maelstrom's g-set treats reads like writes
-        await client.call("read", None, {}, {self.read_key: LIST}, is_read=is_read)
+        failures: Failures = "all" if self.add_type == "broadcast" else "none"
+        await client.call("read", None, {}, {self.read_key: LIST}, failures=failures)
+
+    async def probe(self, clients: Sequence[Client]) -> bool:
+        """Add an element again through every node. Maelstrom adds each element only once."""
+
+        async def add_again(client: Client) -> None:
+            await self.perform(client, self.add_type, self._acknowledged[0])
+            await self.finish(client)
+
+        if self._acknowledged:
+            await asyncio.gather(*map(add_again, clients))
+        return True
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Remove the elements that the user added."""
+        added = {_hashable(body[self.add_key]) for body in requests if self.add_key in body}
+        return [
+            replace(op, result=[item for item in op.result if _hashable(item) not in added])
+            if op.f == "read" and op.result
+            else op
+            for op in ops
+            if op.f == "read" or op.value not in added
+        ]
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Look for lost elements. The strict check also looks at each node's final read."""
-        verdict = check_set([_as_operation(op) for op in ops])
+        verdict = check_set([_as_operation(op) for op in without_probes(ops)])
         figures = verdict.figures
         findings = Findings(
-            f"{count_of(figures['stable'], 'element')} became stable, and none was lost."
+            f"{count_of(figures['stable'], 'element')} became stable, and none was lost.",
+            [_lost(one, ops) for one in problems_in(verdict, ops) if one.kind == "lost elements"],
+            [*_unexpected(ops), *_repeated(ops), *_unconverged(ops), *failed_final_reads(ops)],
         )
-        for problem in problems_in(verdict, ops):
-            if problem.kind == "lost elements":
-                findings.problems.append(_lost(problem, ops))
-            else:
-                findings.strict.append(problem)
-        findings.strict += [*_unconverged(ops), *_read_too_early(ops), *failed_final_reads(ops)]
         if not figures["stable"]:
             findings.unknown = "No read confirms that any element was kept."
             return findings
@@ -109,6 +133,7 @@ class Broadcast(GrowOnlySet):
 
     operations = ("broadcast", "read")
     add_type, add_key, read_key = "broadcast", "message", "messages"
+    has_probes = False  # Maelstrom promises that each message is broadcast only once
 
     def greeting(self) -> Body:
         """Suggest neighbors to the nodes."""
@@ -121,7 +146,11 @@ def _elements(read: Op) -> list[Any]:
     items: list[Any] = read.result or []
     if set(map(type, items)) <= {int}:
         return items
-    return [item if type(item) is int else json.dumps(item)[:80] for item in items]
+    return [_hashable(item) for item in items]
+
+
+def _hashable(item: Any) -> Any:
+    return item if is_integer(item) else show(item)
 
 
 def _as_operation(op: Op) -> Operation:
@@ -144,7 +173,7 @@ def _lost(problem: Problem, ops: Sequence[Op]) -> Problem:
 
 def _unconverged(ops: Sequence[Op]) -> list[Problem]:
     """Check every final read. Maelstrom only notices what the very last read is missing."""
-    adds = {op.value: op for op in ops if op.f != "read" and op.is_ok}
+    adds = {op.value: op for op in without_probes(ops) if op.f != "read" and op.is_ok}
     problems = []
     for read in ops:
         if read.is_final and read.is_ok and (missing := adds.keys() - set(_elements(read))):
@@ -157,13 +186,35 @@ def _unconverged(ops: Sequence[Op]) -> list[Problem]:
     return problems
 
 
-def _read_too_early(ops: Sequence[Op]) -> list[Problem]:
-    """Find a read that returned an element before any client had sent it."""
-    unsent = {op.value: op for op in ops if op.f != "read"}
+def _unexpected(ops: Sequence[Op]) -> Iterator[Problem]:
+    """Find reads of an element that no client had sent yet, or whose add was refused."""
+    sent: set[Any] = set()
+    refused = {op.value: op for op in ops if op.f != "read" and op.is_refused}
     for op in sorted(ops, key=lambda op: (op.f == "read" and op.return_index) or op.index):
         if op.f != "read":
-            unsent.pop(op.value, None)
-        elif op.is_ok and (early := unsent.keys() & _elements(op)):
-            sentence = f"{op.who} read {min(early)} before any client had sent it."
-            return [Problem("unexpected elements", sentence, (op,))]
-    return []
+            if not op.is_refused:
+                sent.add(op.value)
+        elif op.is_ok and not sent.issuperset(_elements(op)):
+            element = next(one for one in _elements(op) if one not in sent)
+            if element in refused:
+                sentence = (
+                    f"{op.who} read {element}, although the error reply to its "
+                    f"{refused[element].f} promised that it had no effect."
+                )
+                yield Problem("unexpected elements", sentence, (refused[element], op))
+            else:
+                sentence = f"{op.who} read {element}, which no client had sent."
+                yield Problem("unexpected elements", sentence, (op,))
+
+
+def _repeated(ops: Sequence[Op]) -> Iterator[Problem]:
+    """Find reads that list an element more than once."""
+    for read in ops:
+        if read.f == "read" and read.is_ok and len(set(items := _elements(read))) < len(items):
+            ((element, times),) = Counter(items).most_common(1)
+            sentence = f"A read by {read.who} returned {times} copies of the element {element}."
+            adds = []
+            if read.is_probe:
+                sentence += " Adding an element that is already in the set must change nothing."
+                adds = [op for op in ops if op.value == element and op.index < read.index]
+            yield Problem("duplicated elements", sentence, (*adds[:2], read))

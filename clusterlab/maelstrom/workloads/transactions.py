@@ -1,21 +1,22 @@
 """The `txn-list-append` and `txn-rw-register` workloads. `check_isolation` finds the anomalies."""
 
-from collections.abc import Iterator, Sequence
+import asyncio
+from collections.abc import Container, Iterator, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
 from clusterlab.histories.isolation.anomalies import Anomaly
 from clusterlab.histories.isolation.checker import check_isolation
-from clusterlab.histories.isolation.levels import LEVELS, Strength, level_name
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.isolation.levels import LEVELS, READ_COMMITTED, Strength, level_name
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import is_integer, show
+from clusterlab.maelstrom.timeouts import TIMEOUT
+from clusterlab.maelstrom.wire import Body, is_integer, show
 from clusterlab.maelstrom.workloads.base import Findings, Keys, Problem, Workload
+from clusterlab.maelstrom.workloads.replicas import Replicas
 
-KEYS_PROBED = 16
-"""How many of the written keys the strict check reads from every node at the end."""
 EDGES_SHOWN = 6
 
 
@@ -30,7 +31,7 @@ class Transactions(Workload):
         self._levels = [level_name(name) for name in options.consistency_models or [""]]
         self._write = "append" if options.workload == "txn-list-append" else "w"
         self._keys = Keys(options, random)
-        self._written: dict[int, None] = {}
+        self._replicas = Replicas()
         description = f'a list of ["r", key, result] and ["{self._write}", key, value]'
         self._shape = {"txn": (description, self._is_transaction)}
 
@@ -41,7 +42,9 @@ class Transactions(Workload):
         )
 
     async def _run(self, client: Client, txn: list[list[Any]]) -> Op:
-        return await client.call("txn", txn, {"txn": txn}, self._shape)
+        op = await client.call("txn", txn, {"txn": txn}, self._shape)
+        self._replicas.add(op, is_altered=op.is_ok and not self._is_faithful(op))
+        return op
 
     def choose(self, client: Client) -> tuple[str, Any]:
         """Pick a transaction."""
@@ -54,17 +57,34 @@ class Transactions(Workload):
 
     async def perform(self, client: Client, f: str, value: Any) -> None:
         """Run the transaction."""
-        if (await self._run(client, value)).is_ok:
-            self._written.update((key, None) for kind, key, _ in value if kind != "r")
+        await self._run(client, value)
 
-    async def probe(self, client: Client) -> bool:
-        """Read a sample of the keys that have an acknowledged write. None of them may be empty."""
-        keys = list(self._written)
-        for key in keys[:: len(keys) // KEYS_PROBED + 1]:
-            op = await self._run(client, [["r", key, None]])
-            if not op.is_ok or not self._is_faithful(op) or op.result[0][2] in (None, []):
-                return False
-        return True
+    async def probe(self, clients: Sequence[Client]) -> bool:
+        """Read every written key on every node, until the nodes agree on its value."""
+        nodes, size = [client.node for client in clients], self.options.max_txn_length
+        keys = self._replicas.unsettled_keys(nodes)
+
+        async def read(client: Client) -> None:
+            for start in range(0, len(keys), size):
+                op = await self._run(
+                    client, [["r", key, None] for key in keys[start : start + size]]
+                )
+                if op.error and op.error[0] == TIMEOUT:
+                    return
+
+        await asyncio.gather(*map(read, clients))
+        return not self._replicas.unsettled_keys(nodes)
+
+    def excluding(self, ops: Sequence[Op], requests: Sequence[Body]) -> Sequence[Op]:
+        """Remove the keys that the user wrote to."""
+        txns = [body["txn"] for body in requests if isinstance(body.get("txn"), list | tuple)]
+        steps = [step for txn in txns for step in txn if isinstance(step, list | tuple)]
+        keys = {str(step[1]) for step in steps if len(step) > 1 and step[0] != "r"}
+
+        def others(txn: Any) -> Any:
+            return txn and [step for step in txn if str(step[1]) not in keys]
+
+        return [replace(op, value=others(op.value), result=others(op.result)) for op in ops]
 
     def _is_faithful(self, op: Op) -> bool:
         """Whether a reply repeats the transaction, with a possible result for each read."""
@@ -94,11 +114,18 @@ class Transactions(Workload):
             findings.summary = f"No anomaly that {' or '.join(self._levels)} forbids was found."
             if verdict.valid is None:
                 findings.unknown = "The committed transactions have no reads or no writes."
-            forbidden = [one for one in verdict.anomalies if level in one.rules_out]
-            for anomaly in sorted(forbidden, key=lambda one: one is not verdict.violation):
-                found = findings.problems if self._elle_reports(anomaly, level) else findings.strict
-                found.append(_problem(anomaly, named))
-        findings.strict += _unreplicated([op for op in ops if op not in altered])
+            for anomaly in sorted(verdict.anomalies, key=lambda one: one is not verdict.violation):
+                if level in anomaly.rules_out and self._elle_reports(anomaly, level):
+                    findings.problems.append(_problem(anomaly, named))
+                elif level in anomaly.rules_out or _ignores_own_write(anomaly):
+                    findings.strict.append(_problem(anomaly, named))
+        replicas = Replicas()
+        for op in ops:
+            replicas.add(op, is_altered=op in altered)
+        reported = {one.kind for one in (*findings.problems, *findings.strict)}
+        if reported.isdisjoint(("unwritten-read", "future-read")):
+            findings.strict += _invented(ops, altered)
+        findings.strict += replicas.problems()
         return findings
 
     def _elle_reports(self, anomaly: Anomaly, level: str) -> bool:
@@ -108,6 +135,11 @@ class Transactions(Workload):
         if anomaly.name == "future-read":
             return self._write == "append"
         return anomaly.name not in ("unwritten-read", "no-write-order")
+
+
+def _ignores_own_write(anomaly: Anomaly) -> bool:
+    """Whether a transaction contradicts its own writes, which is wrong at every level."""
+    return anomaly.name in ("internal", "future-read") and READ_COMMITTED.implies(anomaly.level)
 
 
 def _entries(named: dict[str, Op], altered: set[Op]) -> list[dict[str, Any]]:
@@ -129,19 +161,22 @@ def _problem(anomaly: Anomaly, named: dict[str, Op]) -> Problem:
     if len(reasons) > EDGES_SHOWN:
         reasons[EDGES_SHOWN:] = [f"The cycle has {len(reasons) - EDGES_SHOWN:,} more steps."]
     ops.sort(key=lambda op: op.return_index or op.index)
-    return Problem(anomaly.name, " ".join([anomaly.description, *reasons]), tuple(ops))
+    sentence = " ".join([anomaly.description, *reasons])
+    is_stale = any("rw" in edge.kind for edge in anomaly.cycle)  # a read missed a write
+    return Problem(anomaly.name, sentence, tuple(ops), is_stale=is_stale)
 
 
-def _unreplicated(ops: Sequence[Op]) -> Iterator[Problem]:
-    """Find nodes on which a written key was still empty at the end of the test."""
-    for node, probe in {op.node: op for op in ops if op.is_probe}.items():
-        if probe.is_ok and probe.result[0][2] in (None, []):
-            key = probe.value[0][1]
-            writes = [
-                op for op in ops if op.is_ok and any(f != "r" and k == key for f, k, _ in op.value)
-            ]
-            sentence = (
-                f"After the network had healed, {node} still had no value for key {key}, although "
-                f"{count_of(len(writes), 'transaction')} wrote to it and committed."
-            )
-            yield Problem("not replicated", sentence, (*writes[:1], probe))
+def _invented(ops: Sequence[Op], altered: Container[Op]) -> Iterator[Problem]:
+    """Find reads of a value that no client had sent yet, even if one sent it later."""
+    sent = {(key, value): op.index for op in ops for f, key, value in op.value if f != "r"}
+    for op in ops:
+        for f, key, result in (op.result or ()) if op.is_ok and op not in altered else ():
+            if f == "r" and result is not None:
+                end = op.return_index or 0
+                values = result if type(result) is list else [result]
+                if early := [value for value in values if sent.get((key, value), end) >= end]:
+                    sentence = (
+                        f"T{op.index} read {early[0]} from key {key}, but no client had sent that "
+                        "value by then."
+                    )
+                    yield Problem("unwritten-read", sentence, (op,))

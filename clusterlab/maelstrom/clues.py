@@ -1,0 +1,79 @@
+"""The lines of an explanation, and the recorded messages and faults that they describe."""
+
+import json
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.maelstrom.wire import printable, to_json
+
+_DROPPED = {
+    "partition": "dropped by a partition",
+    "blocked": "dropped by a partition",
+    "isolated": "dropped by a partition",
+    "dead": "dropped because the receiver was down",
+    "lost": "lost",
+}
+
+
+class Clue(NamedTuple):
+    """One line of an explanation. `seq` is the event that it describes, if there is only one."""
+
+    seq: int | None
+    text: str
+
+
+class Recording:
+    """A finished trace, and the text of its messages, keyed by the `seq` of their send events."""
+
+    def __init__(self, trace: Trace, lines: Mapping[int, bytes]) -> None:
+        self.events, self._lines = trace.events, lines
+        classes = trace.meta["classes"].items()
+        self.clients = {name for name, kind in classes if kind == "Client"}
+        self.services = {name for name, kind in classes if kind == "Service"}
+
+    def line(self, event: TraceEvent) -> bytes:
+        """Return the message that an event sent, delivered or dropped."""
+        return self._lines[(event.seq if event.kind == "send" else event.cause) or 0]
+
+    def body(self, event: TraceEvent) -> Any:
+        """Return the body of that message."""
+        return json.loads(self.line(event))["body"]
+
+    def between_servers(self, start: int, end: int) -> Iterator[TraceEvent]:
+        """Yield the deliveries and drops of messages among nodes and services."""
+        return (
+            event
+            for event in self.events[start:end]
+            if event.kind in ("deliver", "drop")
+            and event.node not in self.clients
+            and event.data["src"] not in self.clients
+        )
+
+    def message(self, event: TraceEvent) -> Clue:
+        """Describe a message, and why it was dropped if it was."""
+        src, dest = event.data.get("src", event.node), event.data.get("dst", event.node)
+        text = f"{src} -> {dest} {printable(to_json(self.body(event)), 110)}"
+        fate = f", {_DROPPED[event.data['why']]}" if event.kind == "drop" else ""
+        return Clue(event.seq, text + fate)
+
+    def drops(self, events: list[TraceEvent]) -> Iterator[Clue]:
+        """Describe dropped messages, and the partition that dropped the first one."""
+        first = events[0]
+        why, link = first.data["why"], {"src": first.data["src"], "dst": first.node}
+        for fault in reversed(self.events[: first.seq]):
+            if why == fault.kind == "partition":
+                sides = " | ".join(" ".join(group) for group in fault.data["groups"])
+                yield Clue(fault.seq, f"the network was partitioned: {printable(sides, 110)}")
+                break
+            if why == "blocked" and fault.kind == "link" and link.items() <= fault.data.items():
+                yield Clue(
+                    fault.seq, "a partition blocked the link from {src} to {dst}".format(**link)
+                )
+                break
+        yield from map(self.message, events)
+
+    def crashes(self, start: int, end: int, nodes: Collection[str]) -> list[Clue]:
+        """Describe the first crashes of some nodes."""
+        events = (e for e in self.events[start:end] if e.kind == "kill" and e.node in nodes)
+        return [Clue(event.seq, f"{event.node} was killed") for event in events][:2]
