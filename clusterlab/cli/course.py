@@ -62,6 +62,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default="after_published",
         help="when students see their scores and feedback (default: after_published)",
     )
+    gradescope.add_argument(
+        "--timeout",
+        type=int,
+        metavar="MINUTES",
+        help="the autograder's timeout in Gradescope's settings (default: 40 for a project or for "
+        "more than five tasks, otherwise 10)",
+    )
 
 
 def _add_hunts_arguments(hunts: argparse.ArgumentParser) -> None:
@@ -152,9 +159,11 @@ def _hunts(options: argparse.Namespace) -> int:
 def _gradescope(options: argparse.Namespace) -> int:
     from clusterlab.classroom.grading.gradescope import write_autograder
 
-    write_autograder(options.assignment, options.to, options.visibility)
+    minutes = getattr(options, "timeout", None)
+    advice = write_autograder(options.assignment, options.to, options.visibility, minutes)
     sys.stdout.write(
         f"Wrote {options.to}. Upload it under Configure Autograder in Gradescope. It contains the "
         "solutions and the secret, so keep it private.\n"
     )
+    sys.stdout.writelines(f"{line}\n" for line in advice)
     return 0

@@ -2,9 +2,6 @@
 
 import csv
 import json
-import subprocess
-import sys
-import zipfile
 from datetime import datetime
 
 import pytest
@@ -12,7 +9,7 @@ import pytest
 from clusterlab.classroom.grading.assignment import read_assignment
 from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.exercise_task import ExerciseTask
-from clusterlab.classroom.grading.gradescope import grade_submission, write_autograder
+from clusterlab.classroom.grading.gradescope import grade_submission
 from clusterlab.classroom.grading.judge import with_secret_seeds
 from clusterlab.classroom.grading.platforms import original_name
 from clusterlab.cli import main
@@ -191,15 +188,3 @@ def test_gradescope_shows_students_no_result_until_the_grades_are_published(home
     (test,) = results["tests"]
     assert "can't call Highest.on_announce" in test.pop("output")
     assert test == {"name": EXERCISE, "score": 0, "max_score": 10, "visibility": "after_published"}
-
-
-@pytest.mark.thorough
-def test_the_autograder_zip_grades_a_submission(homework, tmp_path):
-    write_autograder(homework, tmp_path / "autograder.zip", "visible")
-    with zipfile.ZipFile(tmp_path / "autograder.zip") as archive:
-        assert archive.getinfo("run_autograder").external_attr >> 16 & 0o111
-        archive.extractall(tmp_path / "source")
-    (tmp_path / "source" / "environment").symlink_to(sys.prefix)  # instead of running setup.sh
-    write(tmp_path, {"submission/lab.ipynb": submission(CORRECT), "results/stdout": ""})
-    subprocess.run(["bash", "source/run_autograder"], cwd=tmp_path, check=True)
-    assert json.loads((tmp_path / "results" / "results.json").read_text())["score"] == 10

@@ -116,7 +116,7 @@ def test_gradescope_gets_no_score(reason, tmp_path):
     write(tmp_path, {"homework.toml": homework.assignment(EXERCISE), **submission("submission")})
     results = grade_submission(tmp_path, read_assignment(tmp_path / "homework.toml"), "hidden")
     assert '"score"' not in json.dumps(results)
-    assert "sandbox failed" in results["output"]
+    assert "sandbox failed" in results["tests"][0]["output"]
 
 
 def test_a_course_that_the_grader_cannot_load_gets_no_score(tmp_path):

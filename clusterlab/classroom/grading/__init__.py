@@ -8,7 +8,7 @@
 | find out which students each file belongs to | `platforms`, `submissions`, `roster`, `groups` |
 | find out who submitted late | `deadlines` |
 | find the answers in a file | `cells`, and `exercises.answer_code` |
-| check each answer in a separate process | `workers`, `judge`, `together` |
+| check each answer in a separate process | `workers`, `judge`, `together`, `time_budget` |
 | call the student's code from that process | `stand_in`, `conversation`, `wire` |
 | run the student's code in a sandbox | `learner`, `cage`, `landlock`, `source_importer` |
 | grade the term project | the package `projects` |

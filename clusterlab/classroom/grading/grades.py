@@ -76,7 +76,7 @@ def choose_tasks(
     return {name: points.get(name, 1.0) for name in exercises() if name in chosen}
 
 
-class _Entry(NamedTuple):
+class Entry(NamedTuple):
     """A candidate answer, and the key of its verdict."""
 
     candidate: Candidate
@@ -92,7 +92,7 @@ def grade(
     that passes.
     """
     courses = _courses()
-    entries = [[_entries(task, work, courses) for task in tasks] for work in works]
+    entries = [entries_of(work, tasks, courses) for work in works]
     known: dict[str, Verdict] = {
         key: failed(candidate.error)
         for theirs in entries
@@ -101,27 +101,20 @@ def grade(
         if candidate.error
     }
 
-    def unchecked(student: int) -> list[_Entry]:
-        """For each task that hasn't been passed yet, the next answer to check."""
-        found = []
-        for task, answers in zip(tasks, entries[student], strict=True):
-            if task.HAS_PARTS:
-                found += [entry for entry in answers if entry.key not in known]
-            elif not any(known[key]["passed"] for _, key in answers if key in known):
-                found += [entry for entry in answers if entry.key not in known][:1]
-        return found
+    def pending(student: int) -> list[Entry]:
+        return unchecked(tasks, entries[student], known)
 
     bar = progress.add_task("Checking answers", total=0)
     waiting, total = list(range(len(works))), 0
 
     def completed() -> list[Grade]:
-        done = [student for student in waiting if not unchecked(student)]
-        waiting[:] = [student for student in waiting if unchecked(student)]
-        return [_grade_of(works[student], tasks, entries[student], known) for student in done]
+        done = [student for student in waiting if not pending(student)]
+        waiting[:] = [student for student in waiting if pending(student)]
+        return [grade_of(works[student], tasks, entries[student], known) for student in done]
 
     yield from completed()
     while waiting:
-        requests = {key: one.request for student in waiting for one, key in unchecked(student)}
+        requests = {key: one.request for student in waiting for one, key in pending(student)}
         total += len(requests)
         with closing(verdicts(requests, cache, workers)) as results:
             for key, verdict in results:
@@ -135,14 +128,35 @@ def _courses() -> Request:
     return {"courses": [(str(course.location), course.digest()) for course in added()]}
 
 
-def _entries(task: Task, work: Work, courses: Request) -> list[_Entry]:
-    candidates = (one._replace(request=one.request | courses) for one in task.candidates(work))
-    return [_Entry(one, one.error or key_of(one.request)) for one in candidates]
+def entries_of(
+    work: Work, tasks: Sequence[Task], courses: Request | None = None
+) -> list[list[Entry]]:
+    """A student's answers to each task."""
+    courses = courses or _courses()
+    candidates = (
+        [one._replace(request=one.request | courses) for one in task.candidates(work)]
+        for task in tasks
+    )
+    return [[Entry(one, one.error or key_of(one.request)) for one in some] for some in candidates]
 
 
-def _grade_of(
-    work: Work, tasks: Sequence[Task], entries: list[list[_Entry]], known: Mapping[str, Verdict]
+def unchecked(
+    tasks: Sequence[Task], entries: list[list[Entry]], known: Mapping[str, Verdict]
+) -> list[Entry]:
+    """For each task that a student hasn't passed yet, the next answer or the parts to check."""
+    found = []
+    for task, answers in zip(tasks, entries, strict=True):
+        if task.HAS_PARTS:
+            found += [entry for entry in answers if entry.key not in known]
+        elif not any(known[key]["passed"] for _, key in answers if key in known):
+            found += [entry for entry in answers if entry.key not in known][:1]
+    return found
+
+
+def grade_of(
+    work: Work, tasks: Sequence[Task], entries: list[list[Entry]], known: Mapping[str, Verdict]
 ) -> Grade:
+    """A student's grade, given the verdicts that are known."""
     feedback: dict[str, Feedback] = {}
     points = {task.name: 0.0 for task in tasks}
     problems = [*work.problems, *(text for task in tasks for text in task.problems(work))]
@@ -170,6 +184,8 @@ def _grade_of(
             feedback[name], points[name] = task.feedback(verdict), task.earned(verdict)
             if not feedback[name] and (best.unavailable or "unfinished" in verdict):
                 problems.append(f"{name}: {feedback[name].sentence}")
+        elif name in work.misplaced:
+            feedback[name] = Feedback(name, False, "The answer isn't in a code cell.")
         if name in passed_in_notebook and not feedback.get(name) and not work.is_ambiguous:
             problems.append(
                 f"The progress file says that {name} was passed, but no submitted answer passes."

@@ -7,7 +7,7 @@ is subjected to the same unit tests, model checking and fuzzing as in a notebook
 import json
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -122,8 +122,12 @@ def _preparing() -> Iterator[None]:
         raise SandboxFailed(str(error)) from error
 
 
-def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
+def verdict_on_request(
+    request: dict[str, Any], say: Say, report: Callable[[Any], None] = lambda _: None
+) -> dict[str, Any]:
     """Check the answer or answers in a request, and return the verdict.
+
+    If the request has the key "reports_parts", its judge calls `report` with each partial result.
 
     Raises:
         NodeError: The student's code failed in a way that ends the check.
@@ -134,7 +138,8 @@ def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
         for location, _ in request.get("courses", ()):
             use_course(location)
     if "judge" in request:
-        verdict: dict[str, Any] = resolve_name(request["judge"])(request)
+        arguments = (request, report) if "reports_parts" in request else (request,)
+        verdict: dict[str, Any] = resolve_name(request["judge"])(*arguments)
         return verdict
     with _preparing():
         exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
@@ -149,12 +154,17 @@ def verdict_on_request(request: dict[str, Any], say: Say) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Check the request on stdin, and write the verdict to stdout."""
+    """Check the request on stdin. Write a line for each partial result, and then the verdict."""
     request = json.load(sys.stdin.buffer)
     pipe = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # output from the teacher's settings file must not end up in the verdict
+
+    def report(part: Any) -> None:
+        pipe.write(f"{json.dumps(part)}\n".encode())
+        pipe.flush()
+
     try:
-        verdict = verdict_on_request(request, lambda _: None)
+        verdict = verdict_on_request(request, lambda _: None, report)
     except SandboxFailed as error:
         sys.exit(error.reason)  # without a verdict, the answer stays ungraded
     except (NodeError, ScenarioError) as error:

@@ -264,7 +264,7 @@ class Roster:
 
         Canvas imports all cells, even empty ones, so an old export would undo later changes.
         """
-        graded = {grade.work.roster_row for grade in grades if not grade.work.is_ambiguous}
+        graded = {grade.work.roster_row for grade in grades if grade.has_total}
         columns = [n for n, t in enumerate(self._titles) if t.casefold() in _CANVAS_STUDENT_COLUMNS]
         columns.append(self._width if self._column is None else self._column)
         return [

@@ -6,6 +6,7 @@ access.
 
 import hashlib
 import json
+import math
 import os
 import subprocess
 import sys
@@ -41,6 +42,9 @@ Verdict: TypeAlias = dict[str, Any]
 
 The key "ungraded" holds the reason if the grader itself failed. The task then gets no score.
 """
+OUT_OF_TIME: Verdict = failed(
+    "Checking this took more than its share of the time limit. Look for code that is very slow."
+) | {"unfinished": True, "out_of_time": True}
 
 
 def key_of(request: Request) -> str:
@@ -53,9 +57,12 @@ def key_of(request: Request) -> str:
 
 
 def verdicts(
-    requests: Mapping[str, Request], cache: Path, workers: int
+    requests: Mapping[str, Request], cache: Path, workers: int, timeout_s: float = math.inf
 ) -> Generator[tuple[str, Verdict], None, None]:
-    """Yield the key and the verdict of each request. Closing the generator ends all processes."""
+    """Yield the key and the verdict of each request. Closing the generator ends all processes.
+
+    A check that takes longer than `timeout_s` gets the verdict `OUT_OF_TIME`.
+    """
     cache.mkdir(parents=True, exist_ok=True)
     waiting = []
     for key in requests:
@@ -79,9 +86,10 @@ def verdicts(
                     yield key, _ungraded(SandboxFailed(str(error)))
             time.sleep(POLL_S)
             for key, worker in list(running.items()):
-                if (verdict := worker.poll()) is not None:
+                if (verdict := worker.poll(timeout_s)) is not None:
                     with uninterrupted():
                         running.pop(key).stop()
+                    verdict = worker.with_parts(verdict)
                     if "unfinished" not in verdict:
                         save_text("a verdict", cache / f"{key}.json", [json.dumps(verdict)])
                     yield key, verdict
@@ -131,13 +139,13 @@ class _Worker:
     def _exchange(self, request: Request) -> None:
         self._output = self._process.communicate(json.dumps(request).encode())
 
-    def poll(self) -> Verdict | None:
+    def poll(self, timeout_s: float) -> Verdict | None:
         """The verdict, or None if the check is still running."""
         if not self._reader.is_alive():
             output, errors = self._output
             # No student code runs in this process, so a crash is always the grader's failure.
             failure = SandboxFailed.after_exit(self._process.returncode, errors)
-            return _parse(output) or _ungraded(failure)
+            return _parse(output.rpartition(b"\n")[2]) or _ungraded(failure)
         with suppress(psutil.Error):
             self._family.update(self._watched.children(recursive=True))
             times = self._watched.cpu_times()
@@ -151,7 +159,15 @@ class _Worker:
             reason = f"no result after {TIMEOUT_S * self._time_factor // 60} minutes"
             has_sandbox = len(self._family) > 1
             return _unfinished(reason) if has_sandbox else _ungraded(SandboxFailed(reason))
-        return None
+        return OUT_OF_TIME if time.monotonic() - self._started_s > timeout_s else None
+
+    def with_parts(self, verdict: Verdict) -> Verdict:
+        """If the check was stopped early, add the "parts" of the result that it had finished."""
+        *lines, last = self._output[0].split(b"\n")
+        if not lines:
+            return verdict
+        parts = json.dumps(verdict | {"parts": [json.loads(line) for line in lines]})
+        return _parse(last) or _parse(parts.encode()) or verdict
 
     def stop(self) -> None:
         """Kill the process and its children."""

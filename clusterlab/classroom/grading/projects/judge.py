@@ -1,6 +1,6 @@
 """Runs tests of the term project on a student's code, which stays in a sandbox."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import asdict
 from random import Random
@@ -59,11 +59,14 @@ class _SandboxedProject:
         return self._spot_check.repeat(other)
 
 
-def run_stage(request: Mapping[str, Any]) -> list[dict[str, Any]]:
+def run_stage(
+    request: Mapping[str, Any], report: Callable[[Any], None] = lambda _: None
+) -> list[dict[str, Any]]:
     """Run some tests of one stage, and return a `ProjectResult` for each, as JSON data.
 
     Args:
         request: The number of the "stage", the project's "files", and the "seeds" of each test.
+        report: Called with each result, so that it isn't lost if the stage is stopped.
     """
     project = {
         "files": request["files"],
@@ -75,13 +78,14 @@ def run_stage(request: Mapping[str, Any]) -> list[dict[str, Any]]:
         for test, seeds in request["seeds"].items():
             subject = _SandboxedProject(first, second, Random(repr(request["seeds"]) + test))
             results.append(asdict(run_job(Job("", test, seeds), subject)))
+            report(results[-1])
     return results
 
 
-def judge(request: Mapping[str, Any]) -> dict[str, Any]:
+def judge(request: Mapping[str, Any], report: Callable[[Any], None]) -> dict[str, Any]:
     """Return the verdict on one stage. This limits the process, so only a worker calls it."""
     # With this limit, running out of memory fails one test instead of the whole stage.
     limits.set_limits(limits.MEMORY_MIB, 2 * CPU_S)
-    results = run_stage(request)
+    results = run_stage(request, report)
     passed = all(result["points"] for result in results)
     return {"passed": passed, "sentence": "", "covered": [], "results": results}

@@ -76,7 +76,7 @@ class ProjectTask(Task):
         files = _project_files(work)
         if not files or _size(files) > SOURCE_MAX:
             return []
-        common = {"judge": JUDGE, "time_factor": TIME_FACTOR, "files": files}
+        common = {"judge": JUDGE, "time_factor": TIME_FACTOR, "reports_parts": True, "files": files}
         return [
             Candidate(
                 {**common, "stage": stage.number, "seeds": {t.id: self.seeds(t) for t in tests}}
@@ -102,15 +102,17 @@ class ProjectTask(Task):
         summaries = []
         earned = most = 0.0
         for (stage, tests), verdict in zip(self._stages(), verdicts, strict=True):
-            results = [ProjectResult(**row) for row in verdict.get("results", ())]
+            rows = verdict.get("results") or verdict.get("parts", ())
+            results = [ProjectResult(**row) for row in rows]
             passed = {result.test for result in results if result.points}
             got = sum(self._points(test) for test in tests if test.id in passed)
             possible = sum(map(self._points, tests))
             earned, most = earned + got, most + possible
-            note = borrowed_note(results) if results else verdict["sentence"]
+            note = borrowed_note(results) if "results" in verdict else verdict["sentence"]
             summary = f"Stage {stage.number}: {got:g} of {possible:g}"
             summaries.append(f"{summary} ({note.rstrip('.')})." if note else f"{summary}.")
             lines += map(_line, results, map(self._points, tests))
+            lines += [f"{t.id} not finished, 0 of {self._points(t):g}" for t in tests[len(rows) :]]
         combined = {
             "passed": earned == most,
             "share": earned / most,

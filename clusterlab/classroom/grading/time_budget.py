@@ -1,0 +1,57 @@
+"""Grades one submission within a time limit, so that no slow answer can starve the others.
+
+Each check gets an equal share of the time that is left. Once all checks have had their turn, those
+that were stopped are repeated, if the others left enough time to give them a larger share.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from pathlib import Path
+from time import monotonic
+
+from clusterlab.classroom.grading.grades import Entry, entries_of, grade_of, unchecked
+from clusterlab.classroom.grading.reports import Grade, Work
+from clusterlab.classroom.grading.tasks import Task
+from clusterlab.classroom.grading.workers import OUT_OF_TIME, Verdict, verdicts
+from clusterlab.exercises.examiner import failed
+
+_NOT_CHECKED = failed("The grader stopped before it had checked this.") | {"unfinished": True}
+
+
+def grade_until(
+    deadline_s: float, work: Work, tasks: Sequence[Task], cache: Path
+) -> Iterator[Grade]:
+    """Yield the grade so far, before the first check and after each one.
+
+    `deadline_s` is a value of `time.monotonic()`.
+    """
+    entries = entries_of(work, tasks)
+    known = {key: failed(one.error) for answers in entries for one, key in answers if one.error}
+    allowed_s: dict[str, float] = {}
+
+    def current() -> Grade:
+        pending = {entry.key: _NOT_CHECKED for entry in unchecked(tasks, entries, known)}
+        return grade_of(work, tasks, entries, known | pending)
+
+    def take_turns(batch: list[Entry]) -> Iterator[Grade]:
+        for done, (candidate, key) in enumerate(batch):
+            share_s = (deadline_s - monotonic()) / (len(batch) - done)
+            if share_s <= allowed_s.get(key, 0):
+                known.setdefault(key, OUT_OF_TIME)
+                continue
+            allowed_s[key] = share_s
+            with closing(verdicts({key: candidate.request}, cache, 1, share_s)) as results:
+                _, verdict = next(results)
+            known[key] = max(verdict, known.get(key, verdict), key=_progress)
+            yield current()
+
+    yield current()
+    while batch := unchecked(tasks, entries, known):
+        yield from take_turns(batch)
+    others = {key: verdict for key, verdict in known.items() if "out_of_time" not in verdict}
+    yield from take_turns(unchecked(tasks, entries, others))
+    yield current()
+
+
+def _progress(verdict: Verdict) -> tuple[bool, int]:
+    return "unfinished" not in verdict, len(verdict.get("parts", ()))
