@@ -275,7 +275,11 @@ class BaseCluster(ABC):
         return events[-1]
 
     def recover(self) -> None:
-        """Heal the network, resume every paused server and restart every crashed one."""
+        """Heal the network, resume every paused server and restart every crashed one.
+
+        This also cancels any `kill(node, effects=...)` that hasn't taken effect yet.
+        """
+        self._cancel_pending_kills()
         self.heal()
         for node in self.servers:
             if self.health(node) == "paused":
@@ -283,6 +287,9 @@ class BaseCluster(ABC):
             if self.health(node) == "dead":
                 self.restart(node)
         self._recovered_at = len(self.trace.events)
+
+    def _cancel_pending_kills(self) -> None:  # noqa: B027 - most engines refuse such kills
+        """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""
 
     def kill(self, node: NodeId, effects: int | None = None) -> bool:
         """Crash a node. It loses its volatile state and timers, but keeps its disk.

@@ -1,9 +1,9 @@
 """The faults that can be injected into a cluster.
 
 A fault is an immutable value, and a schedule is a list of `(at_ms, fault)` pairs. The simulator,
-the live cluster, the model checker and the views all use these classes. A fault is the same value
-whether it comes from a button, an experiment or the fuzzer, so any fault can be recorded in a trace
-or removed by the shrinker.
+the live cluster and the views all use these classes. A fault is the same value whether it comes
+from a button, an experiment or the fuzzer, so any fault can be recorded in a trace or removed by
+the shrinker. The model checker has its own transitions instead.
 
 Times are in ms of cluster time, and probabilities range from 0 to 1.
 """
@@ -224,6 +224,11 @@ class DuplicateMessage(MessageFault):
     """Duplicate a message. The copy arrives at the original's scheduled time."""
 
 
+_NETWORK_FAULTS = (
+    Partition, Isolate, Heal, Link, HoldMessage, ReleaseMessage, DropMessage, DuplicateMessage,
+)  # fmt: skip
+"""The faults that `Switch` and the engines implement for links and messages."""
+
 Schedule: TypeAlias = list[tuple[float, Fault]]
 
 
@@ -246,6 +251,12 @@ def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeI
     """
     servers, clients = list(servers), list(clients)
     everyone = servers + clients
+    is_for_network = isinstance(fault, LinkFault | MessageFault) or fault.about is None
+    if is_for_network and not isinstance(fault, _NETWORK_FAULTS):
+        raise BadFault(
+            f"No engine implements {type(fault).__name__}, so it would have no effect. Combine the "
+            "built-in faults instead, such as `Link`, or add it as docs/develop.md describes."
+        )
     if fault.about is not None:
         check_name(fault.about, everyone)
     if isinstance(fault, Partition):

@@ -13,8 +13,8 @@ failed is a classic mistake in database testing.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, Literal, TypeAlias, TypeVar
@@ -23,6 +23,9 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent
 
 Outcome: TypeAlias = Literal["ok", "fail", "info"]
+
+RETURNING = "returning operation"
+"""In the model checker, the note that precedes a `return` note and names its operation."""
 
 
 class Invoke(Message):
@@ -59,11 +62,14 @@ def told_by(m: Invoked | Returned) -> dict[str, Any]:
 class Call:
     """An operation that a user has submitted to a node, along with the result when available."""
 
-    __slots__ = ("answer", "begun", "operation")
+    __slots__ = ("answer", "begun", "has_caller", "is_current", "operation")
 
     def __init__(self, operation: Message) -> None:
         self.operation = operation
         self.begun = False
+        self.is_current = False
+        """Whether a result that names no operation can belong to this call."""
+        self.has_caller = True
         self.answer: Returned | None = None
 
 
@@ -73,10 +79,9 @@ C = TypeVar("C", bound=Call)
 def answered(calls: list[C], said: Invoked | Returned) -> C | None:
     """Update the list of open calls when a node reports that an operation started or finished.
 
-    If a result names an operation, it belongs to that operation. Otherwise, it belongs to the most
-    recently started operation. A call stays open even after its caller has timed out, because the
-    client is still working on the operation. If the call were closed, its late result would be
-    mistaken for the result of the next equal operation.
+    Results are paired with calls as in `History.of`. A call stays open even after its caller has
+    timed out, because the client is still working on the operation. If the call were closed, its
+    late result would be mistaken for the result of the next equal operation.
 
     Args:
         calls: The node's open calls. A finished call is removed from this list.
@@ -86,28 +91,34 @@ def answered(calls: list[C], said: Invoked | Returned) -> C | None:
         The finished call with its `answer` set, or None if no call finished.
     """
     if isinstance(said, Invoked):
-        matching = (
-            candidate
-            for candidate in calls
-            if not candidate.begun and candidate.operation == said.operation
-        )
-        starting = next(matching, None)
-        if starting is not None:
-            calls.remove(starting)
-            calls.append(starting)
-            starting.begun = True
+        _begin(calls, said.operation)
         return None
-    begun = [
-        candidate
-        for candidate in calls
-        if candidate.begun and said.operation in (None, candidate.operation)
-    ]
-    for candidate in begun:  # only the last of these can still get a result
-        calls.remove(candidate)
-    if not begun:
-        return None
-    begun[-1].answer = said
-    return begun[-1]
+    for call in reversed(calls):
+        is_match = call.is_current if said.operation is None else call.operation == said.operation
+        if call.begun and is_match:
+            calls.remove(call)
+            call.answer = said
+            return call if call.has_caller else None
+    return None
+
+
+def _begin(calls: list[C], operation: Message) -> None:
+    """Move the call that has started to the end of the list."""
+    starting = next((one for one in calls if not one.begun and one.operation == operation), None)
+    if not isinstance(operation, Administration):
+        for call in calls:
+            call.is_current = call.is_current and isinstance(call.operation, Administration)
+        calls[:] = [call for call in calls if call.has_caller or call.is_current]
+    if starting is not None:
+        calls.remove(starting)
+    elif any(call.begun and call.has_caller for call in calls):
+        # The node started this operation by itself, and its result must not reach another caller.
+        starting = type(calls[0])(operation)
+        starting.has_caller = False
+    else:
+        return
+    starting.begun = starting.is_current = True
+    calls.append(starting)
 
 
 class Administration(Message):
@@ -143,6 +154,38 @@ class Operation:
         )
 
 
+class _OpenCalls:
+    """The operations of one node that haven't returned, each with its position in the history."""
+
+    def __init__(self) -> None:
+        self._current: list[tuple[Message, int | None]] = []
+        self._by_operation: dict[Any, int | None] = {}
+
+    def begin(self, operation: Message, index: int | None) -> None:
+        """Add an operation. An administrative operation has no index."""
+        if index is not None:
+            self._current = [pair for pair in self._current if pair[1] is None]
+        self._current.append((operation, index))
+        self._by_operation[_key(operation)] = index
+
+    def finish(self, operation: Message | None) -> int | None:
+        """Remove the operation that a result belongs to, and return its index."""
+        for pair in reversed(self._current):
+            if operation is None or pair[0] == operation:
+                self._current.remove(pair)
+                self._by_operation.pop(_key(pair[0]), None)
+                return pair[1]
+        return self._by_operation.pop(_key(operation), None)
+
+
+def _key(operation: Message | None) -> Any:
+    try:
+        hash(operation)
+    except TypeError:  # real servers accept values that are unhashable
+        return repr(operation)
+    return operation
+
+
 class History:
     """The operations of a run in invocation order, along with the faults that were injected."""
 
@@ -154,29 +197,23 @@ class History:
     def of(cls, trace: Trace) -> History:
         """Build a history by pairing up a trace's `invoke` and `return` events.
 
-        If a `return` event doesn't name an operation, it belongs to the client's latest operation.
-        Administrative operations are omitted, because they aren't part of any object's
-        specification.
+        If a `return` event doesn't name an operation, it belongs to the node's latest operation.
+        Once that has returned, only the administrative operations before it can get such a result,
+        or the one ordinary operation that they interrupted. Administrative operations are omitted
+        from the history, because they aren't part of any object's specification.
         """
         operations: list[Operation] = []
-        pending: dict[NodeId | None, int] = {}
-        by_operation: dict[tuple[NodeId | None, Message], int] = {}
+        open_calls: defaultdict[NodeId | None, _OpenCalls] = defaultdict(_OpenCalls)
         for event in trace.events:
             if event.kind == "invoke" and event.node is not None:
                 call = event.data["operation"]
                 if isinstance(call, Administration):
+                    open_calls[event.node].begin(call, None)
                     continue
-                pending[event.node] = len(operations)
-                with suppress(TypeError):  # real servers accept lists, which are unhashable
-                    by_operation[event.node, call] = len(operations)
+                open_calls[event.node].begin(call, len(operations))
                 operations.append(Operation(event.node, call, event.at_ms, invoke_seq=event.seq))
             elif event.kind == "return":
-                named_operation = event.data.get("operation")
-                index = (
-                    pending.pop(event.node, None)
-                    if named_operation is None
-                    else by_operation.pop((event.node, named_operation), None)
-                )
+                index = open_calls[event.node].finish(event.data.get("operation"))
                 if index is None:
                     continue
                 begun = operations[index]

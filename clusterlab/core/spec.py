@@ -5,14 +5,16 @@ operations in log order. It is also the model for the consistency checker, which
 order of operations that explains the results that clients saw. Using one object for both keeps the
 implementation and the checker in sync.
 
-`apply` is a pure function: it returns a new state without modifying the old one.
+`apply` is a pure function: it returns a new state without modifying the old one. It raises an
+exception for an operation that is invalid in the given state. The client's operation then fails.
 """
 
 from collections.abc import Hashable
 from typing import Any, Protocol
 
+from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Message
-from clusterlab.core.values import equal
+from clusterlab.core.values import copy_value, equal
 
 
 class Put(Message):
@@ -223,3 +225,60 @@ class Lock(_Object):
 
 def _unknown(spec: _Object, operation: Message) -> TypeError:
     return TypeError(f"{spec!r} has no operation {operation!r}")
+
+
+# --- running a spec as a replicated state machine -------------------------------------------------
+# Whether an operation is valid can depend on earlier ones: a deposit needs an open account. A
+# leader can't decide that when a request arrives, because its state may be stale, and an earlier
+# attempt may already be in another server's log. So the operation goes through the log, and every
+# replica rejects it at the same position.
+
+
+class Rejection(Message):
+    """The result of an operation for which `apply` raised an exception. The state is unchanged."""
+
+    error: str
+    """The name of the exception's class."""
+    text: str
+
+    @property
+    def reason(self) -> str:
+        """The explanation for the client."""
+        return self.text if self.error == "TypeError" else f"{self.error}: {self.text}"
+
+
+def try_apply(spec: Spec, state: Any, operation: Message) -> tuple[Any, Any]:
+    """Return the new state and the result, or the old state and a `Rejection`.
+
+    >>> try_apply(Counter(), 3, Add(1)), try_apply(Counter(), 3, Dequeue())[1].reason
+    ((4, None), 'Counter() has no operation Dequeue()')
+    """
+    # A rejected operation has no effect, even if `apply` changes the state and then raises.
+    before = state if _is_built_in(spec) else copy_value(state)
+    try:
+        after, result = spec.apply(state, operation)
+    except (MemoryError, NodeError):  # these aren't caused by the operation
+        raise
+    except Exception as error:  # noqa: BLE001 - one operation must not crash every replica
+        return before, Rejection(type(error).__name__, str(error))
+    return after, result
+
+
+def invalid_in_every_state(spec: Spec, operation: Message) -> str | None:
+    """Return why an operation can never be applied, or None if it might be valid.
+
+    This is known only for the specs in this module, whose errors don't depend on the state.
+    """
+    if not _is_built_in(spec):
+        return None
+    _, result = try_apply(spec, spec.initial(), operation)
+    return result.reason if isinstance(result, Rejection) else None
+
+
+def is_read_only(spec: Spec, operation: Message) -> bool:
+    """Whether an operation may bypass the log. A spec without `is_read` has no such operations."""
+    return hasattr(spec, "is_read") and spec.is_read(operation)
+
+
+def _is_built_in(spec: Spec) -> bool:
+    return getattr(spec.apply, "__module__", None) == __name__

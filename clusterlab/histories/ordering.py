@@ -30,7 +30,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Spec
 from clusterlab.core.values import equal, freeze
-from clusterlab.histories.spans import Span, applied, bits
+from clusterlab.histories.spans import Span, applied, attempted, bits
 
 NO = -1
 """The result of a transition that is impossible, because the return value wouldn't match."""
@@ -182,7 +182,7 @@ class Ordering:
         # reaches.
         state = self._spec.initial()
         for span in order:
-            state = applied(self._spec, state, span.operation)[0]
+            state = attempted(self._spec, state, span.operation)[0]
         return Misfit(order, state, misfit, applied(self._spec, state, misfit)[1])
 
     def forget(self) -> None:
@@ -265,7 +265,7 @@ class Ordering:
         if known is not None:
             return known
         operation = self._spans[index].operation
-        after, result = applied(self._spec, self._states[state], operation)
+        after, result = attempted(self._spec, self._states[state], operation)
         number = NO
         if index >= self._count or equal(result, operation.value):
             number = self._numbers.setdefault(self._state_key(after), len(self._states))

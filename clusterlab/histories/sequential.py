@@ -25,7 +25,7 @@ from clusterlab.core.spec import Get, KeyValue, Read, Register, Spec
 from clusterlab.core.values import equal, freeze
 from clusterlab.histories.linearizability import STATES_MAX as LINEAR_STATES_MAX
 from clusterlab.histories.linearizability import check_linearizability, split, told_order
-from clusterlab.histories.spans import Span, applied, as_history
+from clusterlab.histories.spans import Span, applied, as_history, attempted
 from clusterlab.histories.verdict import Verdict, count_of
 from clusterlab.histories.versions import written
 
@@ -284,7 +284,7 @@ class ProgramOrdering:
     def _move(self, place: _Place, index: int) -> _Place | None:
         done, state, _, used, path = place
         operation = self._spans[index].operation
-        after, result = applied(self._spec, state, operation)
+        after, result = attempted(self._spec, state, operation)
         if index >= self._count:
             used |= 1 << index
         elif not equal(result, operation.value):
@@ -303,7 +303,7 @@ class ProgramOrdering:
                 operation = self._spans[index].operation
                 if not self._reads[index]:
                     continue
-                if equal(applied(self._spec, state, operation)[1], operation.value):
+                if equal(attempted(self._spec, state, operation)[1], operation.value):
                     done, path, moved = done | 1 << index, (path, index), True
         return done, state, key, used, path
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
-from clusterlab.core.spec import Spec
+from clusterlab.core.spec import Rejection, Spec
 
 
 def as_history(operations: Iterable[Operation]) -> History:
@@ -55,6 +55,20 @@ def applied(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
             f"{spec!r} can't apply {operation.client}'s {operation.call!r} ({error}). "
             "Use a spec that supports this history's operations."
         ) from error
+
+
+def attempted(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
+    """Like `applied`, but for an order that a search only tries out.
+
+    A user's spec may reject an operation in some states, such as a deposit before the account is
+    opened. The state is then unchanged, and the result matches no client's result.
+    """
+    try:
+        return applied(spec, state, operation)
+    except ScenarioError as error:
+        if getattr(spec.apply, "__module__", "").startswith("clusterlab."):
+            raise
+        return state, Rejection(type(error.__cause__).__name__, str(error.__cause__))
 
 
 class Span(NamedTuple):

@@ -16,6 +16,7 @@ don't need 64 processes. A fault injected into a client affects only that client
 """
 
 import time
+from functools import partial
 from typing import Any
 
 from clusterlab._runtime.waiting import Wait, waiting_for
@@ -227,6 +228,8 @@ class LiveCluster(LiveEngine):
             process = self._processes.of(node)
             if isinstance(fault, CorruptDisk):
                 return self._corrupt(process, fault)
+            if isinstance(fault, Kill) and fault.effects is not None:
+                self._pending_kills.add(node)
             if isinstance(fault, Skew):
                 self._skew(process, fault)
             elif not isinstance(fault, Restart | Pause | Resume) and fault != Kill(node):
@@ -236,6 +239,20 @@ class LiveCluster(LiveEngine):
             else:
                 self._apply_server_fault(process, fault)
             return True
+
+    def _cancel_pending_kills(self) -> None:
+        while self._pending_kills:
+            node = self._pending_kills.pop()
+            process = self._processes.of(node)
+            if process.paused:  # a stopped process can't reply
+                self.resume(node)
+            if self._health[node] == "dead" or self._processes.ask(process, "cancel_kill", node):
+                continue
+            # The node has just crashed, and it can be restarted only once that has been noticed.
+            self.run_until(partial(self._is_dead, node), what=f"{node}'s crash to be noticed")
+
+    def _is_dead(self, node: NodeId) -> bool:
+        return self._health[node] == "dead"
 
     def _apply_network_fault(self, fault: Fault) -> None:
         if isinstance(fault, Heal):

@@ -86,6 +86,7 @@ class LiveEngine(BaseCluster):
         self._control_lock = threading.RLock()
         self._locks: defaultdict[HostName, threading.RLock] = defaultdict(threading.RLock)
         self._failures: list[Exception] = []
+        self._pending_kills: set[NodeId] = set()  # nodes that were told to crash in their next step
         self._lost: set[str] = set()  # machines whose loss was reported
         self._wire = Wire(vocabulary(nodes))
         self._ticked = threading.Condition()

@@ -199,6 +199,12 @@ class Host(Loop):
             case _:
                 raise BadFault(f"Host._control_strike can't handle {fault}. Add a case for it.")
 
+    def _control_cancel_kill(self, node: NodeId) -> bool:
+        """Cancel a pending kill. Return False if the node has crashed already."""
+        host = self._nodes[node]
+        host.crash_after = None
+        return host.alive
+
     def _control_corrupt(self, fault: faults.Fault) -> bool:
         node, data, now = fault.about or "", fault.data(), self._clock.now_ms()
         self._perform()  # write earlier saves first

@@ -23,7 +23,7 @@ from typing import Any, Self, TypeAlias
 from clusterlab.core.aliases import aliases
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
-from clusterlab.core.spec import CompareAndSet, Get, Put
+from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply
 
 __all__ = [
@@ -72,10 +72,17 @@ class NotLeader(CallReply):
 
 
 class Refused(CallReply):
-    """Leader to client: rejects the operation and gives the reason. Retrying won't help."""
+    """Leader to client: rejects the operation and gives the reason. It had no effect."""
 
     serial: int
     reason: str
+
+
+def reply_with(serial: int, result: Any) -> Reply | Refused:
+    """Return the message that tells a client what the state machine returned."""
+    if isinstance(result, Rejection):
+        return Refused(serial, result.reason)
+    return Reply(serial, result)
 
 
 class AnswerOverdue(Timer):

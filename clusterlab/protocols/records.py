@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from clusterlab.core import draw
 from clusterlab.core.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
-from clusterlab.core.spec import KeyValue, Spec
+from clusterlab.core.spec import KeyValue, Rejection, Spec, invalid_in_every_state, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
 
 __all__ = ["Bystander", "Record", "Recorder", "in_records"]
@@ -90,14 +90,12 @@ class Recorder(Node):
             return False
         serial, result = self.sessions.get(src, (0, None))
         if m.serial == serial:
-            self.answer(src, serial, result)
+            self._answer_or_refuse(src, serial, result)
             return False
         if m.serial <= max(serial, self.waiting.get(src, 0)):
             return False
-        try:
-            self.spec.apply(self.spec.initial(), m.operation)
-        except TypeError as error:
-            self.send(src, Refused(m.serial, str(error)))
+        if (reason := invalid_in_every_state(self.spec, m.operation)) is not None:
+            self.send(src, Refused(m.serial, reason))
             return False
         self.waiting[src] = m.serial
         self.log += (Record(epoch, src, m.serial, m.operation),)
@@ -112,11 +110,17 @@ class Recorder(Node):
                 continue
             serial, result = self.sessions.get(record.client, (0, None))
             if record.serial > serial:
-                self.machine, result = self.spec.apply(self.machine, record.operation)
+                self.machine, result = try_apply(self.spec, self.machine, record.operation)
                 self.sessions[record.client] = (record.serial, result)
             if self.waiting.get(record.client) == record.serial:
                 del self.waiting[record.client]
-                self.answer(record.client, record.serial, result)
+                self._answer_or_refuse(record.client, record.serial, result)
+
+    def _answer_or_refuse(self, client: NodeId, serial: int, result: Any) -> None:
+        if isinstance(result, Rejection):
+            self.send(client, Refused(serial, result.reason))
+        else:
+            self.answer(client, serial, result)
 
     def answer(self, client: NodeId, serial: int, result: Any) -> None:
         """Send an operation's result to its client."""

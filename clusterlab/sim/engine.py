@@ -226,7 +226,11 @@ class Engine(BaseCluster):
         host.alive = host.paused = False
         host.timers.clear()
         host.lose_cache()
-        host.calls.clear()
+        if host.calls:  # keep the calls that haven't arrived yet, since the node may restart first
+            lines = (entry[3] for entry in self._heap if entry[2] is host)
+            coming = sum(line is not None and line.src == WORLD for line in lines)
+            unstarted = [call for call in host.calls if not call.begun]
+            host.calls[:] = unstarted[-coming:] if coming else []
         for _, _, _, line, msg, cause, _ in host.held:
             # Messages queued at a paused node are lost if the node crashes.
             if line is not None and line.src != WORLD:

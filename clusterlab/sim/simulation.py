@@ -247,6 +247,11 @@ class Simulation(Hand):
                     self._release(held)
             return True
 
+    def _cancel_pending_kills(self) -> None:
+        with self._lock:
+            for host in self._hosts.values():
+                host.crash_after = None
+
     def _strike(self, host: Host, fault: faults.Fault, seq: int) -> None:
         match fault:
             case faults.Kill():

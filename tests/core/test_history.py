@@ -1,7 +1,37 @@
 """Building a history of operations and results from a trace."""
 
-from clusterlab import Get, Put, Trace
-from clusterlab.core.history import History, Operation
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from clusterlab import (
+    WORLD,
+    Client,
+    Get,
+    KeyValue,
+    Message,
+    Node,
+    Put,
+    Raft,
+    Timer,
+    Trace,
+    explore,
+    volatile,
+)
+from clusterlab.check.invariants.clients import linearizable
+from clusterlab.core.history import (
+    Apply,
+    Call,
+    History,
+    Invoke,
+    Invoked,
+    Operation,
+    Returned,
+    answered,
+    told_by,
+)
+from clusterlab.core.spec import Dequeue, Enqueue, Queue
+from clusterlab.sim import Simulation
+from tests.effort import drawn
 
 
 def trace_of(*lines: tuple[float, str, str, object]) -> Trace:
@@ -50,3 +80,102 @@ def test_a_call_without_a_return_is_unknown_and_not_failed() -> None:
     )
     assert [(op.outcome, op.returned_ms) for op in history] == [("info", None), ("ok", 10)]
     assert str(history.operations[0]) == "c1 Put(key='x', value=1) got no answer (since 1.0 ms)"
+
+
+def test_the_result_of_an_administrative_operation_does_not_finish_an_earlier_write() -> None:
+    history = History.of(
+        trace_of(
+            (1, "c1", "invoke", Put("x", 1)),  # c1 then crashes and restarts
+            (2, "c1", "invoke", Apply("web", 1)),
+            (3, "c1", "return", "fail"),
+        )
+    )
+    assert [(op.outcome, op.returned_ms) for op in history] == [("info", None)]
+
+
+class PutFinished(Timer):
+    operation: Message
+
+
+class Reporter(Node):
+    """Finishes a write after 10 ms, and any other operation at once."""
+
+    def on_invoke(self, src: str, m: Invoke) -> None:
+        self.send(WORLD, Invoked(m.operation))
+        if isinstance(m.operation, Put):
+            self.set_timer(PutFinished(m.operation), 10)
+        else:
+            self.send(WORLD, Returned("ok", "at once"))
+
+    def on_put_finished(self, t: PutFinished) -> None:
+        self.send(WORLD, Returned("ok", "later", t.operation))
+
+
+def test_a_caller_gets_its_result_although_another_operation_finishes_first() -> None:
+    sim = Simulation([Reporter("n1")])
+    call = sim._submit("n1", Put("x", 1))
+    assert sim.invoke("n1", Get("x")) == "at once"
+    sim.run(20)
+    assert call.answer is not None
+    assert call.answer.value == "later"
+
+
+def test_a_call_that_outlives_a_restart_does_not_answer_the_next_equal_call() -> None:
+    sim = Simulation(Raft.group(1, spec=Queue()), client=Client.for_servers)
+    for value in "ab":
+        sim.invoke("c1", Enqueue(value))
+    sim.submit("c1", Dequeue())
+    sim.kill("c1")
+    sim.restart("c1")
+    assert sim.invoke("c1", Dequeue()) == "b"
+
+
+@settings(max_examples=drawn(100))
+@given(
+    st.lists(
+        st.tuples(st.sampled_from(["call", "own", "admin", "named", "unnamed"]), st.integers(0, 9))
+    )
+)
+def test_callers_and_histories_pair_results_alike(steps: list[tuple[str, int]]) -> None:
+    trace, open_calls, calls, begun = Trace(), list[Call](), list[Call](), list[Message]()
+    for number, (kind, which) in enumerate(steps):
+        said: Invoked | Returned
+        if kind in ("named", "unnamed"):
+            name = begun[which % len(begun)] if begun and kind == "named" else None
+            said = Returned("ok", number, name)
+        else:
+            said = Invoked(Apply("web", number) if kind == "admin" else Put("x", number))
+            begun.append(said.operation)
+            if kind != "own":
+                calls.append(Call(said.operation))
+                open_calls.append(calls[-1])
+        answered(open_calls, said)
+        trace.append(
+            number, "n1", "invoke" if isinstance(said, Invoked) else "return", told_by(said)
+        )
+    results = {op.call: op.value for op in History.of(trace)}
+    for call in calls:
+        if isinstance(call.operation, Put):
+            assert (call.answer and call.answer.value) == results[call.operation]
+
+
+class Register(Node):
+    """A correct register, whose writes return only after a later operation has begun."""
+
+    value: int | None = volatile(None)
+    writing: Message | None = volatile(None)
+
+    def on_invoke(self, src: str, m: Invoke) -> None:
+        self.send(WORLD, Invoked(m.operation))
+        if isinstance(m.operation, Put):
+            self.value, self.writing = m.operation.value, m.operation
+            return
+        if self.writing is not None:
+            self.send(WORLD, Returned("ok", None, self.writing))
+        self.send(WORLD, Returned("ok", self.value, m.operation))
+
+
+def test_the_model_checker_pairs_a_result_with_the_operation_that_it_names() -> None:
+    operations = [("n1", Put("x", 1)), ("n1", Get("x"))]
+    report = explore([Register("n1")], properties=linearizable(KeyValue()), invoke=operations)
+    assert report.verdict == "holds", report

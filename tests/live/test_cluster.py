@@ -141,6 +141,19 @@ def test_a_flipped_bit_is_seen_and_a_lost_disk_is_lost(cluster: LiveCluster) -> 
     assert cluster.state("n2")["log"] == ()
 
 
+def test_recover_cancels_a_pending_kill() -> None:
+    idle = Counter("n1", members=("n1",), wait_for=0, beat_ms=(10**8, 10**8))
+    with LiveCluster([idle], progress=quiet) as cluster:
+        assert cluster.kill("n1", effects=0)
+        cluster.recover()
+        assert cluster.invoke("n1", Add(7)) == 7
+        assert not cluster.trace.of("kill")
+        assert cluster.kill("n1", effects=0)
+        cluster.submit("n1", Add(0))  # the node may or may not crash before the next line
+        cluster.recover()
+        assert cluster.invoke("n1", Add(1)) == 8
+
+
 def test_pause_stops_the_process_and_resume_lets_its_mail_in(cluster: LiveCluster) -> None:
     assert cluster.pause("n3")
     assert psutil.Process(cluster.pid("n3")).status() == psutil.STATUS_STOPPED

@@ -4,8 +4,9 @@ from dataclasses import dataclass
 
 import pytest
 
+from clusterlab import Client, Raft
 from clusterlab.core.errors import BadFault
-from clusterlab.core.faults import Damaged, Fault
+from clusterlab.core.faults import Damaged, Fault, LinkFault, MessageFault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.replay.follow import lives_of
@@ -287,6 +288,28 @@ def test_a_fault_without_effect_returns_false_and_is_not_recorded() -> None:
     assert sim.pause("b")
     assert not sim.pause("b")
     assert [event.kind for event in sim.trace] == ["start", "start", "kill", "pause"]
+
+
+@pytest.mark.parametrize("is_paused", [False, True])
+def test_recover_cancels_pending_kills(is_paused: bool) -> None:
+    sim = Simulation(Raft.group(3), client=Client.for_servers)
+    sim.put("x", 1)
+    for name in ("n1", "n2", "n3", "c1"):
+        assert sim.kill(name, effects=1)
+    if is_paused:
+        sim.pause("n1")
+    sim.recover()
+    assert sim.get("x") == 1
+    assert not sim.trace.of("kill")
+
+
+@pytest.mark.parametrize("base", [LinkFault, MessageFault, Fault])
+def test_a_network_fault_that_nothing_implements_is_refused(base: type[Fault]) -> None:
+    sim = journal()
+    throttle = dataclass(frozen=True)(type("Throttle", (base,), {}, is_base=True))
+    with pytest.raises(BadFault, match="No engine implements Throttle"):
+        sim.apply(throttle(0) if base is MessageFault else throttle())
+    assert sim.trace[-1].kind != "throttle"
 
 
 def test_a_fault_that_the_simulator_does_not_know_is_refused() -> None:

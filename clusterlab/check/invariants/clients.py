@@ -22,7 +22,7 @@ from clusterlab.check.properties import (
     sometimes,
 )
 from clusterlab.check.world import World
-from clusterlab.core.history import History, Operation
+from clusterlab.core.history import RETURNING, History, Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
@@ -35,7 +35,9 @@ LINEARIZABLE = "linearizable"
 
 
 def _remember(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
-    return (*ghost, (node, name, data)) if name in ("invoke", "return") else ghost
+    if name == "return" and ghost and ghost[-1][1] == RETURNING:
+        return (*ghost[:-1], (node, name, (*data, ghost[-1][2])))
+    return (*ghost, (node, name, data)) if name in ("invoke", "return", RETURNING) else ghost
 
 
 HISTORY = Ghost((), _remember)

@@ -24,6 +24,7 @@ from clusterlab.check.properties import Answer, Property, always, always_step, s
 from clusterlab.check.world import NodeView, World
 from clusterlab.core.message import unpack
 from clusterlab.core.quorum import Majority, Quorums
+from clusterlab.core.spec import try_apply
 
 LEADER = "leader"
 SLOTS = ("promised", "log", "snapshot")
@@ -210,7 +211,7 @@ def EXECUTED_IN_ORDER(world: World) -> Answer:
                 proposal.value if proposal is not None and number <= replica.executed else None
             )
             if command is not None and command.serial > sessions.get(command.client, (0, None))[0]:
-                machine, result = replica.spec.apply(machine, command.operation)
+                machine, result = try_apply(replica.spec, machine, command.operation)
                 sessions[command.client] = (command.serial, result)
         if (machine, sessions) != (replica.machine, replica.sessions):
             return (

@@ -92,6 +92,8 @@ def _listen(ghost: Told, node: NodeId, name: str, data: Any) -> Told:
         return ghost._replace(newest=max(data, ghost.newest or 0))
     if name == "invoke" and not isinstance(data, Administration):
         return ghost._replace(waiting=ghost.waiting | {(node, data)})
+    if name == "invoke":  # the next result belongs to this request, and not to an earlier write
+        return ghost._replace(waiting=frozenset(pair for pair in ghost.waiting if pair[0] != node))
     if name == "return":
         over = frozenset(pair for pair in ghost.waiting if pair[0] == node)
         done = over if data[0] == "ok" else frozenset()

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from clusterlab.check.invariants.raft_logs import LOG, commit_index, entries, offset, servers
 from clusterlab.check.properties import Answer, Property, always, sometimes
 from clusterlab.check.world import NodeView, World
+from clusterlab.core.spec import Rejection, invalid_in_every_state, try_apply
 
 
 class Reached(NamedTuple):
@@ -61,7 +62,7 @@ def STATE_IS_FOLD(world: World) -> Answer:
             machine, sessions = _apply(spec, machine, sessions, log[index].command)
         if index < one.last:  # the earlier entries were compacted, so start from here
             index, machine, sessions = one.last, one.machine, one.sessions
-        if (machine, sessions) != (one.machine, one.sessions):
+        if machine != one.machine or not _are_alike(sessions, one.sessions):
             return (
                 f"applying the log up to index {index} gives {machine} with sessions {sessions}, "
                 f"but {one.whose} {one.machine} with sessions {one.sessions}"
@@ -69,14 +70,21 @@ def STATE_IS_FOLD(world: World) -> Answer:
     return True
 
 
+def _are_alike(expected: Any, found: Any) -> bool:
+    """Compare sessions. The spec also rejects entries that bypass it, such as configurations."""
+    if not isinstance(expected, dict) or not isinstance(found, dict):
+        return bool(expected == found)
+    rejected = {client for client, (_, result) in expected.items() if isinstance(result, Rejection)}
+    return all(expected.get(one) == found.get(one) for one in {*expected, *found} - rejected)
+
+
 def _apply(spec: Any, machine: Any, sessions: dict[Any, Any], command: Any) -> tuple[Any, Any]:
     """Apply a command, unless it is a duplicate or the spec doesn't recognize it."""
     if command is None or command.serial <= sessions.get(command.client, (0, None))[0]:
         return machine, sessions
-    try:
-        machine, result = spec.apply(machine, command.operation)
-    except TypeError:
+    if invalid_in_every_state(spec, command.operation):
         return machine, sessions
+    machine, result = try_apply(spec, machine, command.operation)
     return machine, {**sessions, command.client: (command.serial, result)}
 
 

@@ -14,7 +14,7 @@ from clusterlab.check.replica_notes import has_replica_state, notes_between, rep
 from clusterlab.check.search.moves import Move
 from clusterlab.check.world import Envelope, NodeView, NoteTaker
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
-from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.history import RETURNING, Invoke, Invoked, Returned
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -323,6 +323,8 @@ class StepTable:
                 if isinstance(msg, Invoked):
                     notes.append((name, "invoke", msg.operation))
                 elif isinstance(msg, Returned):
+                    if msg.operation is not None:
+                        notes.append((name, RETURNING, msg.operation))
                     notes.append((name, "return", (msg.outcome, msg.value)))
             elif isinstance(effect, Send):
                 if effect.dst not in self.index:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.node import Message, NodeId, volatile
+from clusterlab.core.spec import Rejection
 from clusterlab.protocols.byzantine.messages import Reply
 from clusterlab.protocols.client import AnswerOverdue, BaseClient
 
@@ -37,7 +38,10 @@ class PBFTClient(BaseClient):
         if self.is_confirmed(self.replies[src], dict(self.replies)):
             # The view may be a lie, but a wrong guess about the primary only costs a timeout.
             primary = self.servers[m.view % len(self.servers)]
-            self.complete(primary, m.serial, self.replies[src])
+            if isinstance(result := self.replies[src], Rejection):
+                self.reject(m.serial, result.reason)
+            else:
+                self.complete(primary, m.serial, result)
 
     def is_confirmed(self, result: Any, replies: dict[NodeId, Any]) -> bool:
         """Whether at least one honest replica must have reported `result`."""

@@ -19,7 +19,7 @@ from typing import Any, Self
 from clusterlab.core import draw
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
-from clusterlab.core.spec import KeyValue, Spec
+from clusterlab.core.spec import KeyValue, Rejection, Spec, try_apply
 from clusterlab.protocols.byzantine import display
 from clusterlab.protocols.byzantine.messages import (
     Certificate,
@@ -275,10 +275,9 @@ class PBFT(Node):
         """Apply the next request and reply to its client. A duplicate changes nothing."""
         self.executed += (request,)
         if request is not None and self.is_new(request):
-            try:
-                self.machine, result = self.spec.apply(self.machine, request.message.operation)
-            except TypeError as error:  # an invalid operation must not crash every replica
-                result = str(error)
+            self.machine, result = try_apply(self.spec, self.machine, request.message.operation)
+            if isinstance(result, Rejection) and result.error == "TypeError":
+                result = result.reason  # the result of an unknown operation is the error's text
             self.results[request.signer] = (request.message.serial, result)
             self.send(request.signer, Reply(request.message.serial, result, self.view))
             self.stop_waiting()

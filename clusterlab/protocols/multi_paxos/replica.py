@@ -10,8 +10,8 @@ from typing import Any
 
 from clusterlab.core.message import pack, unpack
 from clusterlab.core.node import Node, NodeId, durable, volatile
-from clusterlab.core.spec import KeyValue, Spec
-from clusterlab.protocols.client import Reply
+from clusterlab.core.spec import KeyValue, Spec, try_apply
+from clusterlab.protocols.client import reply_with
 from clusterlab.protocols.multi_paxos.messages import (
     CHOSEN,
     CatchUp,
@@ -114,12 +114,12 @@ class Replica(Node):
         # and Altinbuken, §2). The client's latest serial number identifies the duplicate.
         client, number, operation = command
         if number > self.sessions.get(client, (0, None))[0]:
-            self.machine, result = self.spec.apply(self.machine, operation)
+            self.machine, result = try_apply(self.spec, self.machine, operation)
             self.sessions[client] = (number, result)
         serial, result = self.sessions[client]
         if self.waiting.get(client) == number == serial:
             del self.waiting[client]
-            self.send(client, Reply(serial, result))
+            self.send(client, reply_with(serial, result))
 
     def take_snapshot(self) -> None:
         """Compact the log by replacing the executed slots with a snapshot."""

@@ -3,7 +3,8 @@
 from typing import Any, Self
 
 from clusterlab.core.node import NodeId
-from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
+from clusterlab.core.spec import invalid_in_every_state, is_read_only, try_apply
+from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
 from clusterlab.protocols.multi_paxos.leader import Leadership
 from clusterlab.protocols.multi_paxos.messages import CHOSEN, LEADER, Command, ProposeDue
 from clusterlab.protocols.paxos import Proposal
@@ -50,26 +51,23 @@ class MultiPaxos(Leadership):
             return
         serial, result = self.sessions.get(src, (0, None))
         if m.serial == serial:
-            self.send(src, Reply(serial, result))
+            self.send(src, reply_with(serial, result))
         elif m.serial > max(serial, self.waiting.get(src, 0)):
             reason = self.refusal(m)
             if reason is not None:
                 self.send(src, Refused(m.serial, reason))
-            elif self.spec.is_read(m.operation) and self.may_read():
-                self.send(src, Reply(m.serial, self.spec.apply(self.machine, m.operation)[1]))
+            elif is_read_only(self.spec, m.operation) and self.may_read():
+                _, result = try_apply(self.spec, self.machine, m.operation)
+                self.send(src, reply_with(m.serial, result))
             else:
                 self.receive(Command(src, m.serial, m.operation))
 
     def refusal(self, m: Request) -> str | None:
-        """Return why the state machine rejects this operation, or None if it is valid.
+        """Return why this operation stays out of the log, or None if it is accepted.
 
-        An invalid operation must stay out of the log, where it would stop every replica.
+        An operation that is invalid only in some states is refused when it is executed.
         """
-        try:
-            self.spec.apply(self.spec.initial(), m.operation)
-        except TypeError as error:
-            return str(error)
-        return None
+        return invalid_in_every_state(self.spec, m.operation)
 
     def may_read(self) -> bool:
         """Return whether the local state is guaranteed to include every acknowledged write."""

@@ -14,7 +14,8 @@ Differences from the dissertation:
 from __future__ import annotations
 
 from clusterlab.core.node import Message, NodeId, Timer, volatile
-from clusterlab.protocols.client import Refused, Reply, Request
+from clusterlab.core.spec import is_read_only, try_apply
+from clusterlab.protocols.client import Refused, Request, reply_with
 from clusterlab.protocols.raft.check_quorum import CheckQuorum
 from clusterlab.protocols.raft.messages import LEADER, HeartbeatDue
 from clusterlab.protocols.raft.server import Raft
@@ -46,7 +47,7 @@ class ReadIndex(Raft):
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Serve reads without the log, and pass writes on to the log."""
-        if self.role != LEADER or not self.spec.is_read(m.operation):
+        if self.role != LEADER or not is_read_only(self.spec, m.operation):
             super().on_request(src, m)
             return
         reason = self.refusal(m.operation)
@@ -118,8 +119,8 @@ class ReadIndex(Raft):
         """Serve reads from the state machine, which has applied every committed entry."""
         assert self.last_applied == self.commit_index
         for client, m in reads.items():
-            _, result = self.spec.apply(self.machine, m.operation)
-            self.send(client, Reply(m.serial, result))
+            _, result = try_apply(self.spec, self.machine, m.operation)
+            self.send(client, reply_with(m.serial, result))
 
     def commit(self, index: int) -> None:
         """Commit entries, and start any reads that were waiting for this term's first commit."""

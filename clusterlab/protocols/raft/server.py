@@ -22,8 +22,8 @@ from typing import Any, Self
 from clusterlab.core import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import KeyValue, Spec
-from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
+from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply
+from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
 from clusterlab.protocols.raft import batching, display, flow_control, lost_entries
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,
@@ -449,7 +449,7 @@ class Raft(Node):
     def apply(self, command: Command) -> None:
         """Apply a committed command to the state machine, unless it is a duplicate."""
         if self.is_new(command):
-            self.machine, result = self.spec.apply(self.machine, command.operation)
+            self.machine, result = try_apply(self.spec, self.machine, command.operation)
             self.sessions[command.client] = (command.serial, result)
         self.answer(command)
 
@@ -465,7 +465,7 @@ class Raft(Node):
         serial, result = self.sessions[command.client]
         if self.waiting.get(command.client) == command.serial == serial:
             del self.waiting[command.client]
-            self.send(command.client, Reply(serial, result))
+            self.send(command.client, reply_with(serial, result))
 
     # --- 7. Client requests (§8) ------------------------------------------------------------------
 
@@ -480,7 +480,7 @@ class Raft(Node):
         if m.serial == latest_serial:
             # §8: "If it receives a command whose serial number has already been executed, it
             # responds immediately without re-executing the request."
-            self.send(src, Reply(latest_serial, result))
+            self.send(src, reply_with(latest_serial, result))
             return
         if m.serial <= max(latest_serial, self.waiting.get(src, 0)):
             return  # an old request, or a retry of the request in progress
@@ -493,13 +493,9 @@ class Raft(Node):
         batching.after_request(self)  # calls `append_received`, now or when the batch is ready
 
     def refusal(self, operation: Message) -> str | None:
-        """The reason why the state machine can't apply `operation`. None means that it can."""
-        # Once committed, an invalid operation would crash every server that applies it.
-        try:
-            self.spec.apply(self.spec.initial(), operation)
-        except TypeError as error:
-            return str(error)
-        return None
+        """The reason why `operation` stays out of the log, or None if it is accepted."""
+        # An operation that is invalid only in some states is refused when it is applied.
+        return invalid_in_every_state(self.spec, operation)
 
     # --- Helpers: the log -------------------------------------------------------------------------
 

@@ -18,6 +18,7 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.node import Message, NodeId, volatile
+from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Client, NotLeader, Reply, Request
 from clusterlab.protocols.copies import Replicate
 from clusterlab.protocols.records import PRIMARY
@@ -59,11 +60,11 @@ class ReadReplicas(Asynchronous):
         operation, position = m.operation, 0
         if isinstance(m.operation, After):
             operation, position = m.operation.operation, m.operation.position
-        if not self.spec.is_read(operation):
+        if not is_read_only(self.spec, operation):
             super().on_request(src, m)
         elif self.is_fresh(position) or self.role == PRIMARY:  # no server is further ahead
-            _, result = self.spec.apply(self.machine, operation)
-            self.answer(src, m.serial, result)
+            _, result = try_apply(self.spec, self.machine, operation)
+            self._answer_or_refuse(src, m.serial, result)
         else:
             self.send(src, NotLeader(m.serial, self.leader))
 

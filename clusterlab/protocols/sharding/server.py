@@ -13,8 +13,8 @@ from typing import Any, ClassVar, Self
 
 from clusterlab.core import draw
 from clusterlab.core.node import Message, Node, NodeId, durable
-from clusterlab.core.spec import KeyValue, Spec
-from clusterlab.protocols.client import Reply, Request
+from clusterlab.core.spec import KeyValue, Spec, try_apply
+from clusterlab.protocols.client import Request, reply_with
 from clusterlab.protocols.sharding.messages import (
     Answers,
     Freeze,
@@ -86,12 +86,12 @@ class SlotServer(Node):
         answers = {client: (serial, result) for client, serial, result in self.answers[slot]}
         serial, result = answers.get(src, (0, None))
         if m.serial > serial:
-            values, result = self.spec.apply(dict(self.values[slot]), m.operation)
+            values, result = try_apply(self.spec, dict(self.values[slot]), m.operation)
             self.values[slot] = tuple(sorted(values.items()))
             answers[src] = (m.serial, result)
             self.answers[slot] = tuple(sorted((name, *rest) for name, rest in answers.items()))
         if m.serial >= serial:
-            self.send(src, Reply(m.serial, result))
+            self.send(src, reply_with(m.serial, result))
 
     # --- Slot migration --------------------------------------------------------------------------
 

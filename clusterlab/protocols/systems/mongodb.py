@@ -23,8 +23,8 @@ from typing import Any
 
 from clusterlab.core.node import Message, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import Get
-from clusterlab.protocols.client import Reply, Request
+from clusterlab.core.spec import Get, try_apply
+from clusterlab.protocols.client import Reply, Request, reply_with
 from clusterlab.protocols.raft.check_quorum import CheckQuorum
 from clusterlab.protocols.raft.messages import LEADER, AppendEntries, AppendReply, Entry
 
@@ -111,7 +111,7 @@ class ReplicaSetMember(CheckQuorum):
         state = self.machine
         for entry in self.entries_after(self.last_applied):
             if entry.command is not None:
-                state, _ = self.spec.apply(state, entry.command.operation)
+                state, _ = try_apply(self.spec, state, entry.command.operation)
         return dict(state)
 
     def append(self, entries: tuple[Entry, ...]) -> None:
@@ -124,8 +124,8 @@ class ReplicaSetMember(CheckQuorum):
                 if command is None or isinstance(command.operation, Get):
                     continue
                 if self.waiting.pop(command.client, None) is not None:
-                    before, result = self.spec.apply(before, command.operation)
-                    self.send(command.client, Reply(command.serial, result))
+                    before, result = try_apply(self.spec, before, command.operation)
+                    self.send(command.client, reply_with(command.serial, result))
 
     def truncate(self, last: int) -> None:
         """Roll back the entries that the new primary doesn't have, and save them."""
