@@ -60,7 +60,7 @@ class Carriers:
         reads = {op.node: op for op in ops if op.f == "read" and op.is_ok}
         held = {node: {v for v in op.result or () if type(v) is int} for node, op in reads.items()}
         told: dict[int, set[str | None]] = defaultdict(set)
-        total, unknown, news, kept = (Counter[Field]() for _ in range(4))
+        total, unknown, unheld, news, kept = (Counter[Field]() for _ in range(5))
         budget = SAMPLE_BYTES
         for event in recording.between_servers(0, len(recording.events)):
             if (budget := budget - len(recording.line(event))) < 0:
@@ -68,6 +68,7 @@ class Carriers:
             informed = set()
             for field, value in set(numbers_in(recording.body(event))):
                 total[field] += 1
+                unheld[field] += value not in held.get(event.data["src"], (value,))
                 add = adds.get(value)
                 knowers = told[value] | {add.node} if add and add.events[0] < event.seq else ()
                 if event.data["src"] not in knowers:
@@ -80,6 +81,8 @@ class Carriers:
                 told[value].add(event.node)
         self._others = {f for f in total if unknown[f] > MAX_UNKNOWN_SHARE * total[f]}
         self._known = {f for f in kept if kept[f] >= max(MIN_DELIVERED, news[f] / 2)} - self._others
+        # A sender that never returns the values either is probably counting something else.
+        self._others |= {f for f in total if unheld[f] > MAX_UNKNOWN_SHARE * total[f]} - self._known
 
     def _field(self, event: TraceEvent, element: int) -> Field | None:
         """Return the field of a message that has an element, or may have it."""

@@ -1,7 +1,7 @@
 """`replay.html`: the verdict on a test, and a replay of the events that explain it."""
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from clusterlab.core.texts import save_text
@@ -18,13 +18,13 @@ REPLAY_EVENTS = 12_000
 def save_replay(folder: Path, trace: Trace, clues: Sequence[Clue], report: Report) -> None:
     """Write `replay.html`, with one chapter for each clue."""
     short, marks = excerpt(trace, clues)
-    paragraphs = [*_reasons(report), *(text for seq, text in clues if seq is None)]
-    paragraphs = [" ".join(paragraphs)]
+    paragraphs = [" ".join([_reason(report), *(text for seq, text in clues if seq is None)])]
     if len(short) < len(trace):
-        part = "those that lead up to each step" if marks else "those at the start"
+        part = "the faults, and the events that lead up to each step"
+        if not marks:
+            part = f"those of the first {short[len(short) - 1].at_ms / 1000:.1f} s"
         paragraphs.append(
-            f"This replay has {len(short):,} of the test's {len(trace):,} events: {part}, and all "
-            "faults."
+            f"This replay has {len(short):,} of the test's {len(trace):,} events: {part}."
         )
     chapters = [Chapter(seq or 0, text) for seq, text in marks]
     page = played(short, _heading(report), chapters=chapters or None, paragraphs=paragraphs)
@@ -42,18 +42,17 @@ def _heading(report: Report) -> str:
     return f"The {report.options.workload} test: {verdict}"
 
 
-def _reasons(report: Report) -> Iterator[str]:
-    found = report.findings
+def _reason(report: Report) -> str:
     if report.failure:
-        yield str(report.failure).partition("\n")[0]
-    elif problems := report.shown_problems():
-        yield problems[0][0].sentence
-    else:
-        yield found.unknown or found.strict_unknown or found.summary
+        return str(report.failure).partition("\n")[0]
+    if problems := report.shown_problems():
+        return problems[0][0].sentence
+    found = report.findings
+    return found.unknown or found.strict_unknown or found.summary
 
 
 def excerpt(trace: Trace, clues: Sequence[Clue]) -> tuple[Trace, list[Clue]]:
-    """Cut a long trace down to its faults and the events before each clue, or at its start.
+    """Cut a long trace down to its faults and the events before each clue, or else to its start.
 
     Returns:
         The new trace, and the clues that describe one event, with their new sequence numbers.
@@ -66,7 +65,7 @@ def excerpt(trace: Trace, clues: Sequence[Clue]) -> tuple[Trace, list[Clue]]:
         kept.update(range(max(0, mark - share), mark + 1))
     invoked: dict[str | None, int] = {}
     for event in events:
-        if event.kind in FAULT_KINDS or event.kind in ("start", "state", "error"):
+        if marks and (event.kind in FAULT_KINDS or event.kind in ("start", "state", "error")):
             kept.add(event.seq)
         elif event.kind == "invoke":
             invoked[event.node] = event.seq

@@ -27,12 +27,13 @@ PARTS = {
     "live": "commits",
     "death": "failover",
     "maelstrom": "maelstrom",
+    "challenges": "challenges",
     "lab": "lab",
     "pictures": "pictures",
     "sliders": "explorables",
     "install": "install",
 }
-LONG = ("install",)
+LONG = ("challenges", "install")
 """Parts that run only if asked for, since they take long."""
 INTERRUPTED = 130
 WIDTH = 130

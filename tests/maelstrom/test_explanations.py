@@ -8,6 +8,9 @@ import pytest
 
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.maelstrom import Options, ProgramCluster, run_test
+from clusterlab.maelstrom.clues import Recording
+from clusterlab.maelstrom.history import Op
+from clusterlab.maelstrom.store_races import store_races
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 from tests.maelstrom.solutions import program
 
@@ -32,7 +35,14 @@ def text_of(report):
 def test_a_counter_in_a_message_is_not_taken_for_an_element():
     with start("broken.NeverTells") as cluster:
         text = text_of(finish(cluster, "broadcast"))
-    assert re.search("No message to n. had|doesn't show if that field holds elements", text)
+    assert re.search(r"No message to n. had \d+ in a field that seems to hold elements", text)
+    assert '"round"' not in text
+
+
+def test_a_field_that_may_hold_elements_is_described_only_by_its_contents():
+    with start("broken.IgnoresAllValues") as cluster:
+        text = text_of(finish(cluster, "broadcast"))
+    assert re.search(r'A message with the number \d+ in "value" reached n.', text)
     assert "received" not in text
 
 
@@ -61,6 +71,26 @@ def test_a_lost_update_shows_the_read_and_both_writes():
         text = text_of(finish(cluster, "g-counter", 150))
     assert re.search(r'n. read \d+ from key "total" and then wrote \d+, which overwrote n.', text)
     assert "stale" not in text
+
+
+def test_a_read_from_seq_kv_is_called_stale_only_if_it_was():
+    def ask(name, **request):
+        body = {"type": "ask", "service": "seq-kv", "request": {"key": "x", **request}}
+        return cluster.request(name, body, SLOW_MS)
+
+    def explain_read(name):
+        first = len(cluster.trace)
+        value = ask(name, type="read")["value"]
+        op = Op(0, "read", None, 0, 0, node=name, events=[first, len(cluster.trace)])
+        recording = Recording(cluster.trace, cluster._nodes.router.lines)
+        return value, [text for seq, text in store_races(recording, [op]) if seq is None]
+
+    with ProgramCluster(node(), 2, init_timeout=SLOW_S, seed=1) as cluster:
+        for value in range(40):
+            ask("n0", type="write", value=value)
+        assert explain_read("n0") == (39, [])
+        value, (sentence,) = explain_read("n1")
+    assert f'seq-kv returned a stale value for key "x": {value} instead of 39' in sentence
 
 
 def test_dropped_messages_are_not_cited_for_a_problem_within_one_reply():

@@ -39,6 +39,14 @@ def test_the_diagram_keeps_a_usable_time_range(show_page, delay_ms, gap_ms, star
 
 
 def test_the_diagram_shows_about_as_many_instant_messages_at_any_rate(show_page):
-    for gap_ms in (0.5, 200):
+    for gap_ms, speed in ((0.3, 0.01), (200, 1)):
         screen = show_page(chatter(300, 0, gap_ms))
         assert screen.js("view.tape.span") == pytest.approx(100 * gap_ms)
+        assert screen.js("view.speed") == speed
+
+
+def test_a_busy_recording_starts_with_a_time_range_that_is_not_crowded(show_page):
+    story = Story()
+    for number in range(2000):
+        story.at(2 * number).send("n1", "n2", Hello(), 100)
+    assert show_page(story.trace).js("view.tape.span") == pytest.approx(2 * 600)

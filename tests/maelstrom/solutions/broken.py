@@ -155,6 +155,11 @@ class IgnoresOneValue(NeverRetries):
             super().on_tell(body)
 
 
+class IgnoresAllValues(NeverRetries):
+    def on_tell(self, body):
+        pass
+
+
 # --- counters ---
 
 

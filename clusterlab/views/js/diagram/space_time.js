@@ -13,7 +13,9 @@ import { Tiles } from "./tiles.js";
 const SHORTEST_MS = 10; // the shortest time range that the diagram shows by default
 const NARROWEST_MS = 0.001; // the shortest time range at any zoom; far below it, rounding errors exceed a pixel
 const DELAYS_SHOWN = 45; // the default time range, in typical message delays
-const MESSAGES_SHOWN = 100; // the default time range, in messages, if they have no delay
+const FEWEST_DELAYS_SHOWN = 6; // a busy recording shows fewer delays, down to this many, to stay below MESSAGES_SHOWN
+const MESSAGES_SHOWN = 600;
+const INSTANT_SHOWN = 100; // the default time range, in messages, if they have no delay
 const WINDOW_REAL_MS = 9000;
 const QUIET = 0.3; // the fraction of the window that may be empty after the last event
 const AHEAD = 0.3; // the fraction of the window that lies after the cursor, in a recording
@@ -190,9 +192,7 @@ export class SpaceTime {
   // Choose the time range: a few seconds of real time, adjusted so that messages have a visible slope and stay on
   // screen long enough. A short recording is shown in full.
   spanFor(history, live, rate) {
-    const { hasDelays, typicalMs } = history.model;
-    const busyMs = hasDelays ? 0 : history.timeFor(MESSAGES_SHOWN);
-    const slant = busyMs > 0 ? Math.max(SHORTEST_MS, busyMs) : typicalMs * DELAYS_SHOWN;
+    const slant = this.legibleSpan(history, live);
     const real = rate * WINDOW_REAL_MS;
     const base = live
       ? rate > 0
@@ -201,6 +201,14 @@ export class SpaceTime {
       : Math.min(slant, Math.max(1.04 * (this.player.clock.to - this.timeline.from), SHORTEST_MS));
     if (!this.base || Math.abs(Math.log(base / this.base)) > 0.5) this.base = base;
     return Math.max(NARROWEST_MS, this.base / this.zoom);
+  }
+
+  // Return a time range in which messages have a visible slope, and are few enough to tell apart.
+  legibleSpan(history, live) {
+    const { hasDelays, typicalMs } = history.model;
+    if (!hasDelays) return Math.max(SHORTEST_MS, history.timeFor(INSTANT_SHOWN) || typicalMs * DELAYS_SHOWN);
+    const crowdedMs = live || history.messages.length <= MESSAGES_SHOWN ? Infinity : history.timeFor(MESSAGES_SHOWN);
+    return Math.min(typicalMs * DELAYS_SHOWN, Math.max(typicalMs * FEWEST_DELAYS_SHOWN, crowdedMs));
   }
 
   // Return the right edge while following the cursor. The present is at the edge, whereas an earlier time has some room

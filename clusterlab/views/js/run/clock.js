@@ -144,15 +144,16 @@ export class Clock {
   }
 }
 
-// The speeds on offer. `watchableSpeed` picks the one at which a typical message takes about a third of a second.
+// The speeds on offer. `watchableSpeed` picks the one at which a typical message takes about a third of a second. If
+// messages have no delay, it picks the one that shows about INSTANT_PER_S of them per second.
 export const SPEEDS = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
+const INSTANT_PER_S = 30;
 
 export function watchableSpeed(records) {
-  const delays = records
-    .filter((r) => r.kind === "send" && r.data.delay_ms)
-    .map((r) => r.data.delay_ms)
-    .sort((a, b) => a - b);
-  if (!delays.length) return 0.1;
-  const wanted = delays[delays.length >> 1] / 300;
+  const sends = records.filter((r) => r.kind === "send");
+  const delays = sends.map((r) => r.data.delay_ms).filter(Boolean);
+  const batches = sends.slice(INSTANT_PER_S).map((r, i) => r.at_ms - sends[i].at_ms);
+  const median = (times) => times.sort((a, b) => a - b)[times.length >> 1];
+  const wanted = (delays.length ? median(delays) / 300 : Math.min(1, median(batches) / 1000)) || 0.1;
   return SPEEDS.reduce((best, s) => (Math.abs(Math.log(s / wanted)) < Math.abs(Math.log(best / wanted)) ? s : best));
 }
