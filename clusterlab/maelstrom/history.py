@@ -78,7 +78,9 @@ class Op:
 
     def __str__(self) -> str:
         asked = self.f if self.value is None else f"{self.f} {show(self.value)}"
-        if self.is_ok:
+        if self.is_ok and "committed" in self.extra:
+            asked, end = "list_committed_offsets", f"returned {show(self.extra['committed'])}"
+        elif self.is_ok:
             end = "succeeded" if self.result == self.value else f"returned {show(self.result)}"
         else:
             end = "failed" if self.is_refused else "has an unknown outcome"

@@ -220,6 +220,16 @@ def test_final_values_are_compared_only_if_the_probes_waited_for_agreement(check
     assert kinds("txn-list-append", "append", [[1, 2], [2, 1]], attempt=1) == "not converged"
 
 
+@pytest.mark.parametrize(("flags", "kind"), [({"attempt": 3}, "failed final read"), ({}, "")])
+def test_a_failed_probe_counts_only_if_it_was_retried(check, flags, kind):
+    probes = [
+        txn(0, ("r", 1, 1), **PROBE),
+        txn(0, ("r", 2, None), outcome="fail", **PROBE, **flags),
+    ]
+    write = txn(0, ("r", 9, None), ("w", 1, 1), ("w", 2, 1))
+    assert found(check("txn-rw-register", write, *probes)) == ("", kind)
+
+
 def test_a_history_of_another_workload_or_another_file_is_refused(check, tmp_path):
     with pytest.raises(TraceError, match='"add" operations, unlike broadcast'):
         check("broadcast", op(0, "add", 1))

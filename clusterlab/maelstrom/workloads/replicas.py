@@ -10,6 +10,11 @@ from clusterlab.maelstrom.wire import show
 from clusterlab.maelstrom.workloads.base import Problem, failed_final_read
 
 
+def _has_waited(probe: Op) -> bool:
+    """Whether a probe was retried until the nodes agreed. Earlier releases didn't do that."""
+    return "attempt" in probe.extra
+
+
 class Replicas:
     """The writes to each key, and each node's latest reply to a probe that read the key."""
 
@@ -46,13 +51,12 @@ class Replicas:
     def _problem(self, key: int) -> Problem | None:
         reads = self._reads[key]
         for node, failure in self._failures[key].items():
-            if node not in reads and self._committed(key):
+            if node not in reads and _has_waited(failure) and self._committed(key):
                 return failed_final_read(failure)
         for value, read in reads.values():
             if problem := self._wrong_value(key, value, read):
                 return problem
-        # Probes without an attempt number didn't wait for the nodes to agree.
-        final = [(value or None, op) for value, op in reads.values() if "attempt" in op.extra]
+        final = [(value or None, op) for value, op in reads.values() if _has_waited(op)]
         for value, read in final[1:]:
             if value != final[0][0]:
                 return self._disagreement(key, final[0], (value, read))
@@ -80,7 +84,7 @@ class Replicas:
                     f"T{writer.index}, which wrote it, promised that it had no effect."
                 )
                 return Problem("aborted write kept", sentence, (writer, read))
-        is_final_list = type(value) is list and "attempt" in read.extra
+        is_final_list = type(value) is list and _has_waited(read)
         if is_final_list and (missing := committed.keys() - set(value)):
             writer = committed[min(missing)]
             sentence = (
