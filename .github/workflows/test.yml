@@ -32,7 +32,7 @@ jobs:
         with:
           python-version: "3.12"
       - run: make setup
-      - run: .venv/bin/python -m pytest tests/macos
+      - run: .venv/bin/python -m pytest -m "${{ matrix.markers }}" tests/macos
       - run: .venv/bin/clusterlab doctor
       - run: >-
           .venv/bin/python -m pytest -n 3 -m "${{ matrix.markers }} and not long"

@@ -150,3 +150,18 @@ def test_a_maelstrom_node_passes(mac):
     flags = ["--node-count", "1", "--operation-count", "5", "--init-timeout", "60"]
     printed = mac.clusterlab("maelstrom", "test", "-w", "echo", "--bin", "echo/node.py", *flags)
     assert "verdict: valid" in printed
+
+
+@pytest.mark.long
+@pytest.mark.ray
+def test_a_live_cluster_survives_a_pause_and_a_crash(mac):
+    program = """
+from clusterlab import Cluster, Get, Put, Raft
+with Cluster(Raft.group(3), engine="live") as cluster:
+    cluster.invoke("c1", Put("x", "v" * 50_000), limit_ms=60_000)
+    cluster.pause(cluster.run_until_leader())
+    cluster.recover()
+    cluster.kill(cluster.run_until_leader())
+    print("length", len(cluster.invoke("c1", Get("x"), limit_ms=60_000)))
+"""
+    assert "length 50000" in mac.run("-c", program)
