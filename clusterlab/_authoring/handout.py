@@ -19,7 +19,7 @@ from typing import Any
 from clusterlab._authoring.answers import made, solution
 from clusterlab._authoring.release import as_text, release
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import read_text, writing
+from clusterlab.core.texts import has_files, read_text, writing
 from clusterlab.exercises.catalog import exercises_in, labs, questions
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import MANIFEST, Course, is_course_module, use_course
@@ -50,7 +50,7 @@ def build(course: Course, target: Path, *, allow_matches: bool = False) -> list[
     """
     manifest = target / MANIFEST
     is_ours = manifest.is_file() and _FOR_STUDENTS in read_text(manifest)
-    if target.exists() and not is_ours and (target.is_file() or any(target.iterdir())):
+    if target.exists() and not is_ours and (target.is_file() or has_files(target)):
         raise ScenarioError(f"{target} exists and isn't a student version. Choose another folder.")
     if target.resolve().is_relative_to(course.code):
         raise ScenarioError(f"{target} is inside the course's package. Choose another folder.")

@@ -8,7 +8,7 @@ from pathlib import Path
 from string import Template
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import writing
+from clusterlab.core.texts import has_files, writing
 
 TEMPLATE = Path(__file__).with_name("course_template")
 
@@ -25,7 +25,7 @@ def create_course(folder: Path) -> list[Path]:
             f"The course's Python package is named after its folder, and {package!r} isn't a valid "
             "name. Choose a name that starts with a letter, such as ds101."
         )
-    if folder.exists() and (folder.is_file() or any(folder.iterdir())):
+    if folder.exists() and (folder.is_file() or has_files(folder)):
         raise ScenarioError(f"{folder} already exists. Choose a new or empty folder.")
     if (other := find_spec(package)) is not None and other.origin:
         raise ScenarioError(f"Python already has a module {package}. Choose another folder name.")

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.texts import read_text, writing
+from clusterlab.core.texts import has_files, read_text, writing
 from clusterlab.maelstrom import challenges
 from clusterlab.maelstrom.options import (
     DISTRIBUTIONS,
@@ -423,7 +423,7 @@ def _new(options: argparse.Namespace) -> int:
     folder: Path = options.folder
     build, program = NEXT_STEPS[options.language]
     with writing("the starter", folder, better="a new folder"):
-        if folder.exists() and any(folder.iterdir()):
+        if folder.exists() and has_files(folder):
             raise ScenarioError(f"{folder} already contains files. Choose a new folder.")
         leftovers = shutil.ignore_patterns("__pycache__", "target")
         shutil.copytree(STARTERS / options.language, folder, ignore=leftovers, dirs_exist_ok=True)

@@ -37,6 +37,11 @@ NAME_MOST = 60
 """The maximum length of a name that `file_name` returns, in characters."""
 
 
+def has_files(folder: Path) -> bool:
+    """Whether a folder contains anything, apart from the file that the macOS Finder adds."""
+    return any(path.name != ".DS_Store" for path in folder.iterdir())
+
+
 def file_name(text: str) -> str:
     """Convert a string, such as a node ID or a learner's name, to a safe and unique file name.
 

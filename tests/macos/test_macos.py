@@ -165,3 +165,12 @@ with Cluster(Raft.group(3), engine="live") as cluster:
     print("length", len(cluster.invoke("c1", Get("x"), limit_ms=60_000)))
 """
     assert "length 50000" in mac.run("-c", program)
+
+
+@pytest.mark.parametrize("words", [("course", "new"), ("maelstrom", "new", "python")])
+def test_a_folder_that_the_finder_has_opened_is_still_empty(words, tmp_path, command):
+    folder = tmp_path / "empty"
+    folder.mkdir()
+    (folder / ".DS_Store").touch()
+    command(*words, str(folder))
+    assert len([*folder.iterdir()]) > 1

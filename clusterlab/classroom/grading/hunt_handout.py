@@ -9,7 +9,7 @@ from clusterlab.classroom.grading.hunt_task import HuntTask
 from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import save_text, writing
+from clusterlab.core.texts import has_files, save_text, writing
 
 FOR_MOODLE = f"Zip the folders, and {moodle.UPLOAD}."
 
@@ -33,7 +33,7 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
     students = class_list.students()
     if not students:
         raise ScenarioError(f"{roster} lists no students. Write one student in each row.")
-    if target.exists() and (target.is_file() or any(target.iterdir())):
+    if target.exists() and (target.is_file() or has_files(target)):
         raise ScenarioError(f"{target} already exists. Choose a new or empty folder with --to.")
     if key is not None and key.resolve().is_relative_to(target.resolve()):
         raise ScenarioError(f"The key reveals every bug. Choose a file outside {target}.")
