@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
+import textwrap
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import cache
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, Self, cast
+from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
+from clusterlab._runtime.waiting import kernel_shell
 from clusterlab.core.cluster import BaseCluster, ClientFactory
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.network import Network
@@ -23,11 +26,15 @@ if TYPE_CHECKING:
     from clusterlab.core.history import Returned
     from clusterlab.core.node import Message
 
+_T = TypeVar("_T")
+
 ENGINES = ("live", "sim")
 ENGINE_VARIABLE = "CLUSTERLAB_ENGINE"
 """The environment variable that selects the engine if the program doesn't. Binder sets it."""
 SPEED_VARIABLE = "CLUSTERLAB_SPEED"
 """Overrides the `speed` of every cluster. Tests and grading set it to 1 to skip slow motion."""
+_NOTEBOOK_COLUMNS = 68  # beside the side panel on a laptop
+_LIVE_OPTIONS = ("address", "directory", "progress")
 
 
 class Cluster(BaseCluster):
@@ -40,7 +47,7 @@ class Cluster(BaseCluster):
         nodes: The servers, such as `Raft.group(5)`.
         engine: `"live"` runs each node in its own process, as a Ray actor. `"sim"` simulates all
             nodes in virtual time. The default is the environment variable `CLUSTERLAB_ENGINE`, or
-            else `"live"` if this machine can run it.
+            else `"live"`, with the simulator as a fallback if Ray can't run or fails to start.
         seed: The random seed. A simulation with the same seed always gives the same run.
         network: The delay, loss and duplication of every link.
         client: A function that creates a client node from its name and the names of the servers.
@@ -50,12 +57,12 @@ class Cluster(BaseCluster):
             installed. See `RealCluster`.
         speed: Milliseconds of cluster time per millisecond of real time. At 0.05, you can watch
             individual messages. A simulation only uses this while it is being watched.
-        options: Engine-specific settings: `address` for an existing Ray cluster (the simulator
-            ignores it), and `record` for the simulator.
+        options: Engine-specific settings: `address`, `directory` and `progress` for a live cluster
+            (the simulator ignores them), and `record`.
 
     Raises:
         ScenarioError: The engine is unknown, or `nodes` is invalid.
-        EngineUnavailable: This machine can't run the engine.
+        EngineUnavailable: This machine can't run the engine that was asked for.
 
     Example:
         >>> from clusterlab import Raft
@@ -78,11 +85,14 @@ class Cluster(BaseCluster):
         **options: Any,
     ) -> Self:
         """Start the chosen engine and return it."""
-        engine, nodes = engine or default_engine(), list(nodes)
-        cluster = None if real is None else _real_servers(real, nodes, engine)
+        nodes = list(nodes)
+        cluster = None if real is None else _real_servers(real, nodes, engine or default_engine())
         if cluster is None:
             options |= {"seed": seed, "network": network, "client": client or _client}
-            cluster = _start(engine, nodes, {**options, "speed": _effective_speed(speed)})
+            options["speed"] = _effective_speed(speed)
+            if options.get("address") not in (None, "local"):  # an address asks for Ray, too
+                engine = engine or default_engine()
+            cluster = on_engine(engine, lambda chosen: _start(chosen, nodes, options))
             cluster.look_ahead = _look_ahead
         return cast("Self", cluster)
 
@@ -124,10 +134,55 @@ def default_engine() -> str:
     return os.environ.get(ENGINE_VARIABLE) or _best_engine()
 
 
+def on_engine(engine: str | None, start: Callable[[str], _T]) -> _T:
+    """Call `start` with the engine to use, and return its result.
+
+    If neither `engine` nor CLUSTERLAB_ENGINE names an engine and Ray fails, say so and call `start`
+    again with `sim`. Later calls then use the simulator at once.
+    """
+    engine = engine or (None if IN_BROWSER else os.environ.get(ENGINE_VARIABLE))
+    if engine or default_engine() == "sim":
+        return start(engine or "sim")
+    from clusterlab.live.session import is_optional, session  # noqa: PLC0415 - loads on first use
+
+    if session.failure is None:
+        before = is_optional.set(True)
+        try:
+            return start("live")
+        except EngineUnavailable:
+            if session.failure is None:  # the nodes are at fault, not Ray
+                raise
+        finally:
+            is_optional.reset(before)
+    _report_fallback(session.failure)
+    return start("sim")
+
+
+@cache  # once for each failure
+def _report_fallback(failure: EngineUnavailable) -> None:
+    reason = re.split(r"\. (?=[A-Z][^()]*$)", str(failure), maxsplit=1)[0]  # without the advice
+    _say(
+        "Using the simulator, because Ray failed. Your code runs unchanged.",
+        f"{reason.rstrip('.')}.",
+        "To find the cause, run `clusterlab doctor`. To try Ray again, pass engine='live'.",
+    )
+
+
+def _say(*lines: str) -> None:
+    """Print a notice. A notebook would show standard error in red, and break lines in mid-word."""
+    if kernel_shell() is None:
+        sys.stderr.write(" ".join(lines) + "\n")
+    else:
+        sys.stdout.write("".join(f"{textwrap.fill(line, _NOTEBOOK_COLUMNS)}\n" for line in lines))
+
+
 @cache  # a running cluster uses memory, which must not change the choice for the next one
 def _best_engine() -> str:
     from clusterlab.live.machine import check_memory  # noqa: PLC0415 - engines load on first use
+    from clusterlab.live.session import session  # noqa: PLC0415 - likewise
 
+    if session.ours:  # Ray was started in advance, and has its memory already
+        return "live"
     if find_spec("ray") is None:
         reason = "Ray is not installed"
     else:
@@ -137,7 +192,7 @@ def _best_engine() -> str:
             reason = str(error).partition(":")[0]
         else:
             return "live"
-    sys.stderr.write(f"Using the simulator, because {reason}. Pass engine='live' to try Ray.\n")
+    _say(f"Using the simulator, because {reason}. Pass engine='live' to try Ray.")
     return "sim"
 
 
@@ -159,8 +214,7 @@ def _start(engine: str, nodes: list[Node], options: dict[str, Any]) -> BaseClust
     if engine == "sim":
         from clusterlab.sim import Simulation  # noqa: PLC0415 - engines load on first use
 
-        options.pop("address", None)
-        return Simulation(nodes, **options)
+        return Simulation(nodes, **{k: v for k, v in options.items() if k not in _LIVE_OPTIONS})
     if engine == "live":
         if IN_BROWSER:
             raise EngineUnavailable(NO_PROCESSES)

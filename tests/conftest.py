@@ -151,7 +151,7 @@ def missing(mark: str) -> str | None:
 
 
 STARTS_RAY = re.compile(
-    r"tests/(live/test_(cluster|endings|joining|pool|replay|session|tasks)"
+    r"tests/(live/test_(cluster|endings|head_start|joining|pool|replay|session|tasks)"
     r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live)"
 )
 """The tests that start Ray, which all run in the same worker."""

@@ -1,4 +1,4 @@
-"""Wait for standard input to close, then kill a cluster's processes and remove its folder.
+"""Wait for input or for its end, then kill a cluster's processes and remove its folder.
 
 This runs as a separate process (`python cleanup_process.py FOLDER`). Its standard input closes
 whenever its parent exits, so the cleanup happens even if a notebook's kernel is restarted or
@@ -6,10 +6,12 @@ killed.
 """
 
 import os
+import re
 import shutil
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import psutil
 
@@ -17,18 +19,20 @@ PATIENCE_S = 10.0
 
 
 def working_in(folder: str) -> Iterator[psutil.Process]:
-    """Yield the running processes whose working directory is inside this folder.
+    """Yield the running processes that work in this folder, and the processes of Ray that use it.
 
     Servers may leave orphaned child processes, which can be identified only by their working
-    directory.
+    directory. Ray's processes name the folder in an option such as `--log_dir=...`.
     """
     folder = os.path.realpath(folder)  # on macOS, /tmp and /var are symlinks
+    option = re.compile(rf"--(log|temp)[-_]dir=.*/{re.escape(Path(folder).name)}/")
     for process in psutil.process_iter():
         try:
-            place = process.cwd()
-            if place != folder and not place.startswith(folder + os.sep):
+            if process.pid == os.getpid() or process.status() == psutil.STATUS_ZOMBIE:
                 continue
-            if process.pid != os.getpid() and process.status() != psutil.STATUS_ZOMBIE:
+            if any(map(option.match, process.cmdline())):
+                yield from (*process.children(recursive=True), process)
+            elif Path(process.cwd()).is_relative_to(folder):
                 yield process
         except (psutil.Error, OSError):
             continue
@@ -53,5 +57,5 @@ def clean(folder: str) -> None:
 if __name__ == "__main__":
     if hasattr(os, "fork") and os.fork():  # detach, because Ray's processes kill their children
         os._exit(0)
-    sys.stdin.buffer.read()
+    sys.stdin.buffer.read(1)
     clean(sys.argv[1])

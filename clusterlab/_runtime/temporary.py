@@ -55,4 +55,6 @@ class Folder:
 
     def remove(self) -> None:
         """Kill the processes that are running in the folder, then remove the folder."""
-        self._cleaner.communicate()
+        if self._cleaner.returncode is None:
+            # Closing the pipe isn't enough, because a forked child may also have it open.
+            self._cleaner.communicate(b"\n")

@@ -28,6 +28,12 @@ def ipython_shell() -> Any:
     return sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
 
 
+def kernel_shell() -> Any:
+    """Return the IPython shell if this process is a notebook's kernel, and otherwise None."""
+    shell = ipython_shell()
+    return shell if hasattr(shell, "kernel") else None
+
+
 class Line:
     """A progress line that is overwritten in place. It only appears in a notebook or a terminal."""
 

@@ -29,6 +29,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default="vote",
         help="what guests may do: only watch, also vote (default), or also inject faults",
     )
+    parser.add_argument(
+        "--engine",
+        choices=("live", "sim"),
+        help="processes on Ray, or the simulator (default: CLUSTERLAB_ENGINE, or else live if Ray "
+        "can run)",
+    )
     parser.add_argument("--seed", type=int, default=0, help="the random seed (default: 0)")
     parser.add_argument(
         "--speed",
@@ -42,5 +48,6 @@ def run(options: argparse.Namespace) -> int:
     """Share the experiment with a class until the teacher stops the command."""
     from clusterlab.classroom.sharing import terminal
 
-    terminal.run(options.name, options.host, options.port, options.may, options.seed, options.speed)
+    settings = options.seed, options.speed, options.engine
+    terminal.run(options.name, options.host, options.port, options.may, *settings)
     return 0

@@ -2,6 +2,7 @@
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping
+from copy import copy
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -9,7 +10,7 @@ from pkgutil import iter_modules
 from typing import Any
 
 from clusterlab._runtime.waiting import Aside
-from clusterlab.cluster import default_engine
+from clusterlab.cluster import default_engine, on_engine
 from clusterlab.core.aliases import (
     NEW_EXPERIMENT_NAMES,
     DictWithAliases,
@@ -137,8 +138,10 @@ def _run(
         )
         outcome.labels = {**outcome.labels, **experiment.labels}  # recordings store only the keys
         return outcome
-    engine = engine or experiment.engine or default_engine()
-    return experiment.run(engine=engine, seed=seed, say=tell, node=node)
+    return on_engine(
+        engine or experiment.engine,
+        lambda chosen: copy(experiment).run(engine=chosen, seed=seed, say=tell, node=node),
+    )
 
 
 def compare(*outcomes: Outcome) -> Table:

@@ -154,6 +154,7 @@ def by_ray(
     trials: Sequence[Trial], seeds: Iterable[int], address: str, say: Callable[[str], None]
 ) -> Generator[SeedVerdict]:
     """Run the seeds on a Ray cluster. A cluster started here shuts down when this process exits."""
+    from clusterlab.live.replies import result_of  # noqa: PLC0415 - Ray loads when used
     from clusterlab.live.session import session  # noqa: PLC0415 - Ray loads when used
 
     with session.used(None if address == "local" else address, say) as ray:
@@ -166,7 +167,7 @@ def by_ray(
         pending = deque(islice(tasks, tasks_max))
         try:
             while pending:
-                found = ray.get(pending[0])
+                found = result_of(pending[0])
                 pending.popleft()
                 pending.extend(islice(tasks, 1))
                 yield from found

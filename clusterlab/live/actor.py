@@ -11,6 +11,7 @@ import os
 import pickle
 import sys
 from collections.abc import Mapping
+from importlib import import_module
 from typing import Any
 
 import ray
@@ -30,6 +31,12 @@ INVOCATIONS = 32
 
 class NodeProcess:
     """The Ray actor class. Its methods are the calls that the driver makes to a node's process."""
+
+    def preload(self, modules: list[str]) -> int:
+        """Import modules that a cluster will probably need, and return the process ID."""
+        for name in modules:
+            import_module(name)
+        return os.getpid()
 
     def settle(
         self, search_path: list[str], setting: ProcessConfig, shipped: bytes

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from clusterlab._runtime import temporary
+from clusterlab._runtime.starting import shown_as_starting
 from clusterlab._runtime.waiting import Wait, bind, ipython_shell
 from clusterlab.core import errors
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Health
@@ -91,23 +92,11 @@ class LiveEngine(BaseCluster):
         self._wire = Wire(vocabulary(nodes))
         self._ticked = threading.Condition()
         self._stopped = False
-        session.join(self, address, self._say)
+        is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
         try:
-            if session.directory is None:  # an external Ray cluster won't clean up our files
-                self._kept = temporary.Folder(PREFIX)
-            root = session.directory or self._kept.path
-            self._directory = self._make_directory(directory, root)
-            self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
-            self._machines = Machines.find(address, self._directory, self._sockets, len(nodes))
-            self._collector = Collector(
-                self._trace, self._shown, self._wire, TRACE_LIMIT, self._machines.fetch
-            )
-            if session.directory is None:
-                self._machines.here.home = root
-            self._processes = Processes(self._wire, self._directory, self._machines)
-            self._start_servers(nodes)
-            if address not in (None, "local"):
-                self._say(self._where())
+            with shown_as_starting(self.servers if is_drawn else ()):
+                session.join(self, address, self._say)
+                self._start(nodes, address, directory)
         except BaseException:
             self.stop()
             raise
@@ -117,6 +106,23 @@ class LiveEngine(BaseCluster):
         self._thread.start()
 
     # --- start and stop ---
+
+    def _start(self, nodes: list[Node], address: str | None, directory: str | Path | None) -> None:
+        if session.directory is None:  # an external Ray cluster won't clean up our files
+            self._kept = temporary.Folder(PREFIX)
+        root = session.directory or self._kept.path
+        self._directory = self._make_directory(directory, root)
+        self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
+        self._machines = Machines.find(address, self._directory, self._sockets, len(nodes))
+        self._collector = Collector(
+            self._trace, self._shown, self._wire, TRACE_LIMIT, self._machines.fetch
+        )
+        if session.directory is None:
+            self._machines.here.home = root
+        self._processes = Processes(self._wire, self._directory, self._machines)
+        self._start_servers(nodes)
+        if address not in (None, "local"):
+            self._say(self._where())
 
     def _make_directory(self, directory: str | Path | None, root: Path) -> Path:
         if directory is not None:

@@ -24,6 +24,7 @@ from clusterlab.live import records as r
 from clusterlab.live.hosted import Address
 from clusterlab.live.machine import is_alive
 from clusterlab.live.ray_start import Connection, load_ray
+from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
 from clusterlab.live.session import PREFIX
 
 T = TypeVar("T")
@@ -159,7 +160,7 @@ class OtherMachine(Machine):
         self._connection = Connection(self._ray)
         self._caretaker = caretaker
         self._journals: dict[Path, Path] = {}
-        self._asked: Any = None
+        self._asked: Reply | None = None
         self._asked_s = 0.0
         self._unanswered_since_s: float | None = None  # when the oldest unanswered request was sent
         self._pids: set[int] = set()
@@ -170,8 +171,8 @@ class OtherMachine(Machine):
 
     def _settled(self, name: str) -> Path:
         try:
-            folder, theirs = self._ray.get(self._caretaker.settle.remote(), timeout=START_LIMIT_S)
-        except self._ray.exceptions.GetTimeoutError as error:
+            folder, theirs = result_of(self._caretaker.settle.remote(), START_LIMIT_S)
+        except NoReplyError as error:
             raise EngineUnavailable(
                 f"Couldn't start a process on {name} within {START_LIMIT_S:.0f} s. Check that "
                 "machine with `ray status`, or omit the address to run locally."
@@ -203,10 +204,8 @@ class OtherMachine(Machine):
         why = "is gone"
         if not self.gone and self._connection.is_open:
             try:
-                answer: T = self._ray.get(
-                    self._caretaker.do.remote(function, *args), timeout=ANSWER_LIMIT_S
-                )
-            except (self._ray.exceptions.RayActorError, self._ray.exceptions.GetTimeoutError):
+                answer: T = result_of(self._caretaker.do.remote(function, *args), ANSWER_LIMIT_S)
+            except (self._ray.exceptions.RayActorError, NoReplyError):
                 why = "is not responding"
             else:
                 return answer
@@ -258,7 +257,8 @@ class OtherMachine(Machine):
         if not self.gone:
             journals = self._journals.copy()  # a concurrent restart may add a journal
             positions = {path: copy.stat().st_size for path, copy in journals.items()}
-            self._asked = self._caretaker.do.remote(news, positions, [*self._pids - self._dead])
+            call = self._caretaker.do.remote(news, positions, [*self._pids - self._dead])
+            self._asked = reply_to(call)
             self._asked_s = time.monotonic()
             self._unanswered_since_s = self._unanswered_since_s or self._asked_s
 
@@ -269,11 +269,11 @@ class OtherMachine(Machine):
         """
         if self._asked is None:
             return False
-        if not self._ray.wait([self._asked], timeout=timeout_s)[0]:
+        if pending([self._asked], timeout_s):
             return None
         asked, self._asked = self._asked, None
         try:
-            reply: News = self._ray.get(asked)
+            reply: News = asked.result()
         except self._ray.exceptions.RayActorError as error:
             self.gone = not isinstance(error, self._ray.exceptions.ActorUnavailableError)
             return None if self.gone else False
@@ -292,7 +292,7 @@ class OtherMachine(Machine):
             return  # the caretaker exited when the connection closed, which removed its directory
         with contextlib.suppress(Exception):
             if self.answers:
-                self._ray.wait([self._caretaker.remove.remote()], timeout=ANSWER_LIMIT_S)
+                pending([reply_to(self._caretaker.remove.remote())], ANSWER_LIMIT_S)
             self._ray.kill(self._caretaker, no_restart=True)
 
 

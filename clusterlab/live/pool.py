@@ -17,6 +17,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.live.machine import available_mib
 from clusterlab.live.ray_start import load_ray
+from clusterlab.live.replies import Reply, pending, reply_to, result_of
 from clusterlab.live.session import session
 
 LOOK_S = 0.1
@@ -97,22 +98,23 @@ class Pool:
 
         `meanwhile` is called at least once every `limit_s` seconds.
         """
-        asked: list[Any] = []
-        left: list[Any] = []
+        calls: dict[Reply, Any] = {}
+        left: set[Reply] = set()
         try:
             for task in tasks:
                 while len(left) == self.processes:
-                    _, left = self._ray.wait(left, timeout=limit_s)
+                    left = pending(left, limit_s, each=False)
                     meanwhile()
-                asked.append(task())
-                left.append(asked[-1])
+                reply = reply_to(call := task())
+                calls[reply] = call
+                left.add(reply)
             while left:
-                _, left = self._ray.wait(left, timeout=limit_s)
+                left = pending(left, limit_s, each=False)
                 meanwhile()
-            return list(self._ray.get(asked))
+            return [reply.result() for reply in calls]
         except BaseException:  # an interrupt, or an error raised by a task
-            for one in left:
-                self._ray.cancel(one, force=True)
+            for reply in left:
+                self._ray.cancel(calls[reply], force=True)
             raise
 
     def told(
@@ -138,7 +140,7 @@ class Pool:
         self._join(self)  # Ray may have been shut down since the last call
         log = self._ray.remote(num_cpus=0)(_TaskLog).remote(tuple(kill))
         remote = self._ray.remote(**self._options)(_do_logged)
-        read = partial(_read, self._ray, log, trace, watch, {})
+        read = partial(_read, log, trace, watch, {})
         try:
             tasks = (partial(remote.remote, log, work, *one) for one in enumerate(pieces, 1))
             return self._wait(tasks, read, LOOK_S)
@@ -190,14 +192,12 @@ def _do_logged(log: Any, work: Callable[[Any], Any], number: int, piece: Any) ->
     return found
 
 
-def _read(
-    ray: Any, log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any, int]
-) -> None:
+def _read(log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any, int]) -> None:
     """Add new log entries to the trace.
 
     `seen` tracks how many entries have been read, and assigns a number to each process.
     """
-    news, now_s = ray.get(log.since.remote(seen.get("entries", 0)))
+    news, now_s = result_of(log.since.remote(seen.get("entries", 0)))
     seen["entries"] = seen.get("entries", 0) + len(news)
     for at_s, process, what, piece in news:
         name = f"p{seen.setdefault(process, len(seen))}"
@@ -255,7 +255,7 @@ def time_tasks(
     """
     with session.used(None, say) as ray:
         remote = ray.remote(num_cpus=1)(spin)
-        _on_ray(ray, remote, [1] * 8)  # makes Ray start its processes
+        _on_ray(remote, [1] * 8)  # makes Ray start its processes
         turns_per_ms = SPINS / _quickest_ms(partial(spin, SPINS), 10)
         found = []
         for task_ms in sizes_ms:
@@ -263,7 +263,7 @@ def time_tasks(
             say(f"{tasks:,} tasks of {task_ms:g} ms ...")
             each = [max(1, round(task_ms * turns_per_ms))] * tasks
             alone_ms = _quickest_ms(partial(_alone, each), rounds)
-            on_ray_ms = _quickest_ms(partial(_on_ray, ray, remote, each), rounds)
+            on_ray_ms = _quickest_ms(partial(_on_ray, remote, each), rounds)
             found.append(Timed(task_ms, tasks, alone_ms / 1000, on_ray_ms / 1000))
         return found
 
@@ -273,8 +273,10 @@ def _alone(each: Sequence[int]) -> None:
         spin(turns)
 
 
-def _on_ray(ray: Any, remote: Any, each: Sequence[int]) -> None:
-    ray.get([remote.remote(turns) for turns in each])
+def _on_ray(remote: Any, each: Sequence[int]) -> None:
+    calls = [remote.remote(turns) for turns in each]
+    result_of(calls[-1])  # a future for every call would add to the overhead that is measured
+    import_module("ray").get(calls)
 
 
 def _quickest_ms(work: Callable[[], object], rounds: int) -> float:

@@ -9,6 +9,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import as_completed
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -28,7 +29,8 @@ from clusterlab.live.hosted import (
 from clusterlab.live.machine import pause_process, see_off, send_signal
 from clusterlab.live.other_machines import Machine, Machines
 from clusterlab.live.ray_start import Connection, load_ray
-from clusterlab.live.session import Spare, session
+from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
+from clusterlab.live.session import OPTIONAL_LIMIT_S, SPARES_MAX, Spare, is_optional, session
 from clusterlab.live.wire import Wire, dumps_by_value
 
 CLIENTS: HostName = "clients"
@@ -50,8 +52,8 @@ class Process:
     handle: Any
     began_s: float
     """When the OS process was created. The process may have been reused from an earlier cluster."""
-    settled: Any
-    """A Ray future for the process ID and address, which resolves once the process is up."""
+    settled: Reply
+    """A future for the process ID and address, which resolves once the process is up."""
     nodes: tuple[NodeId, ...]
     machine: Machine
     journal: Path
@@ -75,6 +77,32 @@ class Process:
         The address is None if the process has crashed.
         """
         return self.socket if self.alive else None, self.life
+
+
+def start_spares(modules: Iterable[str]) -> None:
+    """Start idle processes for the next cluster, unless a cluster is using Ray already.
+
+    Each process imports `modules`. The last process is meant for the clients, so it starts only
+    when the others are up, and never delays a cluster's servers.
+    """
+    from clusterlab.live.actor import actor_class  # noqa: PLC0415 - it imports Ray
+
+    actor = actor_class()
+    for wanted in (SPARES_MAX - 1, SPARES_MAX):
+        starting = {}
+        with session.unused() as is_unused:
+            while is_unused and session.spares.count() < wanted:
+                handle = actor.remote()
+                session.spares.keep(Spare(handle, 0, time.time()))
+                starting[reply_to(handle.preload.remote([*modules]))] = handle
+        for reply in as_completed(starting, READY_LIMIT_S):
+            session.spares.mark_up(starting[reply], None if reply.exception() else reply.result())
+
+
+def _ray_failed(message: str) -> EngineUnavailable:
+    """Record that Ray is at fault, as opposed to the user's nodes, and return the error."""
+    session.failure = EngineUnavailable(message)
+    return EngineUnavailable(message)
 
 
 class Processes:
@@ -141,7 +169,7 @@ class Processes:
             setting.life,
             spare.handle,
             spare.began_s,
-            spare.handle.settle.remote(self._search_path, setting, known),
+            reply_to(spare.handle.settle.remote(self._search_path, setting, known)),
             nodes,
             machine,
             journal_path(self._directory, *named),
@@ -162,12 +190,7 @@ class Processes:
         """
         starting = [self._by_name[name] for name in names]
         settled = [process.settled for process in starting]
-        end, count = time.monotonic() + READY_LIMIT_S, len(settled)
-        while look is not None and time.monotonic() < end:
-            if not self._ray.wait(settled, num_returns=count, timeout=LOOK_S)[1]:
-                break
-            look()
-        for process, reply in zip(starting, self._get(settled), strict=True):
+        for process, reply in zip(starting, self._get(settled, look), strict=True):
             process.pid, process.socket = reply
 
     def begin(self, born: Mapping[HostName, list[NodeStart]]) -> None:
@@ -181,31 +204,48 @@ class Processes:
             begun.append(
                 process.handle.begin.remote(clock, self.where, peers, dumps_by_value(nodes))
             )
-        self._get(begun)
+        self._get([reply_to(call) for call in begun])
         for name in born:
             self._by_name[name].begun = True
 
-    def _get(self, refs: list[Any]) -> list[Any]:
+    def _get(self, replies: list[Reply], look: Callable[[], None] | None = None) -> list[Any]:
         """Wait for replies from processes that are starting.
 
         Raise EngineUnavailable if a process fails.
         """
-        limit_s = READY_LIMIT_S + EACH_LIMIT_S * len(refs)
-        try:
-            answers: list[Any] = self._ray.get(refs, timeout=limit_s)
-        except self._ray.exceptions.GetTimeoutError as error:
-            raise EngineUnavailable(
-                f"The nodes' processes didn't start within {limit_s:.0f} s. Close other programs "
-                "and try again with fewer nodes, or use engine='sim'."
-            ) from error
-        except self._ray.exceptions.RayError as error:
-            cause = getattr(error, "cause", None) or str(error).strip().splitlines()[-1]
+        limit_s = READY_LIMIT_S + EACH_LIMIT_S * len(replies)
+        if is_optional.get():  # allow for many nodes, but only as long as they keep coming up
+            limit_s = min(limit_s, OPTIONAL_LIMIT_S)
+        left, end = {*replies}, time.monotonic() + limit_s
+        while True:
+            before, left = left, pending(left, LOOK_S, each=False)
+            for reply in before - left:
+                self._check_started(reply.exception())
+                end = time.monotonic() + limit_s
+            if not left:
+                return [reply.result() for reply in replies]
+            if time.monotonic() > end:
+                raise _ray_failed(
+                    f"The nodes' processes didn't start within {limit_s:.0f} s. Close other "
+                    "programs and try again with fewer nodes, or use engine='sim'."
+                )
+            if look is not None:
+                look()
+
+    def _check_started(self, error: BaseException | None) -> None:
+        if error is None:
+            return
+        if isinstance(error, self._ray.exceptions.RayTaskError):  # the process itself is running
+            cause = error.cause or str(error).strip().splitlines()[-1]
             raise EngineUnavailable(
                 f"A node's process could not start ({cause!s}). Check that the node's fields hold "
                 "plain values and that the process can import every module it needs, or use "
                 "engine='sim'."
             ) from error
-        return answers
+        raise _ray_failed(
+            f"A node's process could not start ({str(error).strip().splitlines()[-1]}). Run "
+            "`clusterlab doctor`, or use engine='sim'."
+        ) from error
 
     # --- control calls ---
 
@@ -227,18 +267,19 @@ class Processes:
         if not self.connection.is_open:
             return []
         asked = dumps_by_value((what, args))
-        calls = {process.handle.control.remote(asked): process for process in processes}
+        calls = {reply_to(process.handle.control.remote(asked)): process for process in processes}
         awaited = [
             ref for ref, process in calls.items() if not process.paused and process.machine.answers
         ]
         if not awaited:
             return []
-        done, _ = self._ray.wait(awaited, num_returns=len(awaited), timeout=CONTROL_LIMIT_S)
+        done = [*{*awaited} - pending(awaited, CONTROL_LIMIT_S)]
         try:
-            self._ray.get(done)
+            for reply in done:
+                reply.result()
         except self._ray.exceptions.RayActorError:
             return []
-        return [calls[ref] for ref in done]
+        return [process for reply, process in calls.items() if reply in done]
 
     def ask(self, process: Process, what: str, *args: Any) -> Any:
         """Make a control call and return its result.
@@ -249,8 +290,8 @@ class Processes:
             return None
         ref = process.handle.control.remote(dumps_by_value((what, args)))
         try:
-            return self._wire.loads(self._ray.get(ref, timeout=CONTROL_LIMIT_S))
-        except (self._ray.exceptions.RayActorError, self._ray.exceptions.GetTimeoutError):
+            return self._wire.loads(result_of(ref, CONTROL_LIMIT_S))
+        except (self._ray.exceptions.RayActorError, NoReplyError):
             return None
 
     def invoke(
@@ -258,13 +299,13 @@ class Processes:
     ) -> Callable[[float], tuple[bool, Returned | None]]:
         """Start an operation, and return a polling function that returns (finished, result)."""
         ref = process.handle.invoke.remote(node, self._wire.dumps(operation), limit_s)
-        exceptions = self._ray.exceptions
+        reply, exceptions = reply_to(ref), self._ray.exceptions
 
         def wait(seconds: float) -> tuple[bool, Returned | None]:
-            try:
-                answer = self._ray.get(ref, timeout=seconds)
-            except exceptions.GetTimeoutError:
+            if pending([reply], seconds):
                 return False, None
+            try:
+                answer = reply.result()
             except exceptions.RayActorError:
                 return True, None
             return True, None if answer is None else self._wire.loads(answer)

@@ -1,6 +1,8 @@
 """Start a private Ray instance on this machine, or connect to a running Ray cluster."""
 
+import atexit
 import contextlib
+import faulthandler
 import functools
 import hmac
 import importlib
@@ -8,7 +10,9 @@ import logging
 import os
 import secrets
 import socket
+import subprocess
 import sys
+import threading
 import warnings
 import weakref
 from collections.abc import Iterator
@@ -23,6 +27,8 @@ OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and we don't use the s
 _QUIET = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "0",
+    # Otherwise, Ray would abort this program on SIGTERM, even if the program has its own handler.
+    "RAY_DISABLE_FAILURE_SIGNAL_HANDLER": "1",
     "RAY_USAGE_STATS_ENABLED": "0",
     # Otherwise, Ray would silently kill our nodes when the machine is low on memory.
     "RAY_memory_monitor_refresh_ms": "0",
@@ -38,20 +44,54 @@ def load_ray() -> Any:
         os.environ.setdefault(name, value)
     have_token()
     try:
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")
+        with _without_warnings():
             return importlib.import_module("ray")
     except ImportError as error:
         raise EngineUnavailable(
             f"Ray is not installed ({error}). Run `pip install ray` (available for Python 3.11 to "
             "3.14), or use engine='sim', which runs the same nodes without Ray."
         ) from error
+    except Exception as error:  # a damaged installation can raise anything
+        raise EngineUnavailable(explain(error, None)) from error
+
+
+class _OnThisThread:
+    """A pattern for a warnings filter that matches all warnings from the thread that created it."""
+
+    def __init__(self) -> None:
+        self._thread = threading.get_ident()
+
+    def match(self, _: str) -> bool:
+        return threading.get_ident() == self._thread
+
+
+@contextlib.contextmanager
+def _without_warnings() -> Iterator[None]:
+    """Hide this thread's warnings.
+
+    `warnings.catch_warnings` would also hide the warnings of a cell that runs in the meantime, and
+    it would discard the filters that the cell adds.
+    """
+    filters: Any = warnings.filters
+    entry = ("ignore", _OnThisThread(), Warning, None, 0)
+    filters.insert(0, entry)
+    try:
+        yield
+    finally:
+        with contextlib.suppress(ValueError):  # the filters were reset
+            filters.remove(entry)
 
 
 def _init(ray: Any, **options: Any) -> None:
-    with warnings.catch_warnings(), _without_uv_hook(ray):
-        warnings.simplefilter("ignore")
-        ray.init(log_to_driver=False, logging_level=logging.ERROR, **options)
+    reported_crashes = faulthandler.is_enabled()
+    try:
+        with _without_warnings(), _without_uv_hook(ray):
+            # The caller reports a failure. Ray's log messages could appear in an unrelated cell.
+            ray.init(log_to_driver=False, logging_level=logging.CRITICAL, **options)
+    finally:
+        logging.getLogger("ray").setLevel(logging.ERROR)
+        if not reported_crashes:  # Ray enables it, which replaces the handlers of five signals
+            faulthandler.disable()
     # Our users kill processes on purpose, and Ray would print a page of logs for each one.
     ray._private.worker._worker_logs_enabled = False
 
@@ -94,12 +134,17 @@ class Connection:
         return node is not None and node is self._node()
 
 
-def init_local(ray: Any, directory: Path) -> None:
-    """Start a private Ray instance that keeps its files in `directory`."""
+def init_local(ray: Any, directory: Path, daemons: list[subprocess.Popen[bytes]]) -> None:
+    """Start a private Ray instance that keeps its files in `directory`.
+
+    Each of Ray's daemons is appended to `daemons` as soon as it has been launched. The caller must
+    call `shutdown` when Python exits.
+    """
+    atexit.unregister(ray.shutdown)  # it would make Python's exit wait for a startup that hangs
     use_token(ray, used=True)  # otherwise any local user could run code as this user
     shared = Path("/dev/shm")  # Ray checks only the size, not whether it can write there
     read_only = shared.exists() and not os.access(shared, os.W_OK)
-    with _loopback_only(ray), _unobserved(ray):
+    with _loopback_only(ray), _unobserved(ray), _detached(ray, daemons):
         _init(
             ray,
             address="local",
@@ -179,6 +224,31 @@ def _unobserved(ray: Any) -> Iterator[None]:
         yield
     finally:
         parameter.RayParams, services.start_api_server = before
+
+
+@contextlib.contextmanager
+def _detached(ray: Any, daemons: list[subprocess.Popen[bytes]]) -> Iterator[None]:
+    """Launch each of Ray's daemons in its own process group, and append it to `daemons`.
+
+    Terminals and `timeout` send signals to a whole process group. A program that handles such a
+    signal must still be able to use its cluster.
+
+    On macOS, Ray would also start a reaper process, which moves this program into a new process
+    group where it no longer receives Ctrl-C. Our own cleanup process does the reaper's job.
+    """
+    services = ray._private.services
+    before = {name: getattr(services, name, None) for name in ("ConsolePopen", "start_reaper")}
+
+    def launch(*arguments: Any, **options: Any) -> subprocess.Popen[bytes]:
+        daemons.append(subprocess.Popen(*arguments, **options, process_group=0))
+        return daemons[-1]
+
+    if os.name == "posix":
+        services.ConsolePopen, services.start_reaper = launch, lambda **_: None
+    try:
+        yield
+    finally:
+        vars(services).update(before)
 
 
 def gcs_address(ray: Any) -> str:

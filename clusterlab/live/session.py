@@ -3,8 +3,8 @@
 If no address is given, we always start our own instance, because a plain `ray.init()` would connect
 to whatever a leftover address file points to. We shut our instance down when Python exits, when
 startup is interrupted, or 60 s after the last cluster stops (the delay lets the next cluster start
-quickly). If this process is killed, the kernel kills Ray's daemons, which in turn stop their
-workers.
+quickly). If this process is killed, a cleanup process kills Ray's processes and removes its files.
+On Linux, the kernel also kills Ray's daemons, which in turn stop their workers.
 
 The kernel actually kills the daemons when the *thread* that started them exits, not the process. If
 Ray were started from the thread of a notebook cell or widget, Ray would be killed a moment later.
@@ -17,16 +17,19 @@ import os
 import queue
 import shutil
 import signal
+import subprocess
 import sys
 import sysconfig
-import tempfile
 import threading
+import time
 import weakref
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import suppress
+from contextvars import ContextVar
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol, TypeAlias
+from typing import Any, NamedTuple, Protocol, TypeAlias, cast
 
 import psutil
 
@@ -43,10 +46,19 @@ from clusterlab.live.ray_start import (
     load_ray,
     shutdown,
 )
+from clusterlab.live.replies import pending
 
 START_LIMIT_S = 90.0
+OPTIONAL_LIMIT_S = 20.0
+"""The shorter startup timeout that applies if the simulator can take Ray's place."""
+LOOK_S = 0.1
 LINGER_S = 60.0
+PREPARED_S = 600.0
+"""How long a Ray instance that was started in advance waits for its first cluster."""
 PREFIX = "clusterlab-"
+STARTING = "starting Ray on this machine (a few seconds) ..."
+is_optional = ContextVar("is_optional", default=False)
+"""Whether the caller will continue in the simulator if Ray fails."""
 
 Progress = Callable[[str], None]
 Jobs: TypeAlias = "queue.SimpleQueue[tuple[Callable[[], None], Future[None]]]"
@@ -63,12 +75,13 @@ class Spare(NamedTuple):
 
     handle: Any
     pid: int
+    """The process ID, or 0 while the process is still starting."""
     began_s: float
     """The start time in seconds since the epoch, for comparison with file modification times."""
 
 
 class Spares:
-    """Idle processes from stopped clusters, kept for the next cluster to reuse.
+    """Idle processes that were started in advance or kept from stopped clusters.
 
     A new process needs a second of CPU time before it can run a node, mostly to import Ray. When a
     cluster stops, its healthy processes therefore discard their state and, like Ray itself, keep
@@ -88,8 +101,9 @@ class Spares:
         with self._lock:
             changed_s = newest_change_s() if self._waiting else 0.0
             while self._waiting:
+                self._waiting.sort(key=lambda spare: spare.pid != 0)  # prefer those that are up
                 spare = self._waiting.pop()
-                if spare.began_s > changed_s and is_alive(spare.pid):
+                if spare.began_s > changed_s and (spare.pid == 0 or is_alive(spare.pid)):
                     return spare
         return None
 
@@ -100,6 +114,18 @@ class Spares:
                 return False
             self._waiting.append(spare)
             return True
+
+    def mark_up(self, handle: Any, pid: int | None) -> None:
+        """Record the ID of a process that has started, or None if it failed to start."""
+        with self._lock:
+            for index, spare in enumerate(self._waiting):
+                if spare.handle is handle:  # otherwise it has been taken already
+                    self._waiting[index : index + 1] = [spare._replace(pid=pid)] if pid else []
+
+    def count(self, *, only_up: bool = False) -> int:
+        """Return the number of idle processes."""
+        with self._lock:
+            return sum(spare.pid != 0 or not only_up for spare in self._waiting)
 
     def forget(self) -> None:
         """Forget all idle processes, because they exited when Ray shut down."""
@@ -122,6 +148,15 @@ class _Stoppable(Protocol):
     def stop(self) -> None: ...
 
 
+@dataclass
+class _Startup:
+    """An attempt to start Ray or to connect to it."""
+
+    over: Future[None]
+    in_advance: bool = False
+    began_s: float = field(default_factory=time.monotonic)
+
+
 class Session:
     """This process's connection to Ray, shared by all live clusters in it."""
 
@@ -132,7 +167,12 @@ class Session:
         self._linger: threading.Timer | None = None
         self._pid = 0
         self._abandoned = False  # whether an abandoned startup is still in progress
+        self._startup: _Startup | None = None  # set until its result has been handled
+        self._daemons: list[subprocess.Popen[bytes]] = []
+        self._folder: temporary.Folder | None = None
         self._gcs = ""
+        self.failure: EngineUnavailable | None = None
+        """Why Ray last failed on this machine, or None if it has worked since or was not tried."""
         self.connection: Connection | None = None
         self.spares = Spares()
         self.ours = False
@@ -155,11 +195,21 @@ class Session:
         """
         if self.was_shut_down:
             self.end()
+        elif self._startup is None and self._has_crashed():
+            self._stop_users()
+            with self._lock:
+                self._abandon()
         with self._lock:
-            if self._linger is not None:
-                self._linger.cancel()
-                self._linger = None
-            self._connect(address, progress)
+            if self.failure is not None and is_optional.get():  # it has just failed in advance
+                raise EngineUnavailable(str(self.failure))
+            try:
+                self._connect(address, progress)
+            except EngineUnavailable as error:
+                if address in (None, "local"):
+                    self.failure = EngineUnavailable(str(error))  # a traceback would keep `user`
+                raise
+            self._end_later(None)
+            self.failure = None
             self.connection = Connection(load_ray())
             self._users.add(user)
 
@@ -170,10 +220,45 @@ class Session:
         """
         with self._lock:
             self._users.discard(user)
-            if not self._users and self.ours:
-                self._linger = threading.Timer(LINGER_S, self._end_if_unused)
-                self._linger.daemon = True
-                self._linger.start()
+            if not self._users and self.ours and self._startup is None:
+                self._end_later(LINGER_S)
+
+    def prepare(self, meanwhile: Callable[[], None] = lambda: None) -> None:
+        """Start Ray on this machine before a cluster needs it, and wait until it is up.
+
+        `meanwhile` is called once while Ray starts. A cluster may join at any time. A failure is
+        only recorded in `failure`.
+        """
+        ray = load_ray()
+        with self._lock, self._noting_failure():
+            if self.failure or self._abandoned or self.was_shut_down:
+                return
+            if not self.ours and not ray.is_initialized():
+                self._launch(ray, in_advance=True)
+        startup = self._startup
+        meanwhile()
+        if startup is not None:
+            self._watch(startup, START_LIMIT_S)
+        with self._lock, self._noting_failure():
+            if startup is not None and startup is self._startup:
+                self._finish(startup, None, lambda _: None)
+                self.connection = Connection(ray)
+            if self.ours and not self._users:
+                self._end_later(PREPARED_S)
+
+    @contextlib.contextmanager
+    def _noting_failure(self) -> Iterator[None]:
+        try:
+            yield
+        except EngineUnavailable as error:
+            self.failure = error
+
+    @contextlib.contextmanager
+    def unused(self) -> Iterator[bool]:
+        """Yield whether our Ray instance is up and has no users. None can join during the block."""
+        with self._lock:
+            is_up = self.ours and not (self._startup or self.failure or self.was_shut_down)
+            yield is_up and not self._users
 
     @contextlib.contextmanager
     def used(self, address: str | None, progress: Progress) -> Iterator[Any]:
@@ -191,37 +276,65 @@ class Session:
 
     def end(self) -> None:
         """Stop all clusters, and shut Ray down if this process started it."""
-        for user in list(self._users):
-            user.stop()
+        self._stop_users()
         with self._lock:
-            if self._linger is not None:
-                self._linger.cancel()
-                self._linger = None
+            self._end_later(None)
             self.spares.forget()
             if self.ours and self._pid == os.getpid():
+                if self._startup is not None:
+                    self._abandon()
+                    self._await_abandoned()
+                    return
                 self.ours = False
                 same = self._gcs == gcs_address(sys.modules["ray"])  # False if it was replaced
                 self._on_keeper(self._ending(shut_down=same), 30.0)
             self.connection = None
 
+    def end_if_unused(self) -> None:
+        """Shut our Ray instance down unless it has users."""
+        with self._lock:
+            if not self._users:
+                self.end()
+
+    def _stop_users(self) -> None:
+        for user in list(self._users):
+            user.stop()
+
+    def _end_later(self, after_s: float | None) -> None:
+        """Replace the timer that shuts an unused Ray instance down. None only cancels the timer."""
+        if self._linger is not None:
+            self._linger.cancel()
+        self._linger = None
+        if after_s is not None:
+            self._linger = threading.Timer(after_s, self.end_if_unused)
+            self._linger.daemon = True
+            self._linger.start()
+
     def _at_exit(self) -> None:
         """Shut everything down when Python exits, ignoring Ctrl-C."""
         with contextlib.suppress(ValueError):  # only the main thread can set signal handlers
             signal.signal(signal.SIGINT, signal.SIG_IGN)
+        is_starting = self._startup is not None and not self._startup.over.done()
+        if is_starting or self._abandoned or self._has_crashed():
+            return  # Ray could keep us waiting, so leave it to the cleanup process
         self.end()
-
-    def _end_if_unused(self) -> None:
-        with self._lock:
-            if not self._users:
-                self.end()
+        shutdown()  # the program may have started a Ray instance of its own since
 
     # --- connecting ---
 
     def _connect(self, address: str | None, progress: Progress) -> None:
         ray = load_ray()
+        is_local = address in (None, "local")
+        if self._startup is not None and is_local:
+            progress(STARTING)
+            self._finish(self._startup, None, progress)
+        elif self._startup is not None:
+            self._abandon()
         if self._abandoned:
             progress("waiting for the interrupted startup to finish ...")
             self._await_abandoned()
+            if self._abandoned:
+                raise _too_slow()
         if ray.is_initialized():
             self.ours = self.ours and self._gcs == gcs_address(ray)
             if not self.ours or address in (None, "local", "auto", self._gcs):
@@ -234,80 +347,106 @@ class Session:
             self.end()
         self.ours = False
         self.spares.forget()
-        if address not in (None, "local"):
-            progress(f"connecting to Ray at {address} ...")
-            self._start(lambda: borrow(ray, str(address)), address, progress)
-            if not is_token_used():
-                progress(
-                    f"Warning: the Ray cluster at {address} doesn't require a token, so anyone "
-                    "who can reach its ports can run code on it. To fix this, set "
-                    "RAY_AUTH_MODE=token when you run `ray start`."
-                )
+        if is_local:
+            check_memory()
+            progress(STARTING)
+            self._finish(self._launch(ray), None, progress)
             return
-        check_memory()
-        progress("starting Ray on this machine (a few seconds) ...")
+        progress(f"connecting to Ray at {address} ...")
+        self._finish(_Startup(self._later(lambda: borrow(ray, str(address)))), address, progress)
+        if not is_token_used():
+            progress(
+                f"Warning: the Ray cluster at {address} doesn't require a token, so anyone "
+                "who can reach its ports can run code on it. To fix this, set "
+                "RAY_AUTH_MODE=token when you run `ray start`."
+            )
+
+    def _launch(self, ray: Any, *, in_advance: bool = False) -> _Startup:
+        """Begin to start Ray on this machine, without waiting."""
         _sweep()
-        directory = Path(tempfile.mkdtemp(prefix=f"{PREFIX}{os.getpid()}-", dir=temporary.root()))
-        self.directory = directory
-        self._pid = os.getpid()
+        try:
+            self._folder = temporary.Folder(f"{PREFIX}{os.getpid()}-")
+        except OSError as error:
+            raise EngineUnavailable(explain(error, None)) from error
+        # On macOS, the resolved path begins with /private, which leaves too little for sockets.
+        self.directory = directory = temporary.root() / self._folder.path.name
+        self._daemons = daemons = list[subprocess.Popen[bytes]]()
 
         def start() -> None:
             # Ray makes its own directory world-accessible, so nest it inside a private one.
-            init_local(ray, directory / "r")
+            init_local(ray, directory / "r", daemons)
             self._gcs = gcs_address(ray)
 
-        self.ours = True  # set this first, because startup may be interrupted at any moment
         atexit.register(self._at_exit)
-        try:
-            self._start(start, None, progress)
-        except BaseException:
-            self.ours = False
-            raise
+        self.ours = True  # set this first, because startup may be interrupted at any moment
+        self._startup = _Startup(self._later(start), in_advance)
+        self._pid = os.getpid()
+        return self._startup
 
-    def _start(self, init: Callable[[], None], address: str | None, progress: Progress) -> None:
+    def _has_crashed(self) -> bool:
+        """Whether a daemon of our Ray instance has exited, although Ray wasn't shut down."""
+        is_meant_to_run = self.ours and self._pid == os.getpid() and not self.was_shut_down
+        return is_meant_to_run and any(daemon.poll() is not None for daemon in self._daemons)
+
+    def _watch(self, startup: _Startup, limit_s: float) -> None:
+        """Wait until a startup finishes or times out, or until one of Ray's daemons exits.
+
+        Ray itself would take half a minute to notice that a daemon has exited.
+        """
+        while pending([startup.over], LOOK_S):
+            if self._has_crashed() or time.monotonic() > startup.began_s + limit_s:
+                return
+
+    def _finish(self, startup: _Startup, address: str | None, progress: Progress) -> None:
+        """Wait for a startup. If it fails, abandon it and raise EngineUnavailable."""
         try:
-            self._on_keeper(init, START_LIMIT_S)
-        except TimeoutError as error:
-            self._abandon()
-            raise EngineUnavailable(
-                f"Ray did not start within {START_LIMIT_S:.0f} s. Close other programs and try "
-                "again, run `clusterlab doctor`, or use engine='sim'."
-            ) from error
-        except Exception as error:
-            self._abandon()
-            self._await_abandoned()
-            raise EngineUnavailable(explain(error, address)) from error
-        except BaseException:  # interrupted; a second Ctrl-C ends this wait, too
-            self._abandon()
-            progress("interrupted, cleaning up (a few seconds) ...")
-            self._await_abandoned()
+            self._watch(startup, _limit_s())
+        except BaseException:  # interrupted; a second Ctrl-C ends the next wait, too
+            if not startup.in_advance:
+                self._abandon()
+                progress("interrupted, cleaning up (a few seconds) ...")
+                self._await_abandoned()
             raise
+        error = startup.over.exception() if startup.over.done() else None
+        if self._has_crashed():
+            dead = next(daemon for daemon in self._daemons if daemon.returncode is not None)
+            name = Path(cast("list[str]", dead.args)[0]).name
+            error = RuntimeError(f"its {name} process exited with code {dead.returncode}")
+        if error is None and startup.over.done():
+            self._startup = None
+            return
+        self._abandon()
+        raise (
+            _too_slow() if error is None else EngineUnavailable(explain(error, address))
+        ) from error
 
     def _abandon(self) -> None:
-        """Abandon a startup that is in progress.
-
-        Ray is shut down as soon as the startup finishes.
-        """
-        self._abandoned = True
+        """Give up on Ray. It is shut down as soon as any startup in progress has finished."""
+        self._abandoned, self.ours = True, False
+        self._startup = self.connection = None
+        self.spares.forget()
         self._later(self._ending())
 
     def _await_abandoned(self) -> None:
         """Wait for an abandoned startup to finish, because it can't be canceled."""
         with contextlib.suppress(TimeoutError):
-            self._on_keeper(lambda: None, START_LIMIT_S)
-        self._abandoned = False
+            self._on_keeper(lambda: None, _limit_s())
+            self._abandoned = False
 
     def _ending(self, *, shut_down: bool = True) -> Callable[[], None]:
         """Return a job that shuts Ray down and then removes its files."""
-        directory, self.directory = self.directory, None
+        folder, daemons = self._folder, self._daemons
+        self._folder, self.directory, self._daemons = None, None, []
 
         def end() -> None:
             try:
                 if shut_down:
                     shutdown()
             finally:
-                if directory is not None:
-                    shutil.rmtree(directory, ignore_errors=True)
+                if folder is not None:
+                    folder.remove()  # also kills the daemons of a startup that failed
+                for daemon in daemons:
+                    daemon.poll()
 
         return end
 
@@ -322,6 +461,17 @@ class Session:
         over: Future[None] = Future()
         self._jobs.put((job, over))
         return over
+
+
+def _limit_s() -> float:
+    return min(START_LIMIT_S, OPTIONAL_LIMIT_S) if is_optional.get() else START_LIMIT_S
+
+
+def _too_slow() -> EngineUnavailable:
+    return EngineUnavailable(
+        f"Ray did not start within {_limit_s():.0f} s. Close other programs and try again, run "
+        "`clusterlab doctor`, or use engine='sim'."
+    )
 
 
 def _keep(jobs: Jobs) -> None:

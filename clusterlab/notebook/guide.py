@@ -1,4 +1,4 @@
-"""An IPython extension that explains errors caused by skipped cells, and warms up exercise checks.
+"""An IPython extension that explains errors caused by skipped cells, and prepares the next cells.
 
 Every kernel in an environment with clusterlab loads this extension at startup (see
 `ipython/startup.py`), so hints are available after a restart, even before anything has been
@@ -24,8 +24,9 @@ from types import TracebackType
 from typing import Any
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab._runtime.waiting import ipython_shell
+from clusterlab._runtime.waiting import ipython_shell, kernel_shell
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, UnknownName
+from clusterlab.notebook.head_start import HeadStart
 
 QUESTIONS = ("predict(", "observe(")
 CHECK = re.compile(r"""check_exercise\(\s*["']([^"']+)""")
@@ -208,10 +209,26 @@ def _run(cells: list[Cell]) -> str:
     return f"Run the cells above this one, starting at {cells[0].beginning},"
 
 
+def _start_ray_in_advance(shell: Any, notebook: Path) -> None:
+    """Look ahead for cells that need Ray, both now and after each cell."""
+    head_start = HeadStart()
+
+    def look_ahead(result: Any = None) -> None:
+        cells = [one.source for one in _code_cells(notebook)]
+        ran = None if result is None or result.info is None else result.info.raw_cell
+        head_start.look_ahead(cells, ran)
+
+    shell.events.register("pre_run_cell", head_start.before_cell)
+    shell.events.register("post_run_cell", look_ahead)
+    look_ahead()
+
+
 def load_ipython_extension(shell: Any) -> None:
-    """Add hints to this kernel's errors, unless the kernel has a custom exception handler."""
+    """Add the guide to this kernel, unless the kernel has a custom exception handler."""
     if shell.custom_exceptions:
         return
+    if not IN_BROWSER and shell is kernel_shell() and (path := os.environ.get("JPY_SESSION_NAME")):
+        _start_ray_in_advance(shell, Path(path))
     guide, show = Guide(shell), shell.showtraceback
 
     def help_with(error: Any, source: str) -> None:

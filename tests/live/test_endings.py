@@ -97,6 +97,33 @@ print("paused", flush=True)
 time.sleep(60)
 """
 
+# Each signal goes to the whole process group, as it does from a terminal or from `timeout`.
+SIGNALS = """
+import os, signal, sys, threading
+from clusterlab import Cluster, Raft
+
+received = []
+for number in (signal.SIGTERM, signal.SIGABRT):
+    signal.signal(number, lambda number, _: received.append(number))
+cluster = Cluster(Raft.group(1), engine="live")
+for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGQUIT):
+    signal.signal(number, lambda number, _: received.append(number))
+for number in (signal.SIGTERM, signal.SIGABRT, signal.SIGHUP, signal.SIGUSR1, signal.SIGQUIT):
+    os.killpg(0, number)
+    cluster.put("x", int(number))
+    assert received.pop() == cluster.get("x") == number
+
+def shut_down(*_):
+    cluster.stop()
+    print("stopped", flush=True)
+    sys.exit(7)
+
+signal.signal(signal.SIGTERM, shut_down)
+cluster.pause("n1")
+threading.Timer(0.2, os.killpg, (0, signal.SIGTERM)).start()
+cluster.put("x", 0)  # the signal arrives while this waits for Ray
+"""
+
 
 class Program:
     """A Python program that runs in a process group of its own, as in a terminal."""
@@ -191,9 +218,18 @@ def test_ctrl_c_in_the_middle_of_a_command_ends_in_one_line_and_leaves_nothing(
     assert temporary(program) == []
 
 
+@pytest.mark.long
+def test_a_programs_own_signal_handlers_keep_working(start: Callable[..., Program]) -> None:
+    program = start("-c", SIGNALS)
+    assert program.ends() == (7, "stopped\n", "")
+    program.check_that_nothing_is_left()
+    assert temporary(program) == []
+
+
 def test_a_driver_that_is_killed_takes_everything_with_it(start: Callable[..., Program]) -> None:
     program = start("-c", PROGRAM + PAUSED)
     program.wait_for("paused")
     assert len(started_by(program.session)) > 4
     program.process.kill()
     program.check_that_nothing_is_left()
+    assert temporary(program) == []

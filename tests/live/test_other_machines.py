@@ -11,6 +11,7 @@ import sys
 import types
 import weakref
 from collections.abc import Callable
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -22,17 +23,15 @@ from clusterlab.live import records as r
 from clusterlab.live.engine import _collect
 from clusterlab.live.other_machines import Machines, OtherMachine
 from clusterlab.live.processes import CLIENTS, Processes
+from clusterlab.live.replies import NoReplyError
 from clusterlab.live.wire import Wire
 
-Does = Callable[[], Any]
+errors_ahead: list[Exception] = []
+"""Errors that the next calls of fake actors raise."""
 
 
 class UnavailableError(Exception):
     """Ray's error for an actor that has died or cannot be reached."""
-
-
-class LateError(Exception):
-    """Ray's error for an answer that did not come in time."""
 
 
 class StandIn(types.ModuleType):
@@ -43,10 +42,8 @@ class StandIn(types.ModuleType):
         self.machines = machines
         self.made: list[str] = []
         self.ended: list[Any] = []
-        self.cut: list[Exception] = []
-        """Errors that the next answers raise."""
         self.exceptions = types.SimpleNamespace(
-            RayError=Exception, RayActorError=UnavailableError, GetTimeoutError=LateError,
+            RayError=Exception, RayActorError=UnavailableError,
             ActorUnavailableError=type("Other", (UnavailableError,), {}),
         )  # fmt: skip
         worker = types.SimpleNamespace(global_worker=types.SimpleNamespace(node=self))
@@ -71,14 +68,6 @@ class StandIn(types.ModuleType):
 
         return lambda cls: types.SimpleNamespace(options=lambda **how: options(cls, **how))
 
-    def get(self, ref: Does, timeout: float = 0) -> Any:
-        if self.cut:
-            raise self.cut.pop(0)
-        return ref()
-
-    def wait(self, refs: list[Does], timeout: float = 0) -> tuple[list[Does], list[Does]]:
-        return refs, []
-
     def kill(self, actor: Any, **_: Any) -> None:
         self.ended.append(actor)
 
@@ -91,7 +80,18 @@ class Actor:
 
     def __getattr__(self, name: str) -> Any:
         method = getattr(self._made, name)
-        return types.SimpleNamespace(remote=lambda *args: lambda: method(*args))
+
+        def future(*args: Any) -> Future[Any]:
+            reply: Future[Any] = Future()
+            if errors_ahead:
+                reply.set_exception(errors_ahead.pop(0))
+            else:
+                reply.set_result(method(*args))
+            return reply
+
+        return types.SimpleNamespace(
+            remote=lambda *args: types.SimpleNamespace(future=lambda: future(*args))
+        )
 
 
 class Kept:
@@ -227,15 +227,15 @@ def test_a_machine_that_is_silent_may_come_back_and_one_that_is_gone_does_not(
     ray: StandIn, tmp_path: Path
 ) -> None:
     other = find(tmp_path).spread[1]
-    ray.cut = [ray.exceptions.ActorUnavailableError()]
+    errors_ahead[:] = [ray.exceptions.ActorUnavailableError()]
     other.fetch(True)
     assert (other.quiet_s > 0, other.gone) == (True, False)
     other.fetch(True)
     assert (other.quiet_s, other.gone) == (0, False)
-    ray.cut = [LateError()]
+    errors_ahead[:] = [NoReplyError()]
     with pytest.raises(ScenarioError, match=r"10\.0\.0\.2 is not responding"):
         other.do(os.getpid)
-    ray.cut = [UnavailableError()]
+    errors_ahead[:] = [UnavailableError()]
     other.fetch(True)
     assert other.gone
     assert not other.is_alive(os.getpid())
@@ -246,7 +246,7 @@ def test_a_machine_that_is_silent_may_come_back_and_one_that_is_gone_does_not(
 @pytest.mark.parametrize(
     ("error", "sentence"),
     [
-        (LateError(), "start a process on 10.0.0.2 within 60 s"),
+        (NoReplyError(), "start a process on 10.0.0.2 within 60 s"),
         (
             Exception("...\nNo module named 'clusterlab'"),
             "clusterlab isn't installed on 10.0.0.2. Install",
@@ -257,7 +257,7 @@ def test_a_machine_that_is_silent_may_come_back_and_one_that_is_gone_does_not(
 def test_a_machine_that_cannot_run_clusterlab_is_named(
     ray: StandIn, tmp_path: Path, error: Exception, sentence: str
 ) -> None:
-    ray.cut = [error]
+    errors_ahead[:] = [error]
     with pytest.raises(EngineUnavailable, match=sentence):
         find(tmp_path)
     assert len(ray.ended) == 2, "nothing is left on the others"

@@ -12,13 +12,16 @@ import sys
 import threading
 import time
 import types
+import warnings
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
 import psutil
 import pytest
 
+from clusterlab import Cluster, Raft, run_experiment
 from clusterlab._runtime import temporary
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live import machine
@@ -397,6 +400,7 @@ def test_another_interruption_does_not_wait(fake: FakeRay, monkeypatch: pytest.M
         raise KeyboardInterrupt
 
     with monkeypatch.context() as impatient:
+        impatient.setattr(session, "_watch", interrupt)
         impatient.setattr(session, "_on_keeper", interrupt)
         with pytest.raises(KeyboardInterrupt):
             session.join(User(), None, quiet)
@@ -425,6 +429,192 @@ def test_missing_ray_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(EngineUnavailable, match=r"pip install ray.*engine='sim'"):
         load_ray()
+
+
+def test_a_daemon_that_exits_ends_the_wait_while_ray_is_still_trying(fake: FakeRay) -> None:
+    go_on = threading.Event()
+
+    def init(**_: Any) -> None:
+        fake._private.services.ConsolePopen(["/bin/sh", "-c", "exit 3"])
+        assert go_on.wait(60)
+
+    fake._init = init
+    session = Session()
+    with pytest.raises(EngineUnavailable, match="its sh process exited with code 3"):
+        session.join(User(), None, quiet)
+    assert not fake.up
+    assert session.failure is not None
+    go_on.set()
+    session._await_abandoned()
+
+
+def test_ray_is_started_again_if_a_daemon_has_exited_since(fake: FakeRay) -> None:
+    launched = []
+    launch = lambda: fake._private.services.ConsolePopen(["sleep", "600"])  # noqa: E731
+    fake._init = lambda **_: launched.append(launch())
+    session, user, _ = joined()
+    assert os.getpgid(launched[0].pid) != os.getpgid(0), "the group's signals don't reach it"
+    launched[0].kill()
+    launched[0].wait()
+    fake._init = lambda **_: None
+    session.join(User(), None, quiet)
+    assert (user.stopped, fake.ended, len(fake.options)) == (1, 1, 2)
+    session.end()
+
+
+def test_ray_starts_no_reaper_which_would_change_our_process_group(fake: FakeRay) -> None:
+    """Ray starts one on macOS, where the kernel can't kill a process together with its parent."""
+    services, reapers = fake._private.services, []
+    services.start_reaper = original = lambda fate_share: "a process"
+    fake._init = lambda **_: reapers.append(services.start_reaper(fate_share=False))
+    joined()[0].end()
+    assert (reapers, services.start_reaper) == ([None], original)
+
+
+# --- in advance ---
+
+
+@contextlib.contextmanager
+def preparing(fake: FakeRay) -> Iterator[tuple[Session, threading.Event]]:
+    """Yield a session whose startup is in progress, and an event that lets the startup finish."""
+    begun, go_on, session = threading.Event(), threading.Event(), Session()
+
+    def init(**_: Any) -> None:
+        warnings.warn("from Ray", stacklevel=1)
+        begun.set()
+        assert go_on.wait(60)
+
+    fake._init = init
+    thread = threading.Thread(target=session.prepare)
+    thread.start()
+    assert begun.wait(60)
+    yield session, go_on
+    go_on.set()
+    thread.join(60)
+    session.end()
+
+
+def test_a_cluster_joins_the_startup_that_is_in_progress(fake: FakeRay) -> None:
+    with preparing(fake) as (session, go_on):
+        session.join(user := User(), None, lambda _: go_on.set())
+        assert (len(fake.options), session.connection.is_open) == (1, True)
+    assert (user.stopped, fake.ended) == (1, 1)
+
+
+def test_interrupting_a_cell_leaves_the_startup_in_progress(fake: FakeRay) -> None:
+    def interrupt(*_: Any) -> None:
+        raise KeyboardInterrupt
+
+    with preparing(fake) as (session, go_on):
+        session._watch = interrupt
+        with pytest.raises(KeyboardInterrupt):
+            session.join(User(), None, quiet)
+        del session._watch
+        session.join(User(), None, lambda _: go_on.set())
+        assert (len(fake.options), fake.ended) == (1, 0)
+
+
+def test_a_cell_keeps_its_warnings_and_filters_during_the_startup(fake: FakeRay) -> None:
+    with warnings.catch_warnings(record=True) as shown:
+        warnings.simplefilter("always")
+        with preparing(fake):
+            warnings.warn("from a cell", stacklevel=1)
+            warnings.filterwarnings("ignore", "hidden by a cell")
+        warnings.warn("hidden by a cell", stacklevel=1)
+    assert [str(warning.message) for warning in shown] == ["from a cell"]
+
+
+def test_a_ray_that_no_cluster_joins_is_shut_down(
+    fake: FakeRay, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "PREPARED_S", 0.01)
+    session = Session()
+    session.prepare()
+    assert machine.wait_for(lambda: fake.ended == 1, 60)
+    session.end()
+
+
+def test_a_failure_in_advance_is_recorded_and_not_repeated(fake: FakeRay, capfd: Any) -> None:
+    fake._init = fails(RuntimeError("no raylet"))
+    session = Session()
+    for _ in range(2):
+        session.prepare()
+    assert "no raylet" in str(session.failure)
+    assert (len(fake.options), capfd.readouterr()) == (1, ("", ""))
+    session._await_abandoned()
+
+
+# --- the simulator as a fallback ---
+
+
+@pytest.fixture
+def unnamed(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
+    """A new session for clusters whose engine nobody has named. Its Ray fails to start."""
+    session = Session()
+    fake._init = fails(RuntimeError("The raylet timed out. See its log."))
+    monkeypatch.delenv("CLUSTERLAB_ENGINE", raising=False)
+    monkeypatch.setattr("clusterlab.cluster._best_engine", lambda: "live")
+    for name in ("session", "engine", "processes"):
+        monkeypatch.setattr(f"clusterlab.live.{name}.session", session)
+    yield session
+    session._await_abandoned()
+
+
+@pytest.mark.usefixtures("unnamed")
+def test_clusters_continue_in_the_simulator_and_ray_is_tried_once(
+    fake: FakeRay, capsys: pytest.CaptureFixture[str]
+) -> None:
+    for _ in range(2):
+        with Cluster(Raft.group(1), progress=quiet) as cluster:
+            cluster.put("x", 1)
+            assert (cluster.engine, cluster.get("x")) == ("sim", 1)
+    (notice,) = capsys.readouterr().err.splitlines()
+    assert notice.startswith("Using the simulator, because")
+    assert "(The raylet timed out. See its log.). To find the cause" in notice
+    assert len(fake.options) == 1
+
+
+@pytest.mark.usefixtures("unnamed")
+def test_an_experiment_continues_in_the_simulator() -> None:
+    outcome = run_experiment("delivery-timeout", say=None)
+    assert (outcome.engine, outcome.passed) == ("sim", True)
+
+
+def test_a_ray_that_hangs_is_given_less_time_if_the_simulator_can_replace_it(
+    fake: FakeRay, unnamed: Session, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    go_on = threading.Event()
+    fake._init = lambda **_: bool(go_on.wait(60)) and None
+    monkeypatch.setattr(module, "OPTIONAL_LIMIT_S", 0.05)
+    assert Cluster(Raft.group(1)).engine == "sim"
+    assert "did not start within 0 s" in str(unnamed.failure)
+    go_on.set()
+
+
+@pytest.mark.usefixtures("unnamed")
+@pytest.mark.parametrize("how", ["argument", "variable", "address"])
+def test_a_user_who_asks_for_ray_gets_the_error_even_after_a_fallback(
+    fake: FakeRay, monkeypatch: pytest.MonkeyPatch, listener: str, how: str
+) -> None:
+    assert Cluster(Raft.group(1)).engine == "sim"
+    if how == "variable":
+        monkeypatch.setenv("CLUSTERLAB_ENGINE", "live")
+    options = {"argument": {"engine": "live"}, "address": {"address": listener}}.get(how, {})
+    with pytest.raises(EngineUnavailable, match="The raylet timed out"):
+        Cluster(Raft.group(1), **options)
+    assert len(fake.options) == 2
+
+
+@pytest.mark.usefixtures("unnamed")
+@pytest.mark.parametrize(
+    ("variable", "option", "attempts"), [("sim", "", 0), ("live", "--engine sim", 0), ("", "", 1)]
+)
+def test_share_respects_the_engine_and_falls_back(
+    fake: FakeRay, monkeypatch: pytest.MonkeyPatch, typed: Any, variable, option, attempts
+) -> None:
+    monkeypatch.setenv("CLUSTERLAB_ENGINE", variable)
+    assert "Correct answer" in typed(f"share delivery-timeout --speed 1000 {option}")
+    assert len(fake.options) == attempts
 
 
 # --- for real ---
@@ -467,13 +657,14 @@ def test_a_running_ray_is_borrowed_for_real_and_listens_on_loopback_only() -> No
 
 def test_somebody_may_look_while_a_process_starts() -> None:
     """So a cell that restarts a node on a busy machine says what it waits for."""
-    starting: Any = types.SimpleNamespace(settled="its id", pid=0)
-    comes = iter([([], ["its id"]), ([], ["its id"]), (["its id"], [])])
+    starting: Any = types.SimpleNamespace(settled=Future(), pid=0)
     processes = Processes.__new__(Processes)
     processes._by_name = {"n1": starting}
-    processes._ray = types.SimpleNamespace(
-        wait=lambda *_, **__: next(comes), get=lambda *_, **__: [(7, "there")]
-    )
     looks: list[int] = []
-    processes.wait_until_ready(["n1"], lambda: looks.append(starting.pid))
-    assert (looks, starting.pid) == ([0, 0], 7)
+
+    def look() -> None:
+        looks.append(starting.pid)
+        starting.settled.set_result((7, "there"))
+
+    processes.wait_until_ready(["n1"], look)
+    assert (looks, starting.pid) == ([0], 7)

@@ -1,6 +1,7 @@
 """`clusterlab share`: a class votes on an experiment's outcome and then watches it run."""
 
 from contextlib import suppress
+from functools import partial
 from random import Random
 
 import segno
@@ -9,6 +10,7 @@ from rich.markup import escape
 
 from clusterlab.classroom.sharing import share
 from clusterlab.classroom.sharing.room import Right, Room
+from clusterlab.cluster import on_engine
 from clusterlab.core.aliases import experiment_name
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.names import check_name
@@ -16,7 +18,15 @@ from clusterlab.experiments import known
 from clusterlab.experiments.base import Experiment, RunContext
 
 
-def run(name: str, host: str, port: int, may: Right, seed: int = 0, speed: float = 0.2) -> None:
+def run(
+    name: str,
+    host: str,
+    port: int,
+    may: Right,
+    seed: int = 0,
+    speed: float = 0.2,
+    engine: str | None = None,
+) -> None:
     """Poll the class, run the experiment, reveal the answer, and let the guests inject faults.
 
     Raises:
@@ -32,7 +42,8 @@ def run(name: str, host: str, port: int, may: Right, seed: int = 0, speed: float
         )
     console = Console(highlight=False)
     say = lambda text: console.print(f"  {escape(text)}")  # noqa: E731 - same format as `run`
-    with experiment.start("live", seed, speed=speed, progress=say) as cluster:
+    start = partial(experiment.start, seed=seed, speed=speed, progress=say, record=True)
+    with on_engine(engine, start) as cluster:
         room = share(cluster, host, port, may)
         try:
             _invite(console, room)
@@ -57,7 +68,11 @@ def _invite(console: Console, room: Room) -> None:
     if room.only_here:
         console.print("This link only works on this machine. To admit phones, add --host 0.0.0.0.")
     elif console.is_terminal:
-        segno.make(room.link, error="l").terminal(compact=True)
+        code = segno.make(room.link, error="l")
+        width, height = code.symbol_size()
+        # The normal form is twice as large as the compact one, with two characters per square.
+        code.terminal(compact=console.width < 2 * width or console.height < height + 3)
+        console.print("For a large room, maximize this window and enlarge its font.")
     console.print(f"Join at {room.link}", soft_wrap=True)
 
 

@@ -1,0 +1,54 @@
+"""Draw a cluster's nodes in a notebook while their processes start.
+
+The drawing is plain HTML, so it appears before the widget libraries have been imported.
+"""
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from html import escape
+from typing import Any
+
+from clusterlab._runtime.waiting import kernel_shell
+
+NODES_MAX = 12
+STYLE = """<style>
+.cl-starting { display: flex; flex-wrap: wrap; gap: 6px 18px; align-items: center; padding: 8px 0; }
+.cl-starting svg { width: 76px; height: 84px; overflow: visible; text-anchor: middle; }
+.cl-starting text { fill: currentColor; font-size: 13px; }
+.cl-starting circle { fill: none; stroke: var(--jp-brand-color1, #0072b2); stroke-width: 3; }
+@keyframes cl-starting { to { stroke-dashoffset: -100; } }
+@media (prefers-reduced-motion: no-preference) {
+  .cl-starting circle { animation: cl-starting 3s linear infinite; }
+}
+</style>"""
+
+
+def drawing(names: Sequence[str]) -> str:
+    """Return HTML that shows these nodes, each marked as starting."""
+    nodes = "".join(
+        f'<svg viewBox="-38 -32 76 84" role="img" aria-label="{escape(name)}: starting" '
+        f'data-node="{escape(name)}" data-health="starting">'
+        '<circle r="27" pathLength="100" stroke-dasharray="17 8"/>'
+        f'<text y="5" font-weight="600">{escape(name if len(name) <= 7 else name[:6] + "…")}</text>'
+        '<text y="46">starting</text></svg>'
+        for name in names[:NODES_MAX]
+    )
+    more = f"and {len(names) - NODES_MAX} more" if len(names) > NODES_MAX else ""
+    return f'<div class="cl-starting">{STYLE}{nodes}{more}</div>'
+
+
+@contextmanager
+def shown_as_starting(names: Sequence[str]) -> Iterator[None]:
+    """Show these nodes in the running cell until the block ends. Elsewhere, do nothing."""
+    handle = None
+    if names and kernel_shell() and threading.current_thread() is threading.main_thread():
+        from IPython import display  # noqa: PLC0415 - only notebooks get here
+
+        publish: Callable[..., Any] = display.display
+        handle = publish({"text/html": drawing(names)}, raw=True, display_id=True)
+    try:
+        yield
+    finally:
+        if handle is not None:
+            handle.update({"text/html": ""}, raw=True)

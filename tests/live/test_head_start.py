@@ -1,0 +1,186 @@
+"""Ray starts in the background of a notebook's kernel, and ends with the kernel."""
+
+import os
+import signal
+import uuid
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from jupyter_client.manager import KernelManager
+
+from clusterlab._runtime.starting import drawing
+from clusterlab.live.machine import wait_for
+from clusterlab.notebook.guide import _code_cells
+from clusterlab.notebook.head_start import CELLS_AHEAD, needs_ray
+from tests.labs.notebooks import path_of
+from tests.processes import MARK, command, describe, end, left_over, started_by
+
+LIVE = "cluster = Cluster(Raft.group(5))"
+LIMIT_S = 120
+
+
+@pytest.fixture(autouse=True)
+def on_a_laptop(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in [*os.environ]:
+        if name.startswith(("JUPYTERHUB_", "BINDER_", "CLUSTERLAB_ENGINE")):
+            monkeypatch.delenv(name)
+
+
+@pytest.mark.parametrize(
+    ("cells", "needed"),
+    [
+        ([LIVE], True),
+        (["clusterlab.Cluster(nodes, engine='live')"], True),
+        (["def start(engine=None):\n    return Cluster(nodes, engine=engine)"], True),
+        (["%time x = 1", "run_answer('15/step-down', Mine)"], True),
+        (["Cluster(\n    nodes,\n    engine='sim',\n)"], False),
+        (["Cluster(nodes, real='etcd')", "Cluster(nodes, address='auto')"], False),
+        (["# Cluster(nodes)", "'Cluster(nodes)'"], False),
+        ([*["x = 1"] * CELLS_AHEAD, LIVE], False),
+        (["import ray\nray.init()", LIVE], False),
+        (["%env CLUSTERLAB_ENGINE=sim", LIVE], False),
+    ],
+)
+def test_ray_is_needed_if_a_nearby_cell_starts_a_live_cluster(cells, needed):
+    assert needs_ray(cells, 0) is needed
+    assert not needs_ray(cells, len(cells))
+
+
+@pytest.mark.parametrize(("lab", "needed"), [("00", True), ("09", True), ("23", False)])
+def test_only_labs_with_a_live_cluster_need_ray(lab, needed):
+    cells = [cell.source for cell in _code_cells(path_of("labs", lab))]
+    assert needs_ray(cells, 0) is needed
+    assert any(needs_ray(cells, start) for start in range(len(cells))) is needed
+
+
+@pytest.mark.parametrize("name", ["JUPYTERHUB_USER", "BINDER_SERVICE_HOST", "CLUSTERLAB_ENGINE"])
+def test_nothing_starts_on_a_shared_machine_or_in_simulation_mode(monkeypatch, name):
+    monkeypatch.setenv(name, "sim")
+    assert not needs_ray([LIVE], 0)
+
+
+def test_starting_nodes_are_drawn_with_their_names_as_text():
+    html = drawing(["<b>", *(f"n{number}" for number in range(49))])
+    assert "<b>" not in html
+    assert (html.count('data-health="starting"'), "and 38 more" in html) == (12, True)
+
+
+class Kernel:
+    """A real kernel, started for lab 00 as JupyterLab starts it."""
+
+    def __init__(self, folder: Path, **environment: str) -> None:
+        self.session = uuid.uuid4().hex
+        environment |= {MARK: self.session, "JPY_SESSION_NAME": str(path_of("labs", "00"))}
+        self.manager = KernelManager()
+        self.log = folder / f"{self.session}.log"
+        with self.log.open("w") as log:
+            options = {"cwd": str(folder), "stdout": log, "stderr": log}
+            self.manager.start_kernel(env={**os.environ, **environment}, **options)
+        self.pid = self.manager.provisioner.pid
+
+    def wait_for_processes(self, name: str, count: int = 1) -> set[int]:
+        def found() -> set[int]:
+            return {one.pid for one in started_by(self.session) if name in command(one)}
+
+        assert wait_for(lambda: len(found()) >= count, LIMIT_S), self.log.read_text()
+        return found()
+
+    def run(self, code: str) -> list[dict[str, Any]]:
+        """Run a cell, and return its outputs."""
+        client, messages = self.manager.client(), list[dict[str, Any]]()
+        client.start_channels()
+        try:
+            client.wait_for_ready(LIMIT_S)
+            client.execute_interactive(code, timeout=LIMIT_S, output_hook=messages.append)
+        finally:
+            client.stop_channels()
+        return [m["content"] for m in messages if m["msg_type"] not in ("status", "execute_input")]
+
+    def check_that_nothing_is_left(self) -> None:
+        left = left_over(self.session, LIMIT_S)
+        assert not left, describe(left)
+        assert [*Path("/tmp").glob(f"clusterlab-{self.pid}-*")] == []
+
+
+@pytest.fixture
+def start(tmp_path: Path) -> Iterator[Callable[..., Kernel]]:
+    made: list[Kernel] = []
+
+    def start(**environment: str) -> Kernel:
+        made.append(Kernel(tmp_path, **environment))
+        return made[-1]
+
+    yield start
+    for kernel in made:
+        if kernel.manager.has_kernel:
+            kernel.manager.shutdown_kernel(now=True)
+        end(started_by(kernel.session))
+
+
+PIDS = f"""from clusterlab import Cluster, Raft
+{LIVE}
+print(*map(cluster.pid, cluster.servers))"""
+
+
+def text_of(outputs: list[dict[str, Any]]) -> str:
+    return "".join(output.get("text", "") for output in outputs)
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_the_first_cluster_runs_in_processes_that_started_before_any_cell(start):
+    kernel = start()
+    waiting = kernel.wait_for_processes("ray::NodeProcess", 6)
+    text = text_of(kernel.run(PIDS))
+    assert "starting Ray" not in text
+    assert {*map(int, text.splitlines()[-1].split())} < waiting
+    kernel.manager.shutdown_kernel()
+    kernel.check_that_nothing_is_left()
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_a_learner_who_imports_ray_finds_it_stopped(start):
+    kernel = start()
+    kernel.wait_for_processes("gcs_server")
+    kernel.run("import ray")
+    code = "import threading; print(ray.is_initialized(), 'ahead' in str(threading.enumerate()))"
+    assert text_of(kernel.run(code)) == "False False\n"
+
+
+@pytest.mark.ray
+@pytest.mark.long
+@pytest.mark.parametrize("killed", [False, True])
+@pytest.mark.parametrize("moment", ["gcs_server", "raylet --", "default_worker.py --node"])
+def test_a_kernel_that_ends_during_the_startup_leaves_nothing(start, moment, killed):
+    kernel = start()
+    kernel.wait_for_processes(moment)
+    kernel.manager.shutdown_kernel(now=killed)
+    kernel.check_that_nothing_is_left()
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_a_cell_continues_in_the_simulator_if_the_raylet_dies(start):
+    kernel = start()
+    (raylet,) = kernel.wait_for_processes("raylet --")
+    os.kill(raylet, signal.SIGKILL)
+    outputs = kernel.run(f"from clusterlab import Cluster, Raft\n{LIVE}\nprint(cluster.engine)")
+    text = text_of(outputs)
+    assert "Using the simulator" in text
+    assert "raylet process exited" in text
+    assert text.endswith("\nsim\n")
+    assert {output.get("name") for output in outputs} <= {None, "stdout"}
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_on_a_hub_the_cell_starts_ray_and_first_draws_the_nodes(start):
+    kernel = start(JUPYTERHUB_USER="ann")
+    assert text_of(kernel.run("import sys; print('ray' in sys.modules)")) == "False\n"
+    outputs = kernel.run(PIDS)
+    drawn, cleared = (output["data"]["text/html"] for output in outputs if "data" in output)
+    assert "data" in outputs[0]
+    assert (drawn.count('data-health="starting"'), cleared) == (5, "")
