@@ -8,7 +8,8 @@ they are the same for every engine.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, ClassVar, Literal, Self, TypeAlias, cast
 
 from clusterlab.core import faults
@@ -90,6 +91,7 @@ class BaseCluster(ABC):
         self.clients: tuple[NodeId, ...] = ()
         self._client_factory = client
         self._at_stop: list[Callable[[], None]] = []
+        self._starting: list[NodeId] = []  # a node is listed once for each caller that restarts it
         self._recovered_at = 0  # the length of the trace at the last call of `recover`
         self._shown: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
         self.trace = self._trace_class(
@@ -245,7 +247,18 @@ class BaseCluster(ABC):
             for node in self.trace.nodes:
                 if node.id == fault.node:
                     check_name(fault.field, node.saved(), f"durable field of {node}")
-        return self._apply(fault)
+        with self._marked_as_starting([fault.node] if isinstance(fault, faults.Restart) else []):
+            return self._apply(fault)
+
+    @contextmanager
+    def _marked_as_starting(self, nodes: list[NodeId]) -> Iterator[None]:
+        """Let the views draw these nodes as starting, because a new process takes a while."""
+        self._starting.extend(nodes)
+        try:
+            yield
+        finally:
+            for node in nodes:
+                self._starting.remove(node)
 
     def ensure(self, fault: Fault) -> TraceEvent:
         """Inject a fault, unless a fault of the same kind has been injected already.
@@ -281,11 +294,12 @@ class BaseCluster(ABC):
         """
         self._cancel_pending_kills()
         self.heal()
-        for node in self.servers:
-            if self.health(node) == "paused":
-                self.resume(node)
-            if self.health(node) == "dead":
-                self.restart(node)
+        with self._marked_as_starting([n for n in self.servers if self.health(n) == "dead"]):
+            for node in self.servers:
+                if self.health(node) == "paused":
+                    self.resume(node)
+                if self.health(node) == "dead":
+                    self.restart(node)
         self._recovered_at = len(self.trace.events)
 
     def _cancel_pending_kills(self) -> None:  # noqa: B027 - most engines refuse such kills

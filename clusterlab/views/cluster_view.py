@@ -55,6 +55,15 @@ class Heard(anywidget.AnyWidget):
             self.comm._reply_subshell_for = lambda _, subshell: subshell
 
 
+class KeyGuard(anywidget.AnyWidget):
+    """An invisible widget that keeps a panel's key presses away from the notebook.
+
+    Add it to a panel of standard widgets whose CSS class is listed in `js/focus.js`.
+    """
+
+    _esm = widget_script("key_guard")
+
+
 class ClusterView(Heard):
     """The notebook widget that `watch` and `show` return.
 

@@ -1,7 +1,8 @@
 """Translates a view's commands into faults, and supports undoing those faults."""
 
+import threading
 from collections.abc import Callable, Mapping
-from dataclasses import fields
+from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any
 
@@ -55,39 +56,75 @@ COMMANDS: dict[str, Callable[[Command], tuple[Fault, ...]]] = {
 """The faults for each command. Most commands have the same name and fields as their fault."""
 
 
+@dataclass
+class _Action:
+    """The faults of one command. `reverse` is filled in as they take effect."""
+
+    faults: tuple[Fault, ...]
+    reverse: tuple[Fault, ...] = ()
+    is_over: bool = False
+
+
 class Deeds:
-    """Applies faults to a cluster and remembers how to undo each one."""
+    """Applies faults to a cluster and remembers how to undo each one.
+
+    Actions may overlap, because a restart is slow. They are undone in the reverse of the order in
+    which they were planned.
+    """
 
     def __init__(self, cluster: BaseCluster) -> None:
         self._cluster = cluster
-        self._done: list[tuple[Fault, tuple[Fault, ...]]] = []
+        self._lock = threading.Lock()
+        self._actions: list[_Action] = []
         self._seen = 0
         self._links: dict[object, Fault] = {}
         """The latest network fault of each kind and location since the last heal."""
         self._skewed: dict[NodeId, Fault] = {}
 
-    def do(self, faults: tuple[Fault, ...]) -> bool:
-        """Apply faults as one undoable action, and return whether they changed anything."""
-        self._read_new_faults()
-        reverse: tuple[Fault, ...] = ()
-        changed: list[Fault] = []
-        for fault in faults:
-            undone = self._inverse(fault)
-            if self._cluster.apply(fault):
-                changed.append(fault)
-                reverse = (*undone, *reverse)
-        if reverse:
-            self._done.append((changed[0], reverse))
-        return bool(changed)
+    def plan(self, faults: tuple[Fault, ...]) -> Callable[[], bool]:
+        """Add an action to the history, and return a function that applies its faults.
 
-    def undo(self) -> str:
-        """Undo the last action, and return a message for the status line."""
-        if not self._done:
-            return "there is nothing to undo"
-        fault, reverse = self._done.pop()
-        changed = [self._cluster.apply(item) for item in reverse]
-        what = " ".join(filter(None, (fault.kind.replace("_", " "), fault.about)))
-        return f"{what} was undone" if any(changed) else f"{what} had already been undone"
+        The function returns whether the faults changed anything.
+        """
+        action = _Action(faults)
+        with self._lock:
+            self._actions.append(action)
+
+        def apply() -> bool:
+            changed = False
+            try:
+                for fault in faults:
+                    with self._lock:
+                        self._read_new_faults()
+                        undone = self._inverse(fault)
+                    if self._cluster.apply(fault):
+                        changed, action.reverse = True, (*undone, *action.reverse)
+            finally:
+                action.is_over = True
+            return changed
+
+        return apply
+
+    def plan_undo(self) -> tuple[Fault | None, Callable[[], str]]:
+        """Take the last action from the history.
+
+        Returns:
+            The action's first fault, and a function that undoes the action and returns a message
+            for the status line. Call the function only after the action has finished.
+        """
+        with self._lock:
+            self._actions = [one for one in self._actions if one.reverse or not one.is_over]
+            if not self._actions:
+                return None, lambda: "there is nothing to undo"
+            action = self._actions.pop()
+        fault = action.faults[0]
+
+        def undo() -> str:
+            changed = [self._cluster.apply(item) for item in action.reverse]
+            what = " ".join(filter(None, (fault.kind.replace("_", " "), fault.about)))
+            return f"{what} was undone" if any(changed) else f"{what} had already been undone"
+
+        return fault, undo
 
     def _inverse(self, fault: Fault) -> tuple[Fault, ...]:
         """Return the faults that undo `fault`.
@@ -124,7 +161,8 @@ class Deeds:
 
     def _read_new_faults(self) -> None:
         events = self._cluster.trace.events
-        for event in events[self._seen :]:
+        new = events[self._seen :]
+        for event in new:
             match event.fault:
                 case Skew(node=node) as fault:
                     self._skewed[node] = fault
@@ -132,7 +170,7 @@ class Deeds:
                     self._links[_place(fault)] = fault
                 case Heal():
                     self._links.clear()
-        self._seen = len(events)
+        self._seen += len(new)
 
 
 def _place(fault: LinkFault) -> object:

@@ -12,9 +12,12 @@ from typing import Any
 from clusterlab._runtime.background import Background
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.faults import Fault
+from clusterlab.core.node import NodeId
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, arrangements
 from clusterlab.views.commands import COMMANDS, Deeds
+from clusterlab.views.lanes import Lanes
 from clusterlab.views.page import PAST_LIMIT, past, run_of
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State
@@ -69,6 +72,8 @@ class Feed:
         self._period_s = period_s
         self._past_limit = past_limit
         self._deeds = Deeds(cluster)
+        self._lanes = Lanes(cluster)
+        self._starting_sent: list[NodeId] = []
         self._values = Values(cluster.trace)
         self.drawings = Drawings(cluster.trace)
         self._drawings_sent = 0
@@ -139,32 +144,57 @@ class Feed:
         """Carry out a view's command, and return whether it changed anything.
 
         Replies and error messages are passed to `answer`. If `answer` is None, they are sent to all
-        views.
+        views. A slow command continues in the background, and counts as a change.
         """
-        answer = answer or self._send
+        reply = answer or self._send
         action = str(content.get("do"))
         about = f"{action} {content['node']}" if "node" in content else action
-        try:
+
+        def say(text: str) -> bool:
+            reply({"type": "said", "text": text})
+            return False
+
+        def reporting(work: Callable[[], bool]) -> bool:
+            try:
+                return work()
+            except ClusterlabError as error:
+                text = str(error)
+            except Exception as error:  # noqa: BLE001 - a click has no cell to show a traceback
+                text = f"The command '{about}' failed: {_describe_error(error)}."
+            reply({"type": "error", "text": text})
+            return False
+
+        def in_turn(fault: Fault | None, work: Callable[[], bool]) -> bool:
+            node = fault and fault.about
+            changed = self._lanes.run(node, lambda: reporting(work))
+            if changed is None and node in self._starting():
+                then = "" if action in ("restart", "undo") else f", and '{about}' will follow"
+                say(f"{node} is starting{then}")
+            elif changed is None:
+                say(f"{about}: in progress")
+            return changed is not False
+
+        def begin() -> bool:
             if action == "speed":
                 self._pace(float(content["speed"]))
-            elif action == "undo":
-                answer({"type": "said", "text": self._deeds.undo()})
-            elif action not in COMMANDS:
-                raise ValueError(f"there is no command {action!r}")  # noqa: TRY301 - reported below
-            elif self._deeds.do(COMMANDS[action](content)):
-                return True
-            else:
-                answer({"type": "said", "text": f"{about}: nothing changed"})
-        except ClusterlabError as error:
-            answer({"type": "error", "text": str(error)})
-        except Exception as error:  # noqa: BLE001 - a click has no cell that could show a traceback
-            answer(
-                {
-                    "type": "error",
-                    "text": f"The command '{about}' failed: {_describe_error(error)}.",
-                }
-            )
-        return False
+                return False
+            if action == "undo":
+                fault, undo = self._deeds.plan_undo()
+                return in_turn(fault, lambda: say(undo()))
+            if action not in COMMANDS:
+                raise ValueError(f"there is no command {action!r}")
+            if action == "restart" and content.get("node") in self._starting():
+                return say(f"{content['node']} is already starting")
+            faults = COMMANDS[action](content)
+            apply = self._deeds.plan(faults)
+            return in_turn(faults[0], lambda: apply() or say(f"{about}: nothing changed"))
+
+        return reporting(begin)
+
+    def _starting(self) -> list[NodeId]:
+        """Return the crashed nodes whose new processes are starting."""
+        listed = sorted({*self.cluster._starting})
+        return [node for node in listed if self.cluster.health(node) == "dead"]
 
     def _pace(self, speed: float) -> None:
         play = getattr(self.cluster, "play", None)
@@ -187,6 +217,7 @@ class Feed:
                 "to": view,
                 "run": run_of(trace),
                 "live": True,
+                "starting": self._starting(),
                 "now_ms": self.cluster.now_ms,
                 "can_pace": hasattr(self.cluster, "play"),
                 "speed": self._speed,
@@ -223,6 +254,7 @@ class Feed:
 
     def _push(self) -> None:
         """Send any new events. If there are none, send the current time occasionally."""
+        starting = self._starting()  # read first, so that the trace has any finished restart
         trace, now_ms, at = self.cluster.trace, self.cluster.now_ms, time.monotonic()
         end = len(trace)
         quiet_s = ALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
@@ -234,7 +266,13 @@ class Feed:
             drawings["reached"] = end
         if end - self._sent > self._past_limit:
             self._send_history(None, end)
-        elif end > self._sent or drawings["changes"] or at - self._sent_at > quiet_s:
+        elif (
+            end > self._sent
+            or drawings["changes"]
+            or starting != self._starting_sent
+            or at - self._sent_at > quiet_s
+        ):
+            self._starting_sent = starting
             self._drawings_sent += len(drawings["changes"])
             clients = self.cluster.clients
             joined = clients != self._clients
@@ -246,6 +284,7 @@ class Feed:
                     "records": records_json(trace.events[self._sent : end]),
                     "drawings": drawings,
                     "clients": list(clients),
+                    "starting": starting,
                     "now_ms": now_ms,
                 }
             )

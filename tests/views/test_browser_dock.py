@@ -81,20 +81,35 @@ def test_the_side_panel_scrolls_to_a_diagram_that_was_just_opened(notebook):
 
 
 @pytest.mark.parametrize(("width", "place"), [(1300, SIDE), (800, STRIP)])
-def test_clicking_a_node_leaves_the_focus_in_the_notebook(notebook, width, place):
+def test_keys_after_a_click_go_to_the_view_except_shift_enter(notebook, width, place):
     screen = notebook(width)
     page, cell = screen.page, screen.page.locator("textarea").last
-    cell.focus()
+    cell.press_sequentially("mine")
     expect(page.locator(place)).to_be_visible()
     screen.wait(200)
+    screen.js("document.addEventListener('keydown', (e) => (window.heard ??= []).push(e.key))")
     screen.node("n2").click()
-    assert screen.sent == [{"do": "kill", "node": "n2"}]
-    expect(cell).to_be_focused()
+    for key in ("Control+z", "Meta+z", "Control+Shift+Z", "x"):
+        page.keyboard.press(key)
+    assert screen.sent == [{"do": "kill", "node": "n2"}, {"do": "undo"}, {"do": "undo"}]
+    screen.node("n1").click(button="right")
+    page.get_by_role("menuitem", name="Clock 500 ms ahead").click()
+    page.keyboard.press("Control+z")
+    assert [command["do"] for command in screen.sent] == ["skew", "undo"]
     screen.node("n1").click(button="right")
     page.keyboard.press("Shift+Enter")  # runs a cell, and must never choose a menu item
-    page.get_by_role("menuitem", name="Clock 500 ms ahead").click()
-    assert [command["do"] for command in screen.sent] == ["skew"]
-    expect(cell).to_be_focused()
+    assert (screen.sent, screen.js("window.heard")) == ([], ["Enter"])
+    expect(cell).to_have_value("mine")
+
+
+def test_a_restarting_node_is_marked_as_starting(notebook):
+    screen = notebook()
+    message = {"type": "records", "records": "[]", "clients": [], "now_ms": 60}
+    for starting, health, word in ((["n4"], "starting", "starting"), ([], "dead", "crashed")):
+        screen.tell({**message, "starting": starting})
+        screen.wait(200)
+        expect(screen.node("n4")).to_have_attribute("data-health", health)
+        expect(screen.page.locator(".cl-tags").get_by_text(word)).to_be_visible()
 
 
 def test_the_side_panel_works_by_keyboard(notebook):

@@ -72,9 +72,9 @@ def test_undo_makes_the_network_what_it_was(
         sim.isolate("c")
     before = network(sim)
     deeds = Deeds(sim)
-    deeds.do(COMMANDS[command["do"]](command))
+    deeds.plan(COMMANDS[command["do"]](command))()
     assert network(sim) != before or (command["do"] == "heal" and not cut_before)
-    deeds.undo()
+    deeds.plan_undo()[1]()
     assert network(sim) == before
 
 
@@ -86,13 +86,13 @@ def test_undo_takes_back_one_after_the_other(sim: Simulation) -> None:
         {"do": "skew", "node": "c", "offset_ms": 50},
         {"do": "skew", "node": "c", "offset_ms": 70},
     ):
-        assert deeds.do(COMMANDS[str(command["do"])](command))
-    assert [deeds.undo() for _ in range(5)] == [
+        assert deeds.plan(COMMANDS[str(command["do"])](command))()
+    assert [deeds.plan_undo()[1]() for _ in range(5)] == [
         "skew c was undone", "skew c was undone", "pause b was undone", "kill a was undone",
         "there is nothing to undo",
     ]  # fmt: skip
-    assert not deeds.do(COMMANDS["resume"]({"node": "a"}))
-    assert deeds.undo() == "there is nothing to undo", "it changed nothing"
+    assert not deeds.plan(COMMANDS["resume"]({"node": "a"}))()
+    assert deeds.plan_undo()[1]() == "there is nothing to undo", "it changed nothing"
     assert [sim.health(name) for name in NAMES] == ["up"] * 3
     assert [event.data["offset_ms"] for event in sim.trace.of("skew")] == [50, 70, 50, 0]
 
@@ -101,7 +101,7 @@ def test_a_message_that_was_held_by_hand_is_released_and_a_lost_one_stays_lost(
     sim: Simulation,
 ) -> None:
     deeds, seq = Deeds(sim), sim.trace.of("send")[0].seq
-    deeds.do((HoldMessage(seq),))
-    assert deeds.undo() == "hold message was undone"
-    deeds.do((DropMessage(seq),))
-    assert deeds.undo() == "there is nothing to undo"
+    deeds.plan((HoldMessage(seq),))()
+    assert deeds.plan_undo()[1]() == "hold message was undone"
+    deeds.plan((DropMessage(seq),))()
+    assert deeds.plan_undo()[1]() == "there is nothing to undo"

@@ -1,11 +1,13 @@
 import json
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
 
 from clusterlab.core.errors import BadFault
+from clusterlab.core.faults import Fault, Kill, Pause, Restart
+from clusterlab.live.machine import wait_for
 from clusterlab.views import feed as feed_module
 from clusterlab.views.feed import Feed
 from tests.views.conftest import FIVE, FakeCluster
@@ -173,3 +175,75 @@ def test_what_the_engine_says_of_a_command_is_passed_on(
     feed.command({"do": "kill", "node": "n1"})
     assert ear.of("said")[0]["text"] == "kill n1: nothing changed"
     assert [fault.kind for fault in fake.told] == ["heal", "heal", "kill", "kill"]
+
+
+class SlowToRestart(FakeCluster):
+    """A cluster of processes, in which a restart lasts until the test sets `go_on`."""
+
+    engine = "live"
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.dead, self.go_on = set[str](), threading.Event()
+
+    def health(self, node: str) -> Any:
+        return "dead" if node in self.dead else "up"
+
+    def _apply(self, fault: Fault) -> bool:
+        if isinstance(fault, Restart):
+            assert self.go_on.wait(60)
+            self.dead.remove(fault.node)
+        elif isinstance(fault, Kill):
+            self.dead.add(fault.node)
+        return super()._apply(fault)
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    assert wait_for(lambda: bool(condition()), 60)
+
+
+@pytest.mark.parametrize("by", ["click", "cell"])
+def test_a_restart_is_shown_at_once_and_delays_only_its_own_node(ear: Ear, by: str) -> None:
+    cluster = SlowToRestart()
+    cluster.dead = {"n1"}
+    feed = Feed(cluster, ear, 1.0)
+    feed.open("v1")
+    if by == "click":
+        assert feed.command({"do": "restart", "node": "n1"})
+    else:
+        threading.Thread(target=cluster.restart, args=("n1",)).start()
+    wait_until(lambda: any(m["starting"] == ["n1"] for m in ear.of("records")))
+    assert not feed.command({"do": "restart", "node": "n1"})
+    feed.command({"do": "pause", "node": "n1"})
+    assert [m["text"] for m in ear.of("said")][-2:] == [
+        "n1 is already starting",
+        "n1 is starting, and 'pause n1' will follow",
+    ]
+    feed.command({"do": "kill", "node": "n2"})
+    wait_until(lambda: cluster.told == [Kill("n2")])
+    cluster.go_on.set()
+    wait_until(lambda: cluster.told == [Kill("n2"), Restart("n1"), Pause("n1")])
+    wait_until(lambda: ear.of("records")[-1]["starting"] == [])
+    feed.stop()
+
+
+def test_undo_during_a_restart_undoes_that_restart(ear: Ear) -> None:
+    cluster = SlowToRestart()
+    feed = Feed(cluster, ear, 1.0)
+    for action in ("kill", "restart", "undo"):
+        feed.command({"do": action, "node": "n1"})
+    cluster.go_on.set()
+    wait_until(lambda: any(m["text"] == "restart n1 was undone" for m in ear.of("said")))
+    assert cluster.told == [Kill("n1"), Restart("n1"), Kill("n1")]
+
+
+def test_recover_marks_all_crashed_nodes_as_starting(ear: Ear) -> None:
+    cluster = SlowToRestart()
+    cluster.dead = {"n1", "n4"}
+    feed = Feed(cluster, ear, 1.0)
+    feed.open("v1")
+    threading.Thread(target=cluster.recover).start()
+    wait_until(lambda: any(m["starting"] == ["n1", "n4"] for m in ear.of("records")))
+    cluster.go_on.set()
+    wait_until(lambda: not cluster.dead)
+    feed.stop()

@@ -2,6 +2,7 @@
 
 from html import escape
 from typing import Any
+from uuid import uuid4
 
 import ipywidgets as widgets
 import segno
@@ -10,16 +11,36 @@ from IPython.display import display
 from clusterlab.classroom.sharing.room import Room, Vote
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.exercises.catalog import questions
+from clusterlab.views.cluster_view import KeyGuard
 
 NAMES_MAX = 30
 BAR = "height: 10px; background: #0072b2"
 COUNT = "padding: 0 10px; white-space: nowrap"
+QR_STYLE = """<style>
+.cl-qr {
+  display: flex; flex-direction: column; align-items: center; justify-content: center;
+  padding: 0; border: 0; background: none; color: inherit; font: inherit; cursor: zoom-in;
+}
+.cl-qr svg { width: min(360px, 80vw); shape-rendering: crispEdges; }
+.cl-qr-large { width: 100vw; height: 100vh; padding: 0; border: 0; background: #fff; color: #000; }
+.cl-qr-large .cl-qr { width: 100%; height: 100%; font: 28px/1.2 sans-serif; cursor: zoom-out; }
+.cl-qr-large svg { width: min(100vw, 100vh - 70px); }
+.cl-qr-large small { font-size: 14px; }
+</style>"""
 ONLY_HERE = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
 
 
 def qr_code(link: str) -> str:
-    """The link as a QR code, in SVG."""
-    return str(segno.make(link, error="m").svg_inline(scale=4, border=3, light="white"))
+    """The link as a QR code, in HTML. A click enlarges the code until it fills the window."""
+    # The lowest level of error correction gives the largest squares, and a screen has no smudges.
+    svg = segno.make(link, error="l").svg_inline(border=4, light="white", omitsize=True)
+    name = f"qr-{uuid4().hex}"
+    button = f"<button class='cl-qr' popovertarget='{name}'>{svg}"
+    return (
+        f"{QR_STYLE}{button}Click the code to enlarge it for a projector.</button>"
+        f"<div popover id='{name}' class='cl-qr-large'>{button}{escape(link)}"
+        "<small>Click or press Escape to go back.</small></button></div>"
+    )
 
 
 def bars(vote: Vote, voted: int) -> str:
@@ -132,7 +153,9 @@ def panel(room: Room) -> widgets.Widget:
         button.on_click(do)
     room.changed = draw
     draw()
-    return widgets.HBox(
-        [code, widgets.VBox([may, choice, widgets.HBox(buttons), status, player.menu])],
-        layout=widgets.Layout(flex_flow="row wrap"),
+    controls = [may, choice, widgets.HBox(buttons), status, player.menu]
+    box = widgets.HBox(
+        [code, widgets.VBox(controls), KeyGuard()], layout=widgets.Layout(flex_flow="row wrap")
     )
+    box.add_class("clusterlab-room")
+    return box

@@ -13,6 +13,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import seen
 from clusterlab.interviews.incidents.play import ASKS, LOOK_MS, SOURCE, USERS, Play, begun
 from clusterlab.views import charts, show
+from clusterlab.views.cluster_view import KeyGuard
 
 STYLE = Path(__file__).parents[1] / "studio.css"
 
@@ -27,7 +28,7 @@ class Desk:
         self.seen, self.choices = widgets.VBox(), widgets.VBox()
         style = widgets.HTML(f"<style>{STYLE.read_text(encoding='utf-8')}</style>")
         parts = [self.alarm, self.looks, self.seen, self.told, self.choices, self.cost]
-        self.box = widgets.VBox([*parts, style])
+        self.box = widgets.VBox([*parts, style, KeyGuard()])
         self.box.add_class("clusterlab-studio")
         self._begin(begun().get(name, []))
 

@@ -4,7 +4,8 @@
 import { hearKernel } from "./beside.js";
 import { History } from "./diagram/history.js";
 import { download, stageSvg, tablesSvg, tapeSvg } from "./diagram/svg_canvas.js";
-import { html, keepsKeys, takeOver, themeOf } from "./dom.js";
+import { html, takeOver, themeOf } from "./dom.js";
+import { guardNotebook } from "./focus.js";
 import { keyPressed } from "./keys.js";
 import { ChartCursor } from "./panels/charts.js";
 import { Status, sidesFor } from "./panels/controls.js";
@@ -25,10 +26,6 @@ const KEEPALIVE_MS = 30000; // how often a live view reminds the kernel that it 
 const SILENT_MS = 10000; // the kernel sends a message every second, so this much silence means trouble
 const STEP_MS = 500; // the time between frames if the user prefers reduced motion
 const ANNOUNCED_MAX = 3000; // larger jumps, in records, are applied without announcing each event
-// Hide clicks from the notebook. Otherwise it would select this cell, and ▶ would then restart the cluster.
-const staysHere = (event) => event.stopPropagation();
-// Safari doesn't focus a button or slider on click, so the next key press would go to the notebook.
-const focusClicked = (event) => event.target.closest("button, input")?.focus({ preventScroll: true });
 let views = 0;
 
 class ClusterView extends Playback {
@@ -40,15 +37,11 @@ class ClusterView extends Playback {
     this.root = html("div", {
       class: "clusterlab-view",
       role: "region",
+      tabindex: "-1",
       "aria-label": "cluster view",
       onkeydown: (event) => this.key(event, this.stage?.selected ?? null),
-      onmousedown: staysHere,
-      onfocusin: (event) => {
-        keepsKeys(event);
-        staysHere(event);
-      },
     });
-    this.root.addEventListener("click", (event) => this.dock?.place !== "side" && focusClicked(event), true);
+    this.starting = new Map(); // node -> the cluster time until which it is drawn as starting
     this.status = new Status();
     this.status.write("Waiting for the kernel …", false);
     this.root.append(this.status.element);
@@ -123,6 +116,7 @@ class ClusterView extends Playback {
     this.model = this.states.at(0);
     if (!again) buildParts(this, past);
     this.choose(null);
+    this.noteStarting(past);
     this.clock = new Clock(this.timeline, {
       live: this.live,
       nowMs: past.now_ms,
@@ -223,7 +217,27 @@ class ClusterView extends Playback {
     if (content.drawings) holdingsOf(this.past).add(content.drawings);
     this.take(JSON.parse(content.records));
     this.clock.heard(content.now_ms);
+    this.noteStarting(content);
     this.search?.look();
+  }
+
+  // The view lags behind the cluster, so a node stays marked until the view has reached the end of its startup.
+  noteStarting({ starting = [], now_ms }) {
+    for (const [name, until] of this.starting) if (until === Infinity) this.starting.set(name, now_ms);
+    for (const name of starting) this.starting.set(name, Infinity);
+  }
+
+  // Mark the crashed nodes whose new processes are starting. The trace doesn't record this, so only the present shows it.
+  markStarting() {
+    for (const [name, until] of this.starting) {
+      const node = this.model.nodes.get(name);
+      const isOver = this.clock.shown >= until || (until < Infinity && !node?.dead);
+      const starting = this.clock.following && !isOver && node?.dead;
+      if (isOver) this.starting.delete(name);
+      if (!node || Boolean(node.starting) === Boolean(starting)) continue;
+      node.starting = starting;
+      this.model.version++;
+    }
   }
 
   // --- to the kernel ---
@@ -306,6 +320,7 @@ class ClusterView extends Playback {
         Math.abs(count - this.timeline.count) < ANNOUNCED_MAX,
       );
     }
+    this.markStarting();
     const still = this.motion.matches;
     if (still && at - (this.lastStep ?? -Infinity) < STEP_MS && this.drawnVersion === this.model.version) return;
     this.lastStep = at;
@@ -319,6 +334,7 @@ class ClusterView extends Playback {
 }
 
 export function render({ model, el }) {
+  guardNotebook();
   const view = new ClusterView(model, el);
   hearKernel(model).then((widget) => model.on("comm_live_update", () => view.reach(widget)));
   el.clusterView = view;

@@ -208,9 +208,6 @@ export function bodyPath(look, radius) {
 const grouped = new Intl.NumberFormat("en-US"); // reused, because toLocaleString creates a formatter on every call
 export const msText = (ms) => `${grouped.format(Math.round(ms))} ms`;
 
-// Stop Jupyter from treating keys as shortcuts ("x" cuts a cell). It checks this attribute on the focused element.
-export const keepsKeys = (event) => event.target.setAttribute("data-lm-suppress-shortcuts", "true");
-
 // Mark an event as handled, so that neither the browser nor a parent element acts on it.
 export function takeOver(event) {
   event.preventDefault();

@@ -2,11 +2,11 @@
 
 import { hearKernel } from "./beside.js";
 import { html } from "./dom.js";
-
-const SLIDER_KEYS = /^(Arrow|Page|Home$|End$)/;
+import { guardNotebook } from "./focus.js";
 
 export function render({ model, el }) {
   hearKernel(model);
+  guardNotebook();
   const sliders = model.get("sliders").map(({ label, values }) => {
     const input = html("input", { type: "range", min: 0, max: values.length - 1, "aria-label": label });
     const value = html("b", { "aria-hidden": "true" });
@@ -44,12 +44,6 @@ export function render({ model, el }) {
     for (const [index, { input }] of sliders.entries()) input.value = model.get("positions")[index];
   };
 
-  // JupyterLab would use the arrow keys to select cells. Its other shortcuts keep working.
-  const claimKey = (event) => {
-    if (!sliders.some(({ input }) => input === event.target)) return;
-    event.target.toggleAttribute("data-lm-suppress-shortcuts", SLIDER_KEYS.test(event.key));
-  };
-  addEventListener("keydown", claimKey, true);
   root.addEventListener("input", update);
   model.on("change:positions", moveSliders);
   model.on("change:frame", draw);
@@ -57,7 +51,6 @@ export function render({ model, el }) {
   draw();
   el.append(root);
   return () => {
-    removeEventListener("keydown", claimKey, true);
     model.off("change:positions", moveSliders);
     model.off("change:frame", draw);
   };

@@ -2,6 +2,7 @@
 // The kernel makes the moves, and answers each one with the new position.
 
 import { button, html, messageLook, put, putText, takeOver } from "./dom.js";
+import { isUndo } from "./focus.js";
 
 export class GameControls {
   constructor(view, title) {
@@ -28,7 +29,7 @@ export class GameControls {
   }
 
   key(event) {
-    if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== "z" || event.target.matches("input")) return;
+    if (!isUndo(event)) return;
     takeOver(event);
     this.move("undo");
   }

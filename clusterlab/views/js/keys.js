@@ -1,10 +1,16 @@
 // The view's keyboard shortcuts. `keyPressed` returns whether it handled the key. The diagram has its own shortcuts.
 
+import { isUndo } from "./focus.js";
 import { fitting, NODE_ACTIONS } from "./topology/menu_items.js";
 
 export function keyPressed(view, event, name) {
+  if (isUndo(event) && view.canAct) {
+    view.command({ do: "undo" });
+    return true;
+  }
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || !view.clock) return false;
   const { target, key } = event;
+  if (key === "Enter" && event.shiftKey) return false; // it runs a cell, so it must not act on a node
   if (/^(INPUT|SELECT|TEXTAREA)$/.test(target.tagName)) return false;
   const onNode = Boolean(target.closest?.(".cl-node"));
   const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[key];

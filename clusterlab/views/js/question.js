@@ -1,8 +1,8 @@
-// A multiple-choice question. Clicking an option must not select the question's cell, or Shift+Enter would run that
-// cell again instead of the next one.
+// A multiple-choice question.
 
 import { hearKernel } from "./beside.js";
 import { html, pushButton, takeOver } from "./dom.js";
+import { guardNotebook } from "./focus.js";
 import { followCellsThatRun } from "./sight.js";
 
 const ARROWS = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 };
@@ -19,14 +19,9 @@ function moveWithArrows(event, options, arrowsChoose) {
   if (arrowsChoose) next.click();
 }
 
-// JupyterLab moves the focus to the active cell whenever a key reaches the notebook, so Tab would start from there.
-function keepFocus(event) {
-  const activates = !hasModifier(event) && (event.key === " " || event.key === "Enter");
-  if (event.key === "Tab" || event.key === "Shift" || activates) event.stopPropagation();
-}
-
 export function render({ model, el }) {
   hearKernel(model);
+  guardNotebook();
   followCellsThatRun();
   const label = `asked-${model.get("_widget")}`;
   const arrowsChoose = model.get("arrows_choose");
@@ -52,15 +47,7 @@ export function render({ model, el }) {
   const tell = pushButton({ text: "Tell me", class: "cl-tell", onclick: () => model.send({ do: "tell" }) });
   const root = html(
     "div",
-    {
-      class: "cl-question",
-      onmousedown: (event) => {
-        event.stopPropagation();
-        if (event.target.closest("button")) event.preventDefault(); // keep the focus where it is
-      },
-      onfocusin: (event) => event.stopPropagation(),
-      onkeydown: keepFocus,
-    },
+    { class: "cl-question" },
     html("p", { id: label }, html("b", { text: model.get("asked") })),
     html("div", { role: "radiogroup", "aria-labelledby": label, "aria-describedby": help?.id }, ...options),
     help,

@@ -1,19 +1,9 @@
 // The clock of a mock interview. The browser counts the seconds, so the kernel stays idle while the user thinks.
 
 import { hearKernel } from "./beside.js";
+import { guardNotebook } from "./focus.js";
 
 const formatTime = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
-
-// A click must not select the cell, or Shift+Enter would restart the interview.
-const stayHere = (event) => event.stopPropagation();
-
-// Stop Jupyter from treating keys in the interview as shortcuts ("x" cuts a cell). It checks this attribute on the
-// event's target. Shortcuts such as Ctrl+S still go to Jupyter.
-function keepKeys(event) {
-  const panel = event.target.closest?.(".clusterlab-studio");
-  const isForJupyter = (event.ctrlKey || event.metaKey) && event.key !== "Enter";
-  if (panel) event.target.toggleAttribute("data-lm-suppress-shortcuts", !isForJupyter);
-}
 
 export function initialize({ model }) {
   // Store the start time in the model, so that the clock survives a page reload.
@@ -34,18 +24,9 @@ export function render({ model, el }) {
   tick();
   model.on("change", tick);
   const timer = setInterval(tick, 1000);
-  let frame;
-  const whenInThePage = () => {
-    const panel = el.closest(".clusterlab-studio");
-    if (panel) panel.addEventListener("mousedown", stayHere);
-    else frame = requestAnimationFrame(whenInThePage);
-  };
-  whenInThePage();
-  window.addEventListener("keydown", keepKeys, true); // runs before Jupyter's own listener
+  guardNotebook();
   return () => {
     clearInterval(timer);
-    cancelAnimationFrame(frame);
-    window.removeEventListener("keydown", keepKeys, true);
     model.off("change", tick);
   };
 }

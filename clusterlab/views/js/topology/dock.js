@@ -2,15 +2,14 @@
 // In a wide notebook, the whole view moves into a panel beside the cells. In a narrow one, the nodes move into a strip
 // below the cells whenever the view is scrolled away. Elements are moved rather than copied, so nothing is drawn twice.
 
-import { button, html, keepsKeys, put, putText } from "../dom.js";
+import { button, html, put, putText } from "../dom.js";
 import { Cuts } from "./partition_buttons.js";
 
 const IN_SIGHT = 0.3; // the fraction of the stage that must be visible for it to count as in sight
 const MEASURE_MS = 100; // how often the notebook's size is checked
 const SIDE_MIN_WIDTH = 940; // px; a narrower notebook gets the strip instead of the side panel
 const STRIP_MIN_HEIGHT = 560; // px; in a shorter notebook, the strip shrinks to one line
-// Clicking these must not take the focus from the notebook, so that Shift+Enter still runs the next cell.
-const KEEPS_FOCUS = ".cl-stage, .cl-toolbar, .cl-dockhead, .cl-folds";
+const USES_ESCAPE = ".cl-tapehead, .cl-tape, .cl-panels"; // elsewhere, Escape leaves the side panel
 
 // The docks of all live views on the page, oldest first. Every widget has its own copy of this script.
 const allDocks = () => (window[Symbol.for("clusterlab.docks")] ??= []);
@@ -53,13 +52,9 @@ export class Dock {
     this.reopen.hidden = true;
     const focusHandlers = {
       onfocusin: (event) => {
-        keepsKeys(event);
         if (!event.currentTarget.contains(event.relatedTarget)) this.returnFocusTo = event.relatedTarget;
       },
       onkeydown: (event) => this.escape(event),
-      onmousedown: (event) => {
-        if (event.target.closest(KEEPS_FOCUS) && !event.target.closest("select")) event.preventDefault();
-      },
     };
     this.side = html("div", { class: "clusterlab-side" });
     this.side.clusterView = view;
@@ -78,7 +73,6 @@ export class Dock {
         role: "region",
         "aria-label": "compact cluster view",
         onkeydown: (event) => view.key(event, view.stage.selected),
-        onmousedown: (event) => event.preventDefault(),
       },
       this.frame,
       this.cuts.element,
@@ -162,8 +156,9 @@ export class Dock {
     const { stage, help } = this.view;
     const { busy, marked, menu } = stage.hands;
     if (event.key !== "Escape" || busy || marked.size || menu.isOpen || help.open) return;
+    if (event.target.closest(USES_ESCAPE)) return;
     if (this.docked) this.close();
-    else if (event.target.closest(KEEPS_FOCUS)) this.returnFocusTo?.focus?.({ preventScroll: true });
+    this.returnFocusTo?.focus?.({ preventScroll: true });
   }
 
   open() {
@@ -176,7 +171,7 @@ export class Dock {
     const hadFocus = [this.side, this.strip].some((element) => element.contains(document.activeElement));
     this.closed = true;
     settleDocks();
-    if (hadFocus) this.returnFocusTo?.focus?.({ preventScroll: true });
+    if (hadFocus) this.view.root.focus({ preventScroll: true });
   }
 
   focusNode() {

@@ -16,13 +16,10 @@ export class Menu {
     return !this.element.hidden;
   }
 
-  // Each item is [label, action, tooltip]. On closing, the focus returns to `home`. If the focus was outside the view,
-  // it returns there instead, so that Shift+Enter still runs the next cell.
+  // Each item is [label, action, tooltip]. On closing, the focus returns to `home`.
   open([x, y], title, items, home) {
     this.close();
-    const before = document.activeElement;
-    const outside = before && before !== document.body && !this.element.closest(".clusterlab-view")?.contains(before);
-    this.home = outside ? before : home;
+    this.home = home;
     put(this.element, "aria-label", title);
     this.element.replaceChildren(
       html("div", { class: "cl-menutitle", role: "presentation", text: title }),
@@ -58,7 +55,7 @@ export class Menu {
     document.removeEventListener("pointerdown", this.elsewhere, true);
     const inside = this.element.contains(document.activeElement);
     this.element.hidden = true;
-    if (inside) this.home?.focus?.();
+    if (inside) this.home?.focus?.({ preventScroll: true });
   }
 
   key(event) {

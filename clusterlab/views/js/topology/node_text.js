@@ -6,7 +6,7 @@ export const fit = (text, length) => (text.length <= length ? text : `${text.sli
 
 // `leader · epoch 3 · isolated`
 export function nodeWords(node) {
-  if (node.dead) return "crashed";
+  if (node.dead) return node.starting ? "starting" : "crashed";
   const words = [];
   if (node.role && !node.client) words.push(node.role);
   if (node.epoch !== null && !node.client && !tellsEpoch(node)) words.push(`epoch ${node.epoch}`);

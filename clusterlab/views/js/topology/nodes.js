@@ -91,12 +91,13 @@ export class Nodes {
 
   draw(data, node, parts, radius) {
     const look = roleLook(node.role);
+    const starting = node.dead && node.starting;
     const plain = node.dead || node.client;
     const told = [`${node.name}: ${nodeWords(node) || "up"}`, node.dead ? "" : node.label, markWordsOf(node)];
     told.push(...data.wordsOf(node.name));
     putAll(parts.group, {
       "data-leads": leads(node.role),
-      "data-health": healthOf(node),
+      "data-health": starting ? "starting" : healthOf(node),
       "data-role": (!node.dead && node.role) || "",
       "data-isolated": node.isolated,
       "data-selected": this.selected === node.name,
@@ -123,7 +124,7 @@ export class Nodes {
     put(parts.crown, "transform", `translate(0 ${-above}) scale(${Math.max(0.7, Math.min(1, radius / 24))})`);
     const inside = `translate(0 ${small ? 0 : radius * 0.52}) scale(${Math.min(1, radius / 24)})`;
     putAll(parts.sign, {
-      d: node.dead ? "M-9 -9 L9 9 M9 -9 L-9 9" : node.paused ? "M-4 -5 L-4 5 M4 -5 L4 5" : "",
+      d: starting ? "" : node.dead ? "M-9 -9 L9 9 M9 -9 L-9 9" : node.paused ? "M-4 -5 L-4 5 M4 -5 L4 5" : "",
       transform: node.dead ? `scale(${radius / 15})` : inside,
       style: ink ? `stroke: ${ink}` : "",
     });

@@ -180,12 +180,10 @@ export class Pointer {
 
   // --- keys ---
 
-  // Handle the keys that take priority over all others: undo, Escape and Shift+P.
+  // Handle the keys that take priority over all others: Escape and Shift+P.
   anyKey(event) {
     if (!this.view.canAct || this.menu.element.contains(event.target)) return;
-    const undo = (event.ctrlKey || event.metaKey) && event.key.toLowerCase() === "z";
-    if (undo) this.view.command({ do: "undo" });
-    else if (event.key === "Escape" && (this.busy || this.marked.size)) this.escape();
+    if (event.key === "Escape" && (this.busy || this.marked.size)) this.escape();
     else if (event.key === "P" && this.marked.size) this.cutOff();
     else return;
     takeOver(event);
@@ -201,11 +199,7 @@ export class Pointer {
 
   // Handle a key press on a node, and return whether it was used.
   key(event, name) {
-    if (event.key === "Enter" && event.shiftKey) {
-      event.stopPropagation(); // Shift+Enter is for running cells, so it must not act on the node
-      return true;
-    }
-    if (!this.view.canAct || event.ctrlKey || event.metaKey || event.altKey) return false;
+    if (!this.view.canAct || event.ctrlKey || event.metaKey || event.altKey || event.shiftKey) return false;
     if (event.key === "Enter" && this.linkFrom !== null) this.choose(name);
     else if (event.key === "Enter") this.openNode(this.stage.model.nodes.get(name));
     else if (event.key === " ") this.mark(name);

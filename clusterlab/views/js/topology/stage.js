@@ -42,7 +42,7 @@ export class Stage {
     );
     this.element = html(
       "div",
-      { class: "cl-stage" },
+      { class: "cl-stage", tabindex: "-1" },
       this.data.element,
       this.under,
       this.flights.canvas,
