@@ -93,7 +93,7 @@ def _timeouts(report: Results) -> Iterator[str]:
 def _rate(report: Results) -> Iterator[str]:
     if (load := report.load) and load.requested and load.operations:
         yield (
-            f"{_number(load.rate)} operations per second ({_number(load.requested)} requested); "
+            f"{_number(load.rate)} per second ({_number(load.requested)} requested); "
             f"the tester added at most {load.worst_s * 1000:,.0f} ms of delay"
         )
 
