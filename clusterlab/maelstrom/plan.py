@@ -81,6 +81,8 @@ class Plan:
     """The kind of problem that the test found."""
     suspects: Sequence[int] = ()
     """The positions of the steps that demonstrate the problem."""
+    is_hurried: bool = False
+    """Whether to cut short every wait at the end. Such a run is only a hint, and is never saved."""
 
     @property
     def has_crash(self) -> bool:
@@ -94,7 +96,8 @@ class Plan:
     def save(self, folder: Path) -> None:
         """Write `plan.json`, with one line for each step."""
         header = {"format": FORMAT, **vars(self), "options": asdict(self.options)}
-        lines = [f' "{k}": {json.dumps(v)},\n' for k, v in header.items() if k != "steps"]
+        del header["steps"], header["is_hurried"]
+        lines = [f' "{key}": {json.dumps(value)},\n' for key, value in header.items()]
         steps = ",\n".join(f"  {json.dumps(step._asdict())}" for step in self.steps or ())
         save_text(
             "the plan", folder / FILE_NAME, ["{\n", *lines, f' "steps": [\n{steps}\n ]\n}}\n']

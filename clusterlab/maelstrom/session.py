@@ -46,6 +46,8 @@ class Session:
         self._nodes, self._say = nodes, say
         self._loop = asyncio.get_running_loop()
         self._workload = create_workload(options, self._random("operations"))
+        if plan.is_hurried:
+            self._workload.patience_s = options.recovery_time
         self._clients = [
             Client(number, nodes, self.recorder, options) for number in range(options.client_count)
         ]

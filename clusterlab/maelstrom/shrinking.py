@@ -277,7 +277,8 @@ class Search:
         """Adopt a plan if it fails in the first run, and in one of two more."""
         if plan in self._passed:
             return False
-        quick = replace(plan, options=replace(plan.options, recovery_time=self._wait_s))
+        options = replace(plan.options, recovery_time=self._wait_s)
+        quick = replace(plan, options=options, is_hurried=self._wait_s < self._full_wait_s)
         runs = (self._rerun(quick, 1, self._deadline_s).failures for _ in range(3))
         if not (first := next(runs)) or not any(runs):
             self._passed.append(plan)

@@ -108,3 +108,19 @@ def test_ctrl_c_keeps_the_history_and_leaves_no_process_behind(tmp_path, command
     assert "The test was interrupted" in command(*check, str(tmp_path / history), code=2)
     assert (runner.returncode, len(children) >= 5) == (130, True)
     assert not any(child.is_running() for child in children)
+
+
+def test_maelstroms_other_flags_and_serve(command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert "Run a test first" in command("maelstrom", "serve", code=254)
+    (tmp_path / "nodes").write_text("\ufeffa\r\n\r\nb\r\n", encoding="utf-8")
+    program, *arguments = node()
+    words = ["-w", "echo", "--bin", program, *flags(2), "--nodes-file=nodes", "--logging-json"]
+    command("maelstrom", "test", *words, "--", *arguments)
+    latest = (tmp_path / "store" / "latest").resolve()
+    assert sorted(path.name for path in (latest / "node-logs").iterdir()) == ["a.log", "b.log"]
+    assert re.findall(r"file:\S+", command("maelstrom", "serve")) == [
+        (latest / "replay.html").as_uri()
+    ]
+    again = command("maelstrom", "check", "-w", "echo", str(latest / "history.edn"))
+    assert "Faults none injected" in again

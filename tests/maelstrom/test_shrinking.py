@@ -50,7 +50,7 @@ def example(wait_s=10):
 @pytest.mark.slow
 @pytest.mark.parametrize("workload", ["kafka", "lin-kv", "txn-list-append"])
 def test_a_rerun_performs_the_same_operations_on_the_same_clients(test, command, workload):
-    test(workload, "", "--node-count=1", "--concurrency=2", operations=100)
+    test(workload, "", "--node-count=1", "--concurrency=2", operations=200)
     original = LATEST.resolve()
     command("maelstrom", "rerun")
     assert LATEST.resolve() != original

@@ -1,5 +1,6 @@
 """What every workload provides: the operations that clients perform, and the checks on them."""
 
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -64,6 +65,8 @@ class Workload(ABC):
     def __init__(self, options: Options, random: Random) -> None:
         self.options = options
         self.random = random
+        self.patience_s = math.inf
+        """A limit on how long `finish` waits for missing data, to speed up shrinking."""
 
     def greeting(self) -> Body | None:
         """Return a request that every node gets after `init`, if there is one."""

@@ -87,7 +87,7 @@ class Kafka(Workload):
         ends = {k: max(end, self._polled.get(k, end)) for k, end in self._sent.items()}
         await self._crash(client)
         await self._assign(client, list(ends), from_start=True)
-        deadline = time.monotonic() + FINAL_POLLS_S
+        deadline = time.monotonic() + min(FINAL_POLLS_S, self.patience_s)
         seen: dict[str, int] = {}
         while ends:
             if not self._positions[client.process]:  # an unknown outcome started a new process
