@@ -254,8 +254,9 @@ def test_moodle_gets_each_students_report_and_a_comment(grade):
     graded = grade(files, worksheet(*rows, extra=("Feedback comments",)))
     mia, al, bo = column(graded, "Feedback comments")
     assert (mia, bo) == (f"Points by task: {TASK}: 5.", "See me.")
-    assert "&lt;b&gt;.ipynb is not a valid notebook" in al
+    assert al == f"Points by task: {TASK}: not attempted."
     reports = feedback_files()
+    assert "&lt;b&gt;.ipynb is not a valid notebook" in reports["2"]
     assert ["5 of 5 points" in reports[number] for number in "123"] == [True, False, False]
     assert "Mia" not in reports["2"] + reports["3"]
 

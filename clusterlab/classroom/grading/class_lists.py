@@ -20,7 +20,7 @@ from clusterlab.core.errors import ScenarioError
 _PERSON = (
     r"(student|learner|participant|pupil|member|attendee|candidate|person|alumn[oa]|estudiante"
     r"|alun[oa]|etudiante?|studente|eleve)s?|people|studierender?|student(en|in|i)"
-    r"|teilnehmer( ?in(nen)?)?|teilnehmende|студенты?|学生"
+    r"|(kurs)?teilnehmer( ?in(nen)?)?|teilnehmende|студенты?|学生"
 )
 _PERSON_TITLE = re.compile(_PERSON)
 _NAME_TITLE = re.compile(
@@ -218,11 +218,14 @@ class ClassList:
             if all(map(_may_be_id, column)) and not _may_be_id(cell):
                 if not cell.islower() or all(one.isdigit() or "@" in one for one in column):
                     return True
-            elif all(one.islower() for one in column) and cell[0].isupper() and len(column) > 1:
-                return True
-            elif self.width == 1 and len(column) > 1 and not any(map(_may_be_id, column)):
-                has_one_word = len(cell.split()) == 1 and all(" " in one for one in column)
-                return has_one_word or _may_be_id(cell)
+            elif all(one.islower() and " " not in one for one in column):
+                if len(column) > 1 and not any(map(str.islower, first)):
+                    return True
+            elif all(" " in one and not _may_be_id(one) for one in column):
+                is_title_line = self.width == 1 and len(column) > 1 and _may_be_id(cell)
+                is_enough = self.width == 1 or len(column) > 1
+                if is_title_line or (is_enough and " " not in "".join(_filled(first))):
+                    return True
         return False
 
     def _skip(self, row: int) -> None:
@@ -260,21 +263,18 @@ class ClassList:
         ]
         numeric = [n for n in usable if 2 * sum(map(_may_be_id, columns[n])) > len(body)]
         if names:
-            return names, ids
+            numbers = [n for n in names if all(map(str.isdigit, columns[n]))]
+            return [n for n in names if n not in numbers] or names, ids
         if ids and any(_ONLY_ID_TITLE.fullmatch(_plain(title)) for title in self.titles):
             # A column with an unknown title holds the names if it has several words in each row.
             words = [n for n in usable if n not in numeric and all(" " in c for c in columns[n])]
             return [n for n in words if len(set(columns[n])) == len(body)][:1], ids
-        counters = [[str(n) for n in range(start, start + len(body))] for start in (0, 1)]
-        ids = [n for n in numeric if columns[n] not in counters] or numeric
-        text = [n for n in usable if n not in numeric]
-        if text and all(" " in cell for cell in _filled(columns[text[0]])):
-            text = text[:1]  # it has the whole name, so later columns have something else
-        # A sparse column between two names holds middle names. One after them holds notes.
-        span = range(text[0], text[-1] + 1) if text else range(0)
-        return [n for n in span if n not in numeric], ids
+        return _infer_columns(columns, [n for n in usable if n not in numeric], numeric)
 
     def _read_students(self, body: list[int]) -> dict[int, Student]:
+        first = _filled(self.rows[0])
+        if len(self.rows) == 1 and self.header < 0 and sum(" " in cell for cell in first) > 2:
+            raise ScenarioError(f"{self.path} has only one row: write one student in each row.")
         names, ids = self._columns(body)
         students = {}
         for n in body:
@@ -282,6 +282,8 @@ class ClassList:
             name = _BULLET.sub("", " ".join(" ".join(row[column] for column in names).split()))
             theirs = tuple(filter(None, (_clean_id(row[column]) for column in ids)))
             if self.width == 1:
+                if not names or self.header < 0:
+                    theirs = tuple(filter(_may_be_id, row)) or theirs * (not names)
                 name, theirs = _split_line(_BULLET.sub("", " ".join(row[0].split())), theirs)
             elif len(cells := _filled(row)) == 1 and re.search(r"\d.* .* | .*\d{4}", cells[0]):
                 self._skip(n)  # such as "Exported on 1 October 2026"
@@ -323,6 +325,30 @@ class ClassList:
             if name := self.cell(row, title or ""):
                 found.setdefault(name, []).append(row)
         return found
+
+
+def _infer_columns(
+    columns: list[list[str]], text: list[int], numeric: list[int]
+) -> tuple[list[int], list[int]]:
+    """The columns of the name and of the IDs in a list whose titles are missing or unknown.
+
+    `text` and `numeric` are the columns in which most cells have words, or else may be IDs.
+    """
+    count = len(columns[0])
+    counters = [[str(n) for n in range(start, start + count)] for start in (0, 1)]
+    ids = {n for n in numeric if columns[n] not in counters}
+    for n, cells in enumerate(map(_filled, columns)):
+        is_account = n in text[1:] and all(one.islower() and " " not in one for one in cells)
+        is_account = is_account and not "".join(columns[text[0]]).islower()
+        if is_account or (cells and all(map(_PERSONAL_ID.fullmatch, cells))):
+            ids.add(n)
+    # The name ends at an ID or a role. A sparse column between two of its parts has middle names.
+    names: list[int] = []
+    for n in range(text[0], text[-1] + 1) if text else ():
+        if n in ids or n in numeric or (n in text and all(map(_is_title, _filled(columns[n])))):
+            break
+        names.append(n)
+    return names, sorted(ids) or numeric
 
 
 def _split_line(text: str, ids: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:

@@ -48,7 +48,7 @@ class ExerciseTask(Task):
 
 def _empty_functions(attempt: Attempt) -> set[str]:
     """The functions and methods whose last definition has only a docstring, `...` or `pass`."""
-    bodies = {}
+    bodies: dict[str, list[ast.stmt]] = {}
     for _, text in attempt.source.sources:
         with warnings.catch_warnings(action="ignore"), suppress(SyntaxError, RecursionError):
             nodes = ast.walk(ast.parse(text))

@@ -172,7 +172,7 @@ def _read_submission(folder: Path, assignment: Assignment) -> Work:
         for due in map(_due_date, users)
         if due and due != _due_date(metadata)
     ]
-    created = metadata.get("created_at")
+    created = metadata.get("created_at", "")
     late = bool(created) and assignment.is_late(datetime.fromisoformat(created), *extensions)
     return work._replace(late=late)
 

@@ -118,7 +118,7 @@ def _canvas(names: Collection[str]) -> dict[str, Upload]:
     uses = Counter(match.group("name", "id", "file") for match in matches.values())
     # `lab1_23_456_x` is from Canvas only if groups have such names, each with an ID of its own.
     pairs = {
-        m.group("name", "id") for m in matches.values() if _ASSIGNMENT_WORD.fullmatch(m["name"])
+        (m["name"], m["id"]) for m in matches.values() if _ASSIGNMENT_WORD.fullmatch(m["name"])
     }
     are_groups = 1 < len(pairs) == len(dict(pairs)) == len({number for _, number in pairs})
     return {

@@ -139,7 +139,7 @@ class Roster:
 
     def _resembles(self, student: Student, row: int) -> bool:
         listed = self.class_list.students.get(row, Student(""))
-        has_word = not self._words[row].isdisjoint(filter(str.isalpha, words_in(student.name)))
+        has_word = not self._words[row].isdisjoint(w for w in words_in(student.name) if w.isalpha())
         is_similar = may_be_same(
             Student(listed.name, other_ids=listed.other_ids), Student(student.name)
         )
@@ -256,7 +256,7 @@ class Roster:
                     f"{name}: {grade.shown(name) if name in grade.tasks else 'not attempted'}"
                     for name in grade.points
                 )
-                text = " ".join([f"{_COMMENT_START}{', '.join(points)}.", *grade.work.problems])
+                text = f"{_COMMENT_START}{', '.join(points)}."
                 row[column] = escape(text, quote=False)  # Moodle shows it as HTML
 
     def _for_canvas(self, table: list[list[str]], grades: Sequence[Grade]) -> list[list[str]]:

@@ -58,8 +58,8 @@ def read_sheet(path: Path, is_title: Callable[[str], bool]) -> Sheet:
         raw = path.read_bytes()
     except OSError as error:
         raise ScenarioError(f"can't read {path} ({error.strerror}): check the path.") from error
-    for start, kind in _OTHER_FORMATS.items():
-        if raw.startswith(start):
+    for signature, kind in _OTHER_FORMATS.items():
+        if raw.startswith(signature):
             raise ScenarioError(f"{path} is {kind}: {SAVE_AS_UTF8}.")
     text, warnings = _decode(raw, path)
     text = _MARKDOWN_RULE.sub("", text.translate(_INVISIBLE))
