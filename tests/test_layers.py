@@ -20,7 +20,7 @@ import clusterlab
 
 PACKAGE = Path(clusterlab.__file__).parent
 
-CHECKERS = {"core", "histories", "replay"}
+CHECKERS = {"core", "_runtime", "histories", "replay"}
 ENGINES = {"core", "sim", "live"}
 RUNS = (
     CHECKERS
@@ -39,7 +39,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "live": {"core", "_runtime"},
     "real": {"core", "_runtime"},
     "histories": {"core"},
-    "replay": {"core"},
+    "replay": {"core", "_runtime"},
     "exports": {"core"},
     "workspace": {"core", "_runtime"},
     "check": CHECKERS | {"sim"},

@@ -55,6 +55,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import chain, combinations
 from typing import Literal, TypeAlias
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.hygiene import quick_hygiene
 from clusterlab.check.invariants import named
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -92,6 +93,7 @@ Promise: TypeAlias = Property | str | Callable[[World], Answer]
 NetworkName: TypeAlias = Literal["set", "multiset", "fifo"]
 
 
+@skipping_breakpoints()
 def explore(
     nodes: Iterable[Node],
     *,

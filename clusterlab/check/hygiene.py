@@ -21,6 +21,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.orders import handler, inside, order_matters, outcome, spoken
 from clusterlab.check.purity import Surroundings, codes_of, watched
 from clusterlab.core.errors import BadValue, NodeError, ScenarioError
@@ -74,6 +75,7 @@ class Finding:
         return self.sentence
 
 
+@skipping_breakpoints()
 def check_hygiene(
     nodes: type[Node] | Iterable[Node],
     events: Iterable[tuple[NodeId, Event]] | None = None,
@@ -122,6 +124,7 @@ def check_hygiene(
     return list(found.values())
 
 
+@skipping_breakpoints()
 def quick_hygiene(
     nodes: Iterable[Node], operations: Iterable[tuple[NodeId, Message]] = ()
 ) -> tuple[str, ...]:
@@ -219,7 +222,9 @@ class _Examined:
             self._add("state", f"creates a value that can't be stored or sent: {error}")
             return self._found
         for cause, call in impure_calls.items():
-            self._add(cause, _IMPURITY_MESSAGES[cause].format(call=call))
+            name, _, where = call.partition(" in ")
+            place = f". The call is in {where}" if where else ""
+            self._add(cause, _IMPURITY_MESSAGES[cause].format(call=name) + place)
         for name in self._around.changed():
             self._add(
                 "globals",

@@ -14,6 +14,7 @@ from functools import partial
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
+from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
 from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
 from clusterlab.core.trace import no_garbage_collection
@@ -28,7 +29,10 @@ _CHANCE = (
 
 @contextmanager
 def watched(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
-    """Record the impure calls made inside the block, such as `{"clock": "time.time()"}`.
+    """Record the impure calls made inside the block, by their cause.
+
+    An example is `{"clock": "time.time() in on_tick, line 3: `now = time.time()`"}`. The clock that
+    `logging` reads for its timestamps doesn't count.
 
     Args:
         codes: The code objects of the node's methods. Calls to `hash` and `id` count only if they
@@ -39,8 +43,8 @@ def watched(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
     def profile(frame: FrameType, event: str, function: Any) -> None:
         if event == "c_call":
             found = _impurity(function, frame.f_code in codes)
-            if found is not None:
-                calls.setdefault(*found)
+            if found is not None and found[0] not in calls and not is_writing_diagnostics(frame):
+                calls[found[0]] = found[1] + where_running(frame)
 
     before = sys.getprofile()
     with no_garbage_collection():  # don't blame the node for calls made by gc.callbacks

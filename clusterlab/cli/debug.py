@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from functools import partial
 
 from clusterlab.cli.exit_codes import FAILED
 from clusterlab.cli.validation import require_positive
@@ -41,19 +42,26 @@ def target_arguments(options: argparse.Namespace) -> list[str]:
 
 def run(options: argparse.Namespace) -> int:
     """Rerun and shrink the seed, and then print the report or start the debugger."""
+    from clusterlab._runtime.debugging import skipped_breakpoints, skipping_breakpoints
     from clusterlab.fuzz import spread, targets
     from clusterlab.fuzz.diagnosis import command_for, diagnose
     from clusterlab.fuzz.minimize import STEPS_MAX
+    from clusterlab.replay.breakpoints import stop_at_breakpoints
     from clusterlab.replay.story import trigger
 
     require_positive("--step", options.step)
     require_positive("--shrink-steps", options.shrink_steps)
     trial = spread.trial_of(targets.find(options.what, options.like, options.nodes), options.seed)
-    failure = trial.run(options.seed)
+    rerun, skipped = partial(trial.run, options.seed), skipped_breakpoints()
+    with skipping_breakpoints():
+        failure = rerun()
+    has_breakpoint = skipped_breakpoints() > skipped
     if failure.ok:
         sys.stdout.write(
             f"Seed {options.seed} violates no property, so there is nothing to debug.\n"
         )
+        if has_breakpoint:
+            stop_at_breakpoints((), rerun)
         return 0
     sys.stderr.write(f"Shrinking seed {options.seed}...\n")
     steps_max = options.shrink_steps or STEPS_MAX
@@ -61,6 +69,8 @@ def run(options: argparse.Namespace) -> int:
     diagnosis = diagnose(trial, failure, steps_max=steps_max, command=command)
     if options.step is None:
         sys.stdout.write(f"{diagnosis}\n")
+        if has_breakpoint:
+            stop_at_breakpoints(diagnosis.steps, rerun)
         return FAILED
     step = diagnosis.step(options.step)
     sys.stdout.write(f"Step {step.number}: {trigger(step.event)}.\n")

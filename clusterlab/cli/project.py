@@ -6,6 +6,7 @@ import argparse
 import threading
 import time
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,8 +17,11 @@ from clusterlab.cli.exit_codes import FAILED
 from clusterlab.core.errors import ScenarioError
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from clusterlab.project.results import ProjectResult
     from clusterlab.project.stage import ProjectTest
+    from clusterlab.replay.diagnosis import Diagnosis
 
 SUMMARY = "build a replicated, sharded key-value store in ten stages"
 EFFORT_HELP = "run N times as many seeds and model states (default: 1)"
@@ -191,6 +195,7 @@ def _status(options: argparse.Namespace, console: Console) -> int:
 
 def _replay(options: argparse.Namespace, console: Console) -> int:
     from clusterlab.cli.validation import require_positive
+    from clusterlab.project.code import has_breakpoint
     from clusterlab.project.reports import failure_report
     from clusterlab.project.runner import replay_seed
     from clusterlab.project.stages import find_tests
@@ -206,19 +211,51 @@ def _replay(options: argparse.Namespace, console: Console) -> int:
     if result.passed:
         lines = [*result.printed, f"{test.id} passes with seed {options.seed}."]
         console.print("\n".join(lines), markup=False)
-        return 0
-    console.print(failure_report(options.folder, result, in_full=True), markup=False)
-    return FAILED
+    else:
+        console.print(failure_report(options.folder, result, in_full=True), markup=False)
+    if not result.blocks_stage and has_breakpoint(options.folder):
+        _stop_at_breakpoints(options, test, console)
+    return 0 if result.passed else FAILED
+
+
+def _rerun(
+    options: argparse.Namespace, test: ProjectTest
+) -> tuple[Callable[[], object], Diagnosis | None]:
+    """Run and shrink a seed quietly. Return a function that runs it again, and the diagnosis.
+
+    The debugger needs the terminal, so this uses no subprocess.
+    """
+    from clusterlab._runtime.debugging import unobserved
+    from clusterlab.project.code import Code
+    from clusterlab.project.seeds import run_seed
+
+    system = test.system(Code(options.folder))
+    run = partial(run_seed, test, system, options.seed, options.effort)
+    with unobserved():
+        outcome = run()
+        return run, outcome.explain() if outcome.explain else None
+
+
+def _stop_at_breakpoints(options: argparse.Namespace, test: ProjectTest, console: Console) -> None:
+    from clusterlab._runtime.debugging import skipped_breakpoints
+    from clusterlab.project.stage import ModelTest
+    from clusterlab.replay.breakpoints import stop_at_breakpoints
+
+    console.print("\nLooking for the steps that reach your breakpoint...")
+    before = skipped_breakpoints()
+    run, diagnosis = _rerun(options, test)
+    if skipped_breakpoints() == before:
+        console.print("This run never reaches it.")
+    else:
+        steps = diagnosis.steps if diagnosis else ()
+        stop_at_breakpoints(steps, None if isinstance(test, ModelTest) else run)
 
 
 def _debug(options: argparse.Namespace, test: ProjectTest, console: Console) -> int:
-    """Run one step under pdb. The debugger needs the terminal, so this uses no subprocess."""
-    from clusterlab.project.code import Code
-    from clusterlab.project.seeds import run_seed
+    """Run one step under pdb."""
     from clusterlab.replay.story import trigger
 
-    outcome = run_seed(test, test.system(Code(options.folder)), options.seed, options.effort)
-    diagnosis = outcome.explain() if outcome.explain else None
+    _, diagnosis = _rerun(options, test)
     if diagnosis is None or not diagnosis.steps:
         raise ScenarioError(f"Seed {options.seed} has no steps to debug. Replay it without --step.")
     step = diagnosis.step(options.step)

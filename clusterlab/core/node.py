@@ -291,6 +291,12 @@ class Node(Outputs):
         return handler
 
     def _undeclared(self, name: str, access: str, kind: str) -> str:
+        if kind in ("Logger", "RootLogger", "LoggerAdapter"):
+            return (
+                f"{type(self).__name__} {access} self.{name}, but a logger isn't part of a node's "
+                f"state. Write `{name} = logging.getLogger(...)` in the class or the module, or "
+                "return a logger for each node from a @property."
+            )
         # Only fields can be assigned, but a failed read could also be a misspelled method.
         known = set(self._assignable)
         if access == "reads":

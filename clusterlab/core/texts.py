@@ -134,7 +134,7 @@ def read_text(path: str | Path, errors: str = "strict") -> str:
             return file.read()
         except UnicodeDecodeError as error:
             file.seek(0)
-            raw = cast(io.TextIOWrapper, file).buffer.read()
+            raw = bytes(cast(io.TextIOWrapper, file).buffer.read())
             text = raw.decode("cp1252", "replace")
             if _NOT_WESTERN.search(text):
                 raise _NotUtf8Error(error.encoding, raw, error.start, error.end, "") from None

@@ -19,6 +19,7 @@ STANDARD_MODULES = frozenset((
     "abc", "array", "base64", "bisect", "builtins", "cmath", "collections", "collections.abc",
     "contextlib", "copy", "dataclasses", "datetime", "decimal", "enum", "fractions", "functools",
     "graphlib", "hashlib", "heapq", "inspect", "io", "itertools", "json", "logging", "math",
+    "logging.config", "logging.handlers",
     "numbers", "operator", "os", "os.path", "pprint", "queue", "random", "re", "reprlib",
     "statistics", "string", "struct", "sys", "textwrap", "time", "traceback", "types", "typing",
     "warnings", "zlib",

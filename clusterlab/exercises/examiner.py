@@ -8,6 +8,7 @@ are its only output, and they never contain code.
 
 import json
 import linecache
+import logging
 import os
 import pickle
 import signal
@@ -20,6 +21,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.purity import watched
 from clusterlab.check.search.node_steps import HANDLERS
 from clusterlab.core.errors import ClusterlabError, NodeError, where_raised
@@ -94,6 +96,9 @@ def main() -> None:
     watch_for_endless_handlers()
     leave(folder, STARTED, "")
     sys.stdout = sys.stderr = printed = Printed()
+    logging.basicConfig(force=True)  # the records appear among the printed lines
+    for name, level in request["log_levels"].items():
+        logging.getLogger(name).setLevel(level)
     verdict = _judge(exercise, folder)
     verdict["printed"] = printed.told()
     leave(folder, "verdict.json", json.dumps(verdict))
@@ -113,6 +118,7 @@ def _judge(exercise: Exercise | None, folder: Path) -> dict[str, Any]:
     return judge(exercise, answer, lambda text: leave(folder, "progress", text))
 
 
+@skipping_breakpoints()
 def judge(
     exercise: Exercise, answer: Answer, say: Say, *, moment_s: float = MOMENT_S, apart: bool = False
 ) -> dict[str, Any]:
@@ -231,8 +237,9 @@ def _examine(exercise: Exercise, answer: Answer, say: Say, moment_s: float) -> d
 def impure(cause: str, call: str) -> str:
     """Return the message for an answer that uses the system clock or its own randomness."""
     instead = "`self.choose(options)`" if cause == "chance" else "`self.now_ms`"
-    what = call.partition(" (")[0]
-    return f"Your code uses {what}, so its runs can't be reproduced. Use {instead} instead."
+    name, _, where = call.partition(" in ")
+    what, place = name.partition(" (")[0], f" The call is in {where}." if where else ""
+    return f"Your code uses {what}, so its runs can't be reproduced. Use {instead} instead.{place}"
 
 
 class _OutOfTimeError(Exception):

@@ -12,6 +12,7 @@ carries over between answers.
 
 import json
 import linecache
+import logging
 import os
 import signal
 import subprocess
@@ -113,6 +114,7 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
             "courses": [str(course.location) for course in added()],
             "path": _path(),
             "sources": _sources(answer),
+            "log_levels": _log_levels(),
         }
         (folder / "request.json").write_text(json.dumps(request), encoding="utf-8")
         (folder / "here").mkdir()  # the working directory, deleted after the check
@@ -199,6 +201,12 @@ def _unpicklable_global(answer: Answer) -> str:
                 except Exception:  # noqa: BLE001 - any error means that it can't be pickled
                     return name
     return ""
+
+
+def _log_levels() -> dict[str, int]:
+    """Return the level of each logger that has one, by the logger's name."""
+    loggers = (logging.root, *logging.root.manager.loggerDict.values())
+    return {one.name: one.level for one in loggers if isinstance(one, logging.Logger) and one.level}
 
 
 def _sources(answer: Answer) -> dict[str, list[str]]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.fuzzer import run_seeds
@@ -20,6 +21,7 @@ WORKERS_MAX = (LAG - 1) // AHEAD
 """More workers would ask for a seed before the runs that it depends on have finished."""
 
 
+@skipping_breakpoints()
 def check_trial(
     trials: Trial | Sequence[Trial],
     runs: int | None = None,

@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import chain, groupby
 from math import inf
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.core.errors import is_own
 from clusterlab.core.faults import MessageFault, Schedule
@@ -30,6 +31,7 @@ MESSAGE_FAULTS_MAX = 10
 """If more faults than this affect single messages, a report only counts them."""
 
 
+@skipping_breakpoints()
 def diagnose(
     trial: Trial,
     run: SeedRun,

@@ -27,6 +27,7 @@ from contextlib import closing, suppress
 from itertools import chain
 from typing import Any
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.hygiene import check_hygiene
 from clusterlab.check.properties import Property, check_properties
 from clusterlab.check.vacuity import refuse_if_none_applies
@@ -186,6 +187,7 @@ def fuzz_trial(
     )
 
 
+@skipping_breakpoints()
 def run_seeds(
     trials: Sequence[Trial],
     wanted: Iterable[int],

@@ -29,6 +29,7 @@ from itertools import chain
 from math import inf
 from pathlib import Path
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.properties import Property
@@ -143,6 +144,7 @@ SEARCH_MOVES_MAX = 16
 """The longest counterexample, in moves, for which an exhaustive search is attempted."""
 
 
+@skipping_breakpoints()
 def minimize(
     trial: Trial,
     run: SeedRun,
@@ -201,6 +203,7 @@ def minimize(
     return replace(found, seed=run.seed, schedule=again.schedule, how=(how, *found.how))
 
 
+@skipping_breakpoints()
 def shortest(
     trial: Trial,
     run: SeedRun,
@@ -242,6 +245,7 @@ def _is_liveness(trial: Trial, name: str) -> bool:
     return any(prop.kind == "eventually" for prop in trial.properties if prop.name == name)
 
 
+@skipping_breakpoints()
 def minimize_schedule(trial: Trial, run: SeedRun, *, name: str | None = None) -> SeedRun:
     """Remove faults from a run for as long as it still violates its liveness property."""
     return _with_fewer_faults(trial, run, _wanted(run, name))[0]
@@ -277,6 +281,7 @@ def _with_fewer_faults(
     return again, f"Kept {len(small)} of {len(run.schedule)} faults."
 
 
+@skipping_breakpoints()
 def minimize_trace(
     trace: Trace,
     nodes: Iterable[Node],

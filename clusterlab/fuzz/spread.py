@@ -21,6 +21,7 @@ from functools import lru_cache
 from itertools import islice
 from multiprocessing import get_context, parent_process
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.fuzz.trial import SeedVerdict, Trial
 from clusterlab.fuzz.unrun import EVERY, WatchedLines
@@ -40,6 +41,7 @@ def trial_of(trials: Sequence[Trial], seed: int) -> Trial:
     return trials[seed % len(trials)]
 
 
+@skipping_breakpoints()
 def verdict_of(trials: Sequence[Trial], seed: int, place: str = "") -> SeedVerdict:
     """Run a seed.
 

@@ -16,7 +16,9 @@ from typing import Any
 
 import ray
 
+from clusterlab._runtime.debugging import skip_breakpoints
 from clusterlab.core.node import NodeId
+from clusterlab.live import log_records
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.host import Host
 from clusterlab.live.hosted import Address, HostName, ProcessConfig
@@ -49,11 +51,14 @@ class NodeProcess:
         sys.path.extend(path for path in search_path if path not in sys.path)
         if setting.home:
             os.chdir(setting.home)
+        skip_breakpoints()
+        logs = log_records.forwarder()
         self._wire = Wire(pickle.loads(shipped))  # noqa: S301 - the driver of this cluster wrote it
         secret = b"" if isinstance(setting.socket, str) else shared_secret(ray, setting.key)
         self._post = Mail(setting.socket, secret)
         self._host = Host(setting, self._wire, self._post)
         forward_output(self._host.record_output)
+        logs.is_in_step, logs.record = self._host.is_in_step, self._host.record_output
         return os.getpid(), self._post.address
 
     def begin(

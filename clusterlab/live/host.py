@@ -73,9 +73,13 @@ class Host(Loop):
         self._put(("control", getattr(self, "_control_" + what), args, reply))
         return reply.result()
 
+    def is_in_step(self) -> bool:
+        """Whether the caller is on the thread that runs the handlers."""
+        return threading.current_thread() is self._thread
+
     def record_output(self, stream: str, text: str) -> bool:
         """Add printed text to the current step's record. Return False on any other thread."""
-        if threading.current_thread() is not self._thread:
+        if not self.is_in_step():
             return False
         self._outbox.outs.append((r.PRINTED, stream, text))
         return True

@@ -5,6 +5,8 @@ import sys
 from collections.abc import Callable
 from typing import TextIO
 
+from clusterlab.live import log_records
+
 STREAMS = ("stdout", "stderr")
 
 
@@ -39,6 +41,9 @@ def forward_output(record: Callable[[str, str], bool]) -> None:
 
 def show(name: str, text: str) -> None:
     """Write a handler's output to the stream with this name in the user's program."""
+    if name == log_records.STREAM:
+        log_records.receive(text)
+        return
     stream: TextIO = getattr(sys, name)
     stream.write(text)
     if "\n" in text:

@@ -94,6 +94,12 @@ def _init(ray: Any, **options: Any) -> None:
             faulthandler.disable()
     # Our users kill processes on purpose, and Ray would print a page of logs for each one.
     ray._private.worker._worker_logs_enabled = False
+    # Ray replaces the user's choice of debugger with its own, here and in every subprocess.
+    os.environ["PYTHONBREAKPOINT"] = _DEBUGGER
+
+
+_DEBUGGER = os.environ.get("PYTHONBREAKPOINT", "")
+"""The setting before Ray starts. An empty string means pdb."""
 
 
 @contextlib.contextmanager

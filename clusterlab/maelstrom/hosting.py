@@ -25,6 +25,7 @@ from random import Random
 from typing import Any, BinaryIO, TypeVar
 from uuid import uuid4
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core import effects
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import ScenarioError
@@ -275,6 +276,7 @@ def _as_json(value: Any) -> Any:
     return value
 
 
+@skipping_breakpoints()
 def serve(what: str) -> None:
     """Run a class as a node until standard input is closed."""
     output = sys.stdout.buffer

@@ -1,6 +1,7 @@
 """Imports the learner's `store.py`, and checks the classes that the tests need from it."""
 
 import dataclasses
+import re
 import sys
 import traceback
 from importlib import import_module, invalidate_caches
@@ -41,6 +42,13 @@ def check_folder(folder: str | Path) -> Path:
             "`clusterlab project start`."
         )
     return path
+
+
+def has_breakpoint(folder: str | Path) -> bool:
+    """Whether a project's source mentions a call to `breakpoint` outside a comment."""
+    files = (*Path(folder).glob("*.py"), *Path(folder).glob("[!.]*/*.py"))
+    sources = (file.read_bytes() for file in files if file.is_file())
+    return any(re.search(rb"(?m)^[^#\n]*\bbreakpoint\(", source) for source in sources)
 
 
 class Code:

@@ -127,7 +127,7 @@ def _start(job: Job, folder: Path) -> subprocess.Popen[bytes]:
                 stdout=subprocess.DEVNULL,
                 stderr=errors,
                 cwd=folder,
-                env={**os.environ, "PYTHONHASHSEED": "0", "PYTHONBREAKPOINT": "0"},
+                env={**os.environ, "PYTHONHASHSEED": "0"},
                 start_new_session=True,  # Ctrl-C reaches only this process, which calls `stop`
             )
     except OSError as error:

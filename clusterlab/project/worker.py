@@ -6,18 +6,21 @@ directory. Its limits guard against accidents, not attacks (see `clusterlab.exer
 
 import io
 import json
+import logging
+import logging.handlers
 import signal
 import sys
 import time
 import traceback
 from collections import deque
 from collections.abc import Callable
-from contextlib import redirect_stdout
+from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import asdict, replace
 from pathlib import Path
 from types import FrameType
 from typing import Protocol
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ClusterlabError, SandboxFailed, is_own, where_raised
 from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
@@ -54,6 +57,18 @@ class _LastLines(io.TextIOBase):
 
     def lines(self) -> list[str]:
         return "".join(self.pieces).splitlines()[-PRINTED_LINES:]
+
+
+class _LogFile(io.TextIOBase):
+    """Stands in for a log file, which a test may not write. Its records count as printed output."""
+
+    def write(self, text: str) -> int:
+        return sys.stdout.write(text)
+
+
+def _divert_log_files() -> None:
+    logging.FileHandler._open = lambda _: _LogFile()  # type: ignore[method-assign,assignment,return-value]
+    logging.handlers.BaseRotatingHandler.emit = logging.FileHandler.emit  # type: ignore[method-assign]
 
 
 def _limit_cpu(seconds: float, message: str) -> None:
@@ -154,6 +169,7 @@ def _summary(outcomes: list[Outcome]) -> str:
     return ", ".join(parts)
 
 
+@skipping_breakpoints()
 def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
     """Run a test in this process, and turn every problem with the learner's code into a result."""
     (test,) = find_tests(job.test)
@@ -162,7 +178,7 @@ def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
     )
     output = _LastLines()
     try:
-        with redirect_stdout(output):
+        with redirect_stdout(output), redirect_stderr(sys.stderr if subject else output):
             _run_seeds(job, subject or _LocalCode(job.folder), test, result, output)
     except SandboxFailed:
         raise
@@ -195,6 +211,7 @@ def main() -> None:
     limits.forbid_side_effects(Path.cwd())
     limits.watch_for_endless_handlers(awake=True)
     Path(limits.STARTED).touch()
+    _divert_log_files()
     result = run_job(job)
     limits.stop_watching()
     result.cpu_s = round(time.process_time(), 2)

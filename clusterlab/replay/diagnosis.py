@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError, is_own
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
@@ -120,6 +121,7 @@ def summary_of(name: str, explanation: str) -> str:
     return f"{quoted} is violated: {explanation.rstrip('.')}."
 
 
+@skipping_breakpoints()
 def diagnose_trace(
     trace: Trace,
     nodes: Sequence[Node],
@@ -148,6 +150,7 @@ def diagnose_trace(
     return Diagnosis(summary, suspects, text, trace, tuple(step for step in steps if step.number))
 
 
+@skipping_breakpoints()
 def diagnose_stall(
     trace: Trace, nodes: Sequence[Node], summary: str, end_ms: float, faults: Sequence[str]
 ) -> Diagnosis:

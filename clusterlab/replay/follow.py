@@ -14,6 +14,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
+from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import damage
@@ -214,6 +215,7 @@ def lives_of(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple[Node, Node]
     return lives
 
 
+@skipping_breakpoints()
 def _run(node: Node, event: TraceEvent, env: ScriptEnv) -> Step:
     """Run one recorded step. If the step fails, the node is unchanged."""
     step_event: Event = Start()

@@ -4,13 +4,12 @@ This works for any protocol, because the copy runs the real node classes with th
 Possible fixes are simulated too, so a fix is only suggested if it works.
 """
 
-import contextlib
-import io
 import re
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from clusterlab._runtime.debugging import unobserved
 from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
@@ -99,7 +98,7 @@ class _Forecast:
         """
         deadline_s = time.monotonic() + WORTH_S
         try:
-            with contextlib.redirect_stdout(io.StringIO()):  # nodes may print
+            with unobserved():
                 copy = go_on(self._situation, network=self._cluster.network, record=False)
                 for fault in faults:
                     copy.apply(fault)

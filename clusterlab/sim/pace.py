@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from clusterlab._runtime.background import Background, rest
+from clusterlab._runtime.debugging import skipping_breakpoints
 
 TICK_S = 1 / 60
 LAG_S_MAX = 0.1
@@ -60,6 +61,7 @@ class Pace:
         with self._lock:
             self._finished = True
 
+    @skipping_breakpoints()
     def _tick(self) -> bool:
         now = time.monotonic()
         try:

@@ -182,3 +182,21 @@ def test_the_grader_has_everything_that_the_solutions_need():
     ]
     assert found
     assert [(a.exercise, a[2:]) for a in found if a.unavailable or a.undefined or a.error] == []
+
+
+def test_logging_warnings_and_breakpoints_do_nothing_however_they_are_configured():
+    cells = (
+        "import logging, warnings\nfrom logging.handlers import RotatingFileHandler",
+        """def make_logger():
+            logger = logging.getLogger('mine')
+            logger.addHandler(RotatingFileHandler('/log', maxBytes=10))
+            logger.setLevel(logging.DEBUG)
+            return logger""",
+        """log = make_logger()\ndef answer():
+            logging.disable(logging.NOTSET); warnings.simplefilter('error')
+            log.debug('here', stack_info=True); warnings.warn('careful'); breakpoint()
+            return 7""",
+        f"said = answer()\n{CHECK}",
+    )
+    assert value_in_sandbox(*cells) == {"value": 7}
+    assert attempts(*cells)[0].unavailable == ()

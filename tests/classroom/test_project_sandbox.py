@@ -167,6 +167,34 @@ def test_packages_debug_output_and_imports_for_a_demo_do_no_harm():
     assert (result["message"], result["points"]) == ("", 1)
 
 
+LOGGING = """
+import logging.config, warnings
+from logging.handlers import RotatingFileHandler
+logging.config.dictConfig({
+    "version": 1,
+    "formatters": {"timed": {"format": "%(asctime)s %(message)s"}},
+    "handlers": {"screen": {"class": "logging.StreamHandler", "formatter": "timed"}},
+    "root": {"level": "DEBUG", "handlers": ["screen"]},
+})
+class Server(Server):
+    log = logging.getLogger("server")
+    log.addHandler(RotatingFileHandler(__file__ + ".log", maxBytes=100, backupCount=1))
+    def on_request(self, src, m):
+        self.log.debug("got %s", m)
+        warnings.warn("unfinished")
+        breakpoint()
+        super().on_request(src, m)
+"""
+
+
+def test_logging_and_breakpoints_cost_no_points_at_home_or_in_the_grader(tmp_path):
+    files = single_server(LOGGING)
+    (result,) = graded(files, BASIC)
+    assert (result["message"], result["points"]) == ("", 1)
+    assert outcome(at_home(files, tmp_path, BASIC, [7])) == outcome(result)
+    assert not list(tmp_path.glob("*.log"))
+
+
 class Role(enum.StrEnum):
     LEADER = "leader"
 

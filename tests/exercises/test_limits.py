@@ -1,11 +1,13 @@
 """Code that loops, exits or leaks gets a clear message, and leaves no process running."""
 
+import logging
 import os
 import random
 import signal
 import subprocess
 import threading
 import time
+import warnings
 from dataclasses import field
 from pathlib import Path
 
@@ -248,6 +250,7 @@ ACCEPTS = [
     (keeps_it_in_the_class, "Your class keeps `last` outside its nodes"),
     (keeps_it_in_the_notebook, "Your class keeps `SEEN` outside its nodes"),
     (draws_by_itself, "Your code uses the random module, so"),
+    (draws_by_itself, "The call is in draws_by_itself, line "),
 ]
 
 
@@ -350,3 +353,18 @@ def test_an_interrupt_ends_the_check_and_leaves_nothing_running():
     assert feedback.interrupted
     assert "You stopped the check" in feedback.sentence
     assert not found[0].is_running()
+
+
+def logs_and_stops(self, src, m):
+    logging.getLogger("lab").info("accepting %s", m.value)
+    warnings.warn("still testing", stacklevel=1)
+    breakpoint()  # noqa: T100 - as a learner's code may
+
+
+@pytest.mark.slow
+def test_logging_and_a_breakpoint_change_only_the_printed_output(caplog):
+    caplog.set_level(logging.INFO, "lab")
+    feedback = check_exercise("14/acceptor", acceptor_that_accepts(logs_and_stops))
+    assert "`self.accepted` on a1 should be" in feedback.sentence  # it accepts nothing
+    for text in ("INFO:lab:accepting red", "still testing", "Skipping the breakpoint"):
+        assert text in "\n".join(feedback.printed)

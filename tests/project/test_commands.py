@@ -1,6 +1,9 @@
 """The `clusterlab project` command, and scoring in subprocesses."""
 
 import json
+import re
+import subprocess
+import sys
 
 import pytest
 
@@ -84,3 +87,19 @@ def test_the_provided_replica_earns_points_only_in_stages_that_build_on_it(edite
         (True, "provided", 0),
         (True, "provided", 1),
     ]
+
+
+@pytest.mark.long
+def test_replay_shows_log_records_and_stops_at_a_breakpoint(edited):
+    code = "import logging; logging.warning('begins'); breakpoint()\n        self.serial += 1"
+    folder = edited("single_server.py", "self.serial += 1", code)
+    command = ["project", "replay", "1/basic_operations", "--folder", str(folder)]
+    done = subprocess.run(
+        [sys.executable, "-m", "clusterlab", *command],
+        input="p self.serial + 40\nc\np self.serial + 40\nq\n",
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert done.stdout.count("WARNING:root:begins") == 8
+    assert re.findall(r"\(Pdb\) (\d+)", done.stdout) == ["40", "41"]

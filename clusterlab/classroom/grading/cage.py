@@ -4,16 +4,21 @@ The kernel enforces resource limits. On Linux, it also enforces a Landlock sandb
 On every system, an audit hook blocks imports and access to files, sockets and processes.
 """
 
+import builtins
 import gc
+import io
+import logging
 import os
 import random
 import sys
 import time
 import types
+import warnings
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from clusterlab._runtime.debugging import where_running
 from clusterlab.core.node import Node
 from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.exercises.limits import set_limits, take_out
@@ -81,10 +86,20 @@ def announce_ready() -> None:
     os.write(1, READY)
 
 
+def silence_diagnostics() -> None:
+    """Make logging, warnings and `breakpoint()` do nothing, however the student configures them.
+
+    They would otherwise read the clock, open files or trigger a forbidden audit event.
+    """
+    logging.Logger.isEnabledFor = lambda *_: False  # type: ignore[method-assign]
+    logging.FileHandler._open = lambda _: io.StringIO()  # type: ignore[method-assign,assignment,return-value]
+    warnings.warn = warnings.showwarning = builtins.breakpoint = lambda *_, **__: None
+
+
 def settle(turn: int) -> list[str]:
     """Freeze the clocks and seed `random`.
 
-    Return a list that logs every call to a clock or to `random`.
+    Return a list that logs the first call to a clock or to `random`.
 
     The frozen time and the seed both depend on `turn`. Repeating the calls with a different `turn`
     therefore exposes an answer that relies on the system clock or on random numbers.
@@ -93,7 +108,8 @@ def settle(turn: int) -> list[str]:
 
     def logged(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         def run(*arguments: Any, **options: Any) -> Any:
-            calls.append(f"{name}()")
+            if not calls:
+                calls.append(f"{name}(){where_running(sys._getframe(), quoted=False)}")
             return function(*arguments, **options)
 
         return run

@@ -12,7 +12,6 @@ import ast
 import dataclasses
 import inspect
 import json
-import logging
 import os
 import signal
 import sys
@@ -31,6 +30,7 @@ from clusterlab.classroom.grading.cage import (
     forbid,
     limit_resources,
     settle,
+    silence_diagnostics,
     take_out_everywhere,
 )
 from clusterlab.classroom.grading.source_importer import importable
@@ -321,7 +321,7 @@ def main() -> None:
     names = vars(sys.modules["__main__"])
     _bind(request["imports"], names)
     sys.stdout = sys.stderr  # which is discarded
-    logging.disable()  # a log record reads the clock
+    silence_diagnostics()
     sys.unraisablehook = lambda _: None
     warnings.simplefilter("ignore")
     os.environ.clear()

@@ -126,7 +126,8 @@ def install(files: Mapping[str, str], imports: Sequence[str], *, allows_provided
         imports: The result of `imported_names`.
         allows_provided: Whether the provided `Replica` may run.
     """
-    for name in sorted({*STANDARD_MODULES, "__future__"}):
+    unneeded = {"logging.config", "logging.handlers"}.difference(imports)  # they load `socket`
+    for name in sorted({*STANDARD_MODULES, "__future__"} - unneeded):
         if f"{name}.py" not in files:
             importlib.import_module(name)
     sys.meta_path.insert(0, _Gate())

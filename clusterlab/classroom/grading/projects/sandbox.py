@@ -10,7 +10,6 @@ import builtins
 import gc
 import io
 import json
-import logging
 import os
 import signal
 import sys
@@ -21,7 +20,13 @@ from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 
 from clusterlab.check.replica_notes import Replica, has_replica_state, replica_of
-from clusterlab.classroom.grading.cage import announce_ready, forbid, limit_resources, settle
+from clusterlab.classroom.grading.cage import (
+    announce_ready,
+    forbid,
+    limit_resources,
+    settle,
+    silence_diagnostics,
+)
 from clusterlab.classroom.grading.projects import modules
 from clusterlab.classroom.grading.projects.codec import SCALARS, Codec, ProposeCall, loaded_class
 from clusterlab.core.components import classes_in
@@ -269,8 +274,7 @@ def _discard_output() -> None:
 
     builtins.open = discarding_open
     sys.stdout = sys.stderr = _Discarded()
-    sys.breakpointhook = lambda *_, **__: None
-    logging.disable()
+    silence_diagnostics()
     warnings.simplefilter("ignore")
 
 

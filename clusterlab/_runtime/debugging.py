@@ -1,0 +1,144 @@
+"""How `breakpoint()` and `logging` in a handler interact with the tools that run the handler.
+
+A breakpoint stops a run that a person is following, such as a simulation or a replay. Searches,
+tests and background processes run a handler thousands of times or have no terminal, so they skip
+breakpoints.
+"""
+
+import io
+import linecache
+import logging
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from types import FrameType
+from typing import Any, TextIO
+
+from clusterlab.core.errors import is_own
+
+_DIAGNOSTICS = frozenset(
+    ("logging", "warnings", "_py_warnings", "loguru", "structlog", "ipykernel")
+)
+"""The packages that write log records, warnings and a notebook's output."""
+
+
+class _Skipper:
+    """The breakpoint hook while breakpoints are skipped. Blocks may nest, in any thread."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self._lock = threading.Lock()
+        self._depth = 0
+        self._original = sys.breakpointhook
+        self._reported: set[tuple[str, int]] = set()
+
+    def __call__(self, *_: Any, **__: Any) -> None:
+        self.count += 1
+        frame = sys._getframe(1)
+        place = frame.f_code.co_filename, frame.f_lineno
+        if place not in self._reported:
+            self._reported.add(place)
+            sys.stderr.write(
+                f"Skipping the breakpoint in {frame.f_code.co_name}, line {frame.f_lineno} "
+                "for now. It stops only in a replay, or in a simulation that you run yourself.\n"
+            )
+
+    def enter(self) -> None:
+        with self._lock:
+            if not self._depth:
+                self._original, sys.breakpointhook = sys.breakpointhook, self
+            self._depth += 1
+
+    def leave(self) -> None:
+        with self._lock:
+            self._depth -= 1
+            if not self._depth:
+                sys.breakpointhook = self._original
+
+
+_skipper = _Skipper()
+
+
+@contextmanager
+def skipping_breakpoints() -> Iterator[None]:
+    """Skip every `breakpoint()` in a block or a decorated function. Each is reported once."""
+    _skipper.enter()
+    try:
+        yield
+    finally:
+        _skipper.leave()
+
+
+def skip_breakpoints() -> None:
+    """Skip every `breakpoint()` for as long as this process runs."""
+    _skipper.enter()
+
+
+def skipped_breakpoints() -> int:
+    """Return how many times this process has skipped a breakpoint."""
+    return _skipper.count
+
+
+class _OtherThreads(io.TextIOBase):
+    """A stream that discards the text of the thread that created it."""
+
+    def __init__(self, original: TextIO) -> None:
+        self._original, self._hidden = original, threading.get_ident()
+
+    def write(self, text: str) -> int:
+        return len(text) if threading.get_ident() == self._hidden else self._original.write(text)
+
+    def flush(self) -> None:
+        self._original.flush()
+
+
+@contextmanager
+def unobserved() -> Iterator[None]:
+    """Hide this thread's prints and log records, and skip breakpoints.
+
+    This is for runs that the user didn't ask to see. A live cluster's output still gets through.
+    """
+    hidden, handle = threading.get_ident(), logging.Logger.handle
+
+    def handle_others(logger: logging.Logger, record: logging.LogRecord) -> None:
+        if threading.get_ident() != hidden:
+            handle(logger, record)
+
+    out, err = _OtherThreads(sys.stdout), _OtherThreads(sys.stderr)
+    logging.Logger.handle = handle_others  # type: ignore[method-assign,assignment]
+    try:
+        with redirect_stdout(out), redirect_stderr(err), skipping_breakpoints():
+            yield
+    finally:
+        logging.Logger.handle = handle  # type: ignore[method-assign]
+        for handler in logging.root.handlers:  # a handler's `logging.info` may have added one
+            if isinstance(handler, logging.StreamHandler) and handler.stream in (out, err):
+                handler.setStream(sys.stdout if handler.stream is out else sys.stderr)
+
+
+def is_writing_diagnostics(frame: FrameType | None) -> bool:
+    """Whether a frame is running on behalf of `logging` or `warnings`.
+
+    A log record has a timestamp, but the handler that logged it never sees that time.
+    """
+    while frame is not None:
+        if str(frame.f_globals.get("__name__")).partition(".")[0] in _DIAGNOSTICS:
+            return True
+        if frame.f_globals.get("__name__") == "clusterlab.core.node":
+            return False  # the frames above the handler are irrelevant
+        frame = frame.f_back
+    return False
+
+
+def where_running(frame: FrameType | None, *, quoted: bool = True) -> str:
+    """Describe the innermost line of the user's code on a stack, as in " in on_tick, line 3: ...".
+
+    Return "" if there is none. Without `quoted`, this omits the line's text and reads no file.
+    """
+    while frame is not None and not is_own(frame.f_code.co_filename):
+        frame = frame.f_back
+    if frame is None:
+        return ""
+    line = linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip() if quoted else ""
+    return f" in {frame.f_code.co_name}, line {frame.f_lineno}" + (f": `{line}`" if line else "")

@@ -1,0 +1,168 @@
+"""Logging, warnings and breakpoints in a handler don't change the result of any check."""
+
+import logging
+import sys
+import threading
+import time
+import warnings
+
+import pytest
+
+from clusterlab import Cluster, Message, Node, cli, durable, explore
+from clusterlab._runtime.debugging import unobserved
+from clusterlab.check import always, check_hygiene
+from clusterlab.core.errors import NodeError
+from clusterlab.fuzz import Trial, fuzz
+
+LOG = logging.getLogger("tests.handlers")
+ADAPTER = logging.LoggerAdapter(LOG, {})
+
+
+class Ping(Message):
+    pass
+
+
+class Quiet(Node):
+    pings: int = durable(0)
+
+    def on_start(self):
+        if self.id == "a":
+            self.send("b", Ping())
+
+    def on_ping(self, src, m):
+        self.debug()
+        self.pings = 1
+
+    def debug(self):
+        pass
+
+
+class Logs(Quiet):
+    log = LOG.getChild("class")
+
+    def debug(self):
+        LOG.debug("module")
+        ADAPTER.info("adapter", stack_info=True)
+        self.log.warning("class")
+        warnings.warn("careful", stacklevel=1)
+        try:
+            {}.pop("caught")
+        except KeyError:
+            logging.getLogger(f"{LOG.name}.{self.id}").exception("exception")
+
+
+class LogsTheTime(Quiet):
+    def debug(self):
+        LOG.debug("the time is %s", time.time())
+
+
+class Stops(Quiet):
+    def debug(self):
+        breakpoint()  # noqa: T100 - as a learner's code may
+
+
+def pair(kind):
+    return [kind("a"), kind("b")]
+
+
+@always("NeverPinged")
+def never_pinged(world):
+    return not world["b"].pings
+
+
+STOPS = Trial(lambda: pair(Stops), properties=[never_pinged])
+PASSES = Trial(lambda: pair(Stops))
+
+
+@pytest.fixture
+def log_file(tmp_path, caplog):
+    handler = logging.FileHandler(tmp_path / "log")
+    handler.setFormatter(logging.Formatter("%(asctime)s %(relativeCreated)d %(message)s"))
+    caplog.set_level(logging.DEBUG, LOG.name)
+    LOG.addHandler(handler)
+    with warnings.catch_warnings(action="always"):
+        yield tmp_path / "log"
+    LOG.removeHandler(handler)
+    handler.close()
+
+
+@pytest.fixture
+def stops(monkeypatch):
+    """The nodes that have stopped at a breakpoint."""
+    stopped = []
+    monkeypatch.delenv("PYTHONBREAKPOINT", raising=False)
+    monkeypatch.setattr(
+        sys, "breakpointhook", lambda: stopped.append(sys._getframe(1).f_locals["self"].id)
+    )
+    return stopped
+
+
+def results(kind):
+    searched = explore(pair(kind))
+    fuzzed = fuzz(lambda: pair(kind), seeds=range(3), progress=lambda _: None)
+    failed = fuzz(lambda: pair(kind), seeds=[0], properties=never_pinged, progress=lambda _: None)
+    return (
+        (searched.ok, searched.states, searched.hygiene),
+        (fuzzed.ok, fuzzed.hygiene),
+        len(failed.diagnose().steps),
+        check_hygiene(pair(kind)),
+    )
+
+
+def test_logging_changes_no_result(log_file):
+    assert results(Logs) == results(Quiet)
+    for message in ("module", "adapter", "class", "KeyError: 'caught'"):
+        assert message in log_file.read_text()
+
+
+@pytest.mark.usefixtures("log_file")
+def test_reading_the_clock_for_a_log_message_is_reported_with_its_line():
+    (finding,) = check_hygiene(pair(LogsTheTime))
+    line = LogsTheTime.debug.__code__.co_firstlineno + 1
+    assert "reads the wall clock with time.time()" in str(finding)
+    assert f'in debug, line {line}: `LOG.debug("the time' in str(finding)
+
+
+def test_a_logger_in_a_field_gets_advice_that_works():
+    class Stores(Quiet):
+        def on_start(self):
+            self.log = LOG
+
+    with pytest.raises(NodeError, match="in the class or the module"):
+        check_hygiene(Stores)
+
+
+def test_a_search_skips_breakpoints(stops):
+    assert results(Stops) == results(Quiet)
+    assert stops == []
+
+
+def test_a_simulation_and_a_replayed_step_stop_at_a_breakpoint(stops):
+    report = fuzz(lambda: pair(Stops), seeds=[0], properties=never_pinged, progress=lambda _: None)
+    report.diagnose().steps[-1].run()
+    assert stops == ["b"]
+    with Cluster(pair(Stops), engine="sim") as cluster:
+        cluster.run(100)
+    assert stops == ["b", "b"]
+
+
+@pytest.mark.parametrize(("trial", "run", "code"), [("STOPS", "shrunk", 1), ("PASSES", "full", 0)])
+def test_the_debug_command_stops_at_a_breakpoint(stops, capsys, trial, run, code):
+    assert cli.main(["debug", f"{__name__}:{trial}", "--seed", "0"]) == code
+    assert f"Replaying the {run} run" in capsys.readouterr().out
+    assert set(stops) == {"b"}
+    assert (len(stops) == 1) == (run == "shrunk")
+
+
+def test_a_hidden_run_hides_only_its_own_output(log_file, capsys):
+    def say(text):
+        LOG.info(text)
+        sys.stdout.write(text)
+
+    with unobserved():
+        say("hidden")
+        other = threading.Thread(target=say, args=("shown",))
+        other.start()
+        other.join()
+    assert capsys.readouterr().out == "shown"
+    assert [line.split()[-1] for line in log_file.read_text().splitlines()] == ["shown"]
