@@ -44,7 +44,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "workspace": {"core", "_runtime"},
     "check": CHECKERS | {"sim"},
     "cluster": ENGINES | {"protocols", "real", "_runtime"},
-    "fuzz": CHECKERS | ENGINES | {"protocols", "check"},
+    "fuzz": CHECKERS | ENGINES | {"protocols", "check", "_runtime"},
     "experiments": RUNS,
     "views": CHECKERS | {"check", "_runtime"},
     "maelstrom": CHECKERS | {"_runtime", "protocols", "fuzz", "views"},

@@ -37,7 +37,6 @@ from clusterlab.core.node import (
     Message,
     Node,
     NodeId,
-    Note,
     Save,
     Send,
     SetTimer,
@@ -47,7 +46,8 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.values import MUTABLE, freeze, is_record
+from clusterlab.core.values import MUTABLE, freeze, is_immutable
+from clusterlab.core.values.shapes import SHAPES
 
 STEPS_MAX = 300
 QUICK_STEPS, QUICK_LOOKS = 60, 2
@@ -255,7 +255,7 @@ class _Examined:
         self._found.append(Finding(cause, kind, name, event, f"{kind}.{name} {what}."))
 
     def _state_is_fit(self) -> bool:
-        """Return whether the state is hashable. Report any mutable value in a tuple or message."""
+        """Return whether every field holds a value, and report the fields that don't."""
         assert self.after is not None
         node = self.after.node
         fit = True
@@ -266,23 +266,12 @@ class _Examined:
             except (BadValue, TypeError) as error:
                 self._add("state", f"leaves a value in self.{name} that can't be hashed: {error}")
                 fit = False
-                continue
-            fixed = (one for one in inside(value) if isinstance(one, (tuple, Message)))
-            parts = (part for one in fixed for part in inside(one))
-            inner = next((one for one in parts if _is_container(one) or _is_object(one)), None)
-            if inner is not None:
-                self._add(
-                    "sharing",
-                    f"puts a mutable {type(inner).__name__} into a tuple or message in "
-                    f"self.{name}. Copies of the node would share it, so changing one copy would "
-                    "change the others. Use a tuple or frozenset instead",
-                )
         return fit
 
     def _sharing(self, before: tuple[str, Any]) -> None:
         """Report mutable objects that have more than one owner."""
         assert self.after is not None
-        node, effects = self.after
+        node = self.after.node
         if before[0] != repr(self._event):
             self._add(
                 "sharing",
@@ -296,36 +285,17 @@ class _Examined:
                 "that change in a field declared with durable(...) or volatile(...)",
             )
         seen: dict[int, str] = {}
-        for name in (*node._durable, *node._volatile):
+        for name in node._durable:
             for inner in filter(_is_container, inside(node.__dict__[name])):
                 if id(inner) in seen:
                     both = f"self.{seen[id(inner)]} and self.{name}"
                     self._add(
                         "sharing",
                         f"stores the same {type(inner).__name__} in both {both}, but they become "
-                        "separate objects when the node is copied or restarts. Copy the value "
-                        "when you assign it",
+                        "separate objects when the node restarts. Copy the value when you assign "
+                        "it",
                     )
                 seen[id(inner)] = name
-        for effect in effects:
-            payload = effect.data if isinstance(effect, Note) else getattr(effect, "msg", None)
-            for inner in filter(_is_container, inside(payload)):
-                if isinstance(effect, Note) and id(inner) not in seen:
-                    continue  # unreachable from the fields, so it can't change later
-                what = f"notes {effect.name!r} with" if isinstance(effect, Note) else "sends"
-                self._add(
-                    "sharing",
-                    f"{what} a {type(inner).__name__} that it could modify later, which would "
-                    "also change the trace. Convert it to a tuple first",
-                )
-            thing = next(filter(_is_object, inside(payload)), None)
-            if thing is not None:
-                self._add(
-                    "sharing",
-                    f"sends or notes a {type(thing).__name__}, a mutable object that the sender "
-                    "and receiver would share. Use ints, strings, tuples, NamedTuples and "
-                    "Messages instead",
-                )
 
     def _restarts(self) -> None:
         """Check that starting twice leaves the same state as starting once."""
@@ -363,14 +333,8 @@ _IMPURITY_MESSAGES = {
 
 
 def _is_container(value: Any) -> bool:
-    """Return whether the value is a dict, list, set or mutable dataclass."""
-    return type(value) in MUTABLE or is_record(type(value))
-
-
-def _is_object(value: Any) -> bool:
-    """Return whether the value is a mutable object that hashes by identity."""
-    by_identity = getattr(type(value), "__hash__", None) is object.__hash__
-    return by_identity and not callable(value) and isinstance(getattr(value, "__dict__", 0), dict)
+    """Return whether the value is a dict, list, set or mutable object."""
+    return SHAPES[type(value)].is_mutable and not is_immutable(value)
 
 
 def _frozen(values: dict[str, Any]) -> Any:

@@ -7,13 +7,10 @@ and compares the results.
 """
 
 import itertools
-from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from dataclasses import fields, is_dataclass
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.errors import NodeError
-from clusterlab.core.frozen import THAWED
 from clusterlab.core.node import (
     Deliver,
     Effect,
@@ -25,7 +22,9 @@ from clusterlab.core.node import (
     run_in_place,
     snake_case,
 )
-from clusterlab.core.values import MUTABLE, freeze, is_record, like, sort_key
+from clusterlab.core.values import MUTABLE, freeze, is_immutable, like, rebuild, sort_key
+from clusterlab.core.values.frozen import FREEZERS, THAWED
+from clusterlab.core.values.shapes import PLAIN, SHAPES, find_shared, register_container
 
 STEPS_MAX = 200
 
@@ -59,7 +58,7 @@ def order_hygiene(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...]:
 
 
 def _may_have_an_order(value: Any) -> bool:
-    return len(value) > 1 if type(value) in MUTABLE else is_record(type(value))
+    return len(value) > 1 if type(value) in MUTABLE else SHAPES[type(value)].name == "record"
 
 
 def order_matters(node: Node, event: Event) -> Iterator[tuple[str, str]]:
@@ -89,7 +88,7 @@ def _depends_on(node: Node, event: Event, kinds: tuple[type, ...]) -> str:
         for name in fields_
         if any(_has_an_order(one, kinds) for one in inside(node.__dict__[name]))
     ]
-    if not names:
+    if not names or find_shared(node)[0]:  # reordering would separate shared objects
         return ""
     outcomes = []
     for order in (_ascending, _descending, _rotated):
@@ -203,6 +202,10 @@ def _keeping_order(kind: type, name: str) -> Callable[..., Any]:
     return ordered
 
 
+register_container(_OrderedSet, set)
+PLAIN[_OrderedFrozenSet] = frozenset
+FREEZERS[_OrderedSet] = FREEZERS[set]
+
 for _name in (
     *("__or__", "__and__", "__sub__", "__xor__", "__ror__", "__rand__", "__rsub__", "__rxor__"),
     *("union", "intersection", "difference", "symmetric_difference", "copy"),
@@ -228,23 +231,13 @@ def rebuilt(value: Any, make: Make) -> Any:
     """Return a deep copy of a value, using `make` to build its sets and dicts."""
     if type(value) in _SCALARS or type(value) in THAWED:
         return value
-    if isinstance(value, dict):
+    shape = SHAPES[type(value)].name
+    if shape == "dict":
         items = {rebuilt(k, make): rebuilt(v, make) for k, v in value.items()}
         return like(value, make(dict, items))
-    again = (rebuilt(inner, make) for inner in _parts(value))
-    if isinstance(value, set | frozenset):
-        return make(set if isinstance(value, set) else frozenset, again)
-    if isinstance(value, deque):
-        return deque(again, value.maxlen)
-    if isinstance(value, list):
-        return list(again)
-    if isinstance(value, tuple):
-        return type(value)(*again) if hasattr(value, "_fields") else tuple(again)
-    if names := _names(value):
-        value = object.__new__(type(value))
-        for name, part in zip(names, again, strict=True):
-            object.__setattr__(value, name, part)  # bypasses the check of a frozen dataclass
-    return value
+    if shape in ("set", "frozenset"):
+        return make(set if shape == "set" else frozenset, (rebuilt(item, make) for item in value))
+    return rebuild(value, lambda part: rebuilt(part, make)) if _parts(value) else value
 
 
 def plain(value: Any) -> Any:
@@ -253,22 +246,17 @@ def plain(value: Any) -> Any:
 
 
 def inside(value: Any) -> Iterator[Any]:
-    """Yield the value and everything nested inside it."""
-    yield value
-    for part in () if type(value) in _SCALARS else _parts(value):
-        yield from inside(part)
+    """Yield the value and everything nested inside it. A shared object is searched only once."""
+    pending, searched = [value], set[int]()
+    while pending:
+        yield (value := pending.pop())
+        if type(value) not in _SCALARS and id(value) not in searched:
+            searched.add(id(value))
+            pending += _parts(value)
 
 
-def _parts(value: Any) -> Iterable[Any]:
-    """Return a container's items or a dataclass's fields. Nodes and other values have no parts."""
-    if isinstance(value, dict):
-        return (*value, *value.values())
-    if isinstance(value, list | deque | tuple | set | frozenset):
-        return value
-    return [getattr(value, name) for name in _names(value)]
-
-
-def _names(value: Any) -> Iterable[str]:
-    if isinstance(value, Node | type) or not is_dataclass(value):
-        return ()
-    return [field.name for field in fields(value)]  # without its ClassVars
+def _parts(value: Any) -> Sequence[Any]:
+    """Return a container's items or a record's attributes. Other values have no parts here."""
+    shape = SHAPES[type(value)]
+    is_opaque = shape.name in ("function", "node", "other")
+    return () if is_opaque or (shape.is_mutable and is_immutable(value)) else (*shape.parts(value),)

@@ -9,16 +9,17 @@ import inspect
 import random
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
 from clusterlab.core.components import classes_in
+from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Node
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.core.values import MUTABLE, copy_value
+from clusterlab.core.values import MUTABLE, copy_value, equal
 
 _CLOCK_METHODS = ("now", "utcnow", "today")
 _CHANCE = (
@@ -117,16 +118,23 @@ class Surroundings:
         """Record the current values."""
         for name, read in self._readers.items():
             value = read()
-            self._seen[name] = (value, copy_value(value))
+            self._seen[name] = (value, _contents_of(value))
 
     def changed(self) -> list[str]:
         """The names of values that have changed since `look`."""
         found = []
         for name, (value, copied) in self._seen.items():
             now = self._readers[name]()
-            if now is not value or (type(value) in MUTABLE and now != copied):
+            if now is not value or (copied is not None and not equal(now, copied)):
                 found.append(name)
         return found
+
+
+def _contents_of(value: Any) -> Any:
+    """Return a copy of a container. Return None for anything else, or if it can't be copied."""
+    with suppress(BadValue):
+        return copy_value(value) if type(value) in MUTABLE else None
+    return None
 
 
 def _contents(cell: CellType) -> Any:

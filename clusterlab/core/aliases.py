@@ -16,6 +16,7 @@ from functools import wraps
 from typing import Any, ClassVar, TypeVar, cast
 
 from clusterlab.core.errors import DeclarationError
+from clusterlab.core.values.shapes import attributes
 
 T = TypeVar("T", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
@@ -110,7 +111,7 @@ def class_names(cls: type) -> tuple[str, ...]:
 def as_current(message: Any) -> Any:
     """Convert a message or timer that was loaded under an old name to its current class."""
     base = type(message).__mro__[1]
-    return base(**vars(message)) if OLD_CLASSES.get(base) is type(message) else message
+    return base(**attributes(message)) if OLD_CLASSES.get(base) is type(message) else message
 
 
 def with_old_keys(fields: dict[str, Any], cls: type) -> dict[str, Any]:

@@ -9,7 +9,9 @@ import sys
 from functools import cache
 from types import ModuleType
 
-GENERATED_METHODS = ("__init__", "__eq__", "__hash__")
+from clusterlab.core.values.shapes import SHAPES
+
+GENERATED_METHODS = ("__init__", "__eq__", "__hash__", "_field_values")
 
 
 def support_autoreload(base: type) -> None:
@@ -29,5 +31,6 @@ def _add_rule(extension: ModuleType, base: type) -> None:
             if name in vars(new):
                 setattr(old, name, vars(new)[name])
         extension.update_class(old, new)
+        SHAPES.pop(old, None)  # a message's shape depends on its fields
 
     extension.UPDATE_RULES.insert(0, (applies, update))

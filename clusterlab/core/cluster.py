@@ -21,7 +21,6 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Fault, check_fault
-from clusterlab.core.frozen import thawed
 from clusterlab.core.history import History, Returned
 from clusterlab.core.names import check_name
 from clusterlab.core.network import Network
@@ -29,6 +28,8 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.situation import Situation
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.values import copy_value
+from clusterlab.core.values.frozen import thawed
 
 Health: TypeAlias = Literal["up", "paused", "dead"]
 Condition: TypeAlias = "Callable[[], object] | Callable[[BaseCluster], object]"
@@ -536,7 +537,7 @@ class BaseCluster(ABC):
                 f"{operation!r} was rejected ({answer.value!r}) and had no effect. You can safely "
                 "retry it."
             )
-        return thawed(answer.value)
+        return thawed(copy_value(answer.value))
 
     def submit(self, node: NodeId, operation: Message) -> None:
         """Submit an operation without waiting. Its result will appear in `history`."""

@@ -19,8 +19,8 @@ from typing import Any, Literal, ParamSpec, TypeVar, cast
 from clusterlab.core.aliases import aliases_of, class_names
 from clusterlab.core.effects import Asked, CancelTimer, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
-from clusterlab.core.frozen import thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
+from clusterlab.core.values.frozen import assigned
 
 N = TypeVar("N")
 P = ParamSpec("P")
@@ -180,7 +180,7 @@ class Proxy:
         if name not in self._node_class._assignable:
             setattr(self._detached(), name, value)  # raises an error, unless the name is an alias
             name = aliases_of(self._node_class)[name]
-        self._fields[self._prefix + name] = thawed(value)
+        self._fields[self._prefix + name] = assigned(self, name, value)
 
     def _out(self, effect: Asked) -> None:
         kind, container, name = effect[0], self._container, self._name

@@ -189,7 +189,7 @@ def _check_handlers(cls: type) -> None:
         allowed: list[tuple[str, ...]]  # the valid parameter lists, with the most likely last
         if name == "on_start":
             allowed = [()]
-        elif name == "on_message":
+        elif name in ("on_message", "on_invoke"):  # `Invoke` may not have been imported yet
             allowed = [("src", "m")]
         elif name == "on_timer":
             allowed = [("t",)]

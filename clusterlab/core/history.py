@@ -21,6 +21,7 @@ from typing import Any, Literal, TypeAlias, TypeVar
 
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent
+from clusterlab.core.values.shapes import attributes
 
 Outcome: TypeAlias = Literal["ok", "fail", "info"]
 
@@ -56,7 +57,7 @@ def told_by(m: Invoked | Returned) -> dict[str, Any]:
     """Return the data of the `invoke` or `return` trace event for this message."""
     if isinstance(m, Returned) and m.operation is None:
         return {"outcome": m.outcome, "value": m.value}
-    return vars(m)
+    return attributes(m) if m._has_objects else vars(m)
 
 
 class Call:

@@ -6,14 +6,15 @@ import dataclasses
 import inspect
 import re
 import sys
-from collections.abc import Sequence
-from typing import Any, NamedTuple, TypeAlias, dataclass_transform
+from collections.abc import Callable, Sequence
+from operator import attrgetter
+from typing import Any, ClassVar, NamedTuple, TypeAlias, dataclass_transform
 from zlib import crc32
 
 from clusterlab.core.autoreload import support_autoreload
 from clusterlab.core.errors import DeclarationError
-from clusterlab.core.frozen import freeze_fields
-from clusterlab.core.values import PLAIN, equal_fields, show, sort_key
+from clusterlab.core.values import PLAIN, equal_fields, freeze, show, sort_key
+from clusterlab.core.values.frozen import freeze_fields, sealed
 
 NodeId: TypeAlias = str
 
@@ -52,6 +53,13 @@ class Message:
     Ping(number=1)
     """
 
+    _field_names: ClassVar[tuple[str, ...]] = ()
+    _has_objects = False  # see `sealed`
+
+    @staticmethod
+    def _field_values(_message: Any) -> tuple[Any, ...]:
+        return ()
+
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         support_autoreload(Message)
@@ -65,7 +73,10 @@ class Message:
                 "or set, so use a tuple instead."
             ) from error
         cls.__eq__ = equal_fields  # type: ignore[method-assign]
-        if not dataclasses.fields(cls):  # type: ignore[arg-type]
+        cls.__hash__ = _hash_fields  # type: ignore[method-assign]
+        cls._field_names = tuple(field.name for field in dataclasses.fields(cls))  # type: ignore[arg-type]
+        cls._field_values = staticmethod(_getter(cls._field_names))  # type: ignore[assignment,method-assign]
+        if not cls._field_names:
             # Most timers have no fields and are looked up constantly, so precompute the hash.
             name_hash = crc32(cls.__name__.encode())
             cls.__hash__ = lambda _: name_hash  # type: ignore[assignment,method-assign]
@@ -100,6 +111,26 @@ def _freeze_containers(cls: Any) -> None:
         cls.__post_init__ = freeze_fields
 
 
+def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
+    """Return a fast function that reads these attributes into a tuple."""
+    if len(names) != 1:
+        return attrgetter(*names) if names else Message._field_values
+    read = attrgetter(*names)
+    return lambda message: (read(message),)
+
+
+def _hash_fields(self: Any) -> int:
+    if self._has_objects:
+        return hash(freeze(self._field_values(self)))
+    try:
+        return hash(self._field_values(self))
+    except TypeError:  # the message hasn't been sent, or this is a handler's copy of it
+        copy = sealed(self)
+        if copy is self:  # an immutable object in it refuses to be hashed
+            return hash(freeze(self._field_values(self)))
+        return hash(copy)
+
+
 def _same_class(self: object, other: object) -> Any:
     return self.__class__ is other.__class__ or NotImplemented
 
@@ -119,7 +150,7 @@ def message_classes() -> Sequence[type[Message]]:
 class Packed(NamedTuple):
     """An immutable form of a dict, list or set. A dict is stored as its key-value pairs.
 
-    Unlike the read-only copies in `frozen.py`, it lists equal values in the same order, so it can
+    Unlike the read-only copies in a message, it lists equal values in the same order, so it can
     be split into pieces. For example, a snapshot is packed before it is sent to a replica.
     """
 

@@ -10,9 +10,8 @@ Rules
    the output methods (`send`, `broadcast`, `set_timer`, `cancel_timer` and `note`). It doesn't
    return a reply, and it can't be an `async def` or a generator. Assigning an undeclared field
    raises an error that shows the declaration to add.
-2. State consists of ints, strings, bytes, enums, tuples, NamedTuples, Messages and dataclasses,
-   and of dicts, lists, deques and sets of these. The contents of a tuple or NamedTuple must be
-   hashable. A Message keeps read-only copies of the lists, dicts and sets that you put into it.
+2. Fields and messages hold ordinary Python values: anything that `pickle` could save, and also
+   functions. Sending a message or saving a field copies the value (see `values/`).
 3. Handlers are deterministic. They don't depend on global variables or on the iteration order of
    a set. They get the time only from `now_ms`, and randomness only from `choose`.
 4. The effects of a step are performed in order, starting with `Save`. If the node crashes during
@@ -61,6 +60,7 @@ from clusterlab.core.effects import (
 )
 from clusterlab.core.errors import (
     PROTOCOLS,
+    BadValue,
     HandlerRaised,
     NodeError,
     UndeclaredField,
@@ -68,12 +68,15 @@ from clusterlab.core.errors import (
     is_own,
 )
 from clusterlab.core.fields import durable, volatile
-from clusterlab.core.frozen import THAWED, thawed
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
 from clusterlab.core.outputs import Outputs
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
-from clusterlab.core.tracking import Tracker
-from clusterlab.core.values import FIXED, apply_change, changes, copy_value, freeze, remember
+from clusterlab.core.values import FIXED, apply_change, changes, copy_value, remember
+from clusterlab.core.values.comparing import freeze_state
+from clusterlab.core.values.copying import Copies, copy_graph
+from clusterlab.core.values.frozen import assigned
+from clusterlab.core.values.shapes import ORDINARY, field_error
+from clusterlab.core.values.tracking import Tracker
 
 __all__ = [
     "WORLD", "Asked", "CancelTimer", "Delay", "Deliver", "Effect", "Env", "Event", "Fire",
@@ -213,7 +216,8 @@ class Node(Outputs):
 
     def state(self) -> dict[str, Any]:
         """Return a copy of all durable and volatile fields, keyed by name."""
-        return {name: copy_value(self.__dict__[name]) for name in self._durable + self._volatile}
+        fields = self.copy().__dict__
+        return {name: fields[name] for name in self._durable + self._volatile}
 
     # Reading all durable fields in one call is slower for nodes with fewer than four of them.
     def saved(self) -> dict[str, Any]:
@@ -222,17 +226,21 @@ class Node(Outputs):
 
     def frozen_key(self) -> Hashable:
         """Return a hashable key that identifies this node's state. See `freeze`."""
-        fields = self._durable + self._volatile
-        return (type(self).__name__, self.id, *(freeze(self.__dict__[name]) for name in fields))
+        return (type(self).__name__, self.id, *freeze_state(self))
 
     def copy(self) -> Self:
         """Return a copy that shares no mutable state with this node."""
         new = object.__new__(type(self))
-        new.__dict__.update(self.__dict__)
+        old_fields, fields = self.__dict__, new.__dict__
+        fields.update(old_fields)
+        # A callback in a volatile field may refer to the node, or to one of its components.
+        copies: Copies = {id(self): (self, new), id(old_fields): (old_fields, fields)}
         for name in self._durable + self._volatile:
-            value = self.__dict__[name]
-            if type(value) not in FIXED:
-                new.__dict__[name] = copy_value(value)
+            if type(fields[name]) not in FIXED:
+                try:
+                    fields[name] = copy_graph(fields[name], copies)
+                except BadValue as error:
+                    raise field_error(self, name, error) from None
         return new
 
     def configuration(self) -> dict[str, Any]:
@@ -241,7 +249,7 @@ class Node(Outputs):
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name in self._assignable:
-            self.__dict__[name] = thawed(value) if type(value) in THAWED else value
+            self.__dict__[name] = value if type(value) in ORDINARY else assigned(self, name, value)
         elif name in self._config:
             if name in self.__dict__:
                 raise UndeclaredField(
@@ -358,14 +366,15 @@ def react(
         src: The sender of the message, or None for a timer or a start event.
         m: The message or timer, or None for a start event.
         env: The source of time and random choices.
-        tracker: The node's tracker, if changes to large fields should be saved as patches.
+        tracker: The node's tracker, if the engine keeps the node from step to step.
 
     Returns:
         The effects, as plain tuples.
     """
     attributes = node.__dict__
-    durable = node._durable if tracker is None else tracker.untracked
-    before = remember(attributes, durable) if durable else ()
+    before = remember(attributes, node._durable) if tracker is None else ()
+    if getattr(m, "_has_objects", False):
+        m = copy_value(m)
     outbox: list[Asked] = []
     attributes["_outbox"] = outbox
     attributes["_env"] = env
@@ -388,14 +397,24 @@ def react(
         raise _explain(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
-    if before or (tracker is not None and tracker.saved):
-        changed = changes(before, attributes)
-        if tracker is not None and (changed or tracker.saved):
-            del before  # the tracker counts the references to each value
-            tracker.add_changes(changed)
+    if node._durable:
+        try:
+            changed = changes(before, attributes) if tracker is None else tracker.changes()
+        except BadValue as error:
+            raise _unsaved(node, error) from None
         if changed:
             outbox.insert(0, (Save, changed))
     return outbox
+
+
+def _unsaved(node: Node, error: BadValue) -> BadValue:
+    """Add the name of the durable field that can't be saved to an error."""
+    for name in node._durable:
+        try:
+            copy_value(node.__dict__[name])
+        except BadValue:
+            return field_error(node, name, error)
+    return error
 
 
 def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception) -> NodeError:

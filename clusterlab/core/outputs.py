@@ -1,14 +1,16 @@
 """The methods that handlers call to send messages, set timers, read the clock and make choices."""
 
 from collections.abc import Iterable, Sequence
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar, TypeVar, cast
 
 from clusterlab.core.delays import Delay, can_take
 from clusterlab.core.effects import Asked, CancelTimer, Env, Note, Send, SetTimer
 from clusterlab.core.errors import BadValue
 from clusterlab.core.fields import Declared, instead
-from clusterlab.core.frozen import immutable
 from clusterlab.core.message import Message, NodeId, Timer
+from clusterlab.core.values import copy_value
+from clusterlab.core.values.frozen import sealed
+from clusterlab.core.values.shapes import has_immutable_parts
 
 T = TypeVar("T")
 
@@ -29,7 +31,7 @@ class Outputs(Declared):
             m: The message.
 
         Raises:
-            BadValue: `m` is not a Message, or contains an object that could change later.
+            BadValue: `m` is not a Message, or contains something that can't be copied.
         """
         if not isinstance(m, Message):
             if isinstance(dst, Message):
@@ -38,10 +40,8 @@ class Outputs(Declared):
                     "comes first, as in `self.send(src, message)`."
                 )
             raise BadValue(f"{self} sends {m!r} to {dst}, {instead(m, Message)}")
-        try:
-            hash(m)
-        except TypeError:
-            m = immutable(m, f"{self} sends {m!r} to {dst}")
+        if not has_immutable_parts(m):
+            m = self._sealed(m)
         outbox = self._outbox
         if outbox is None:
             self._out((Send, dst, m))
@@ -79,10 +79,14 @@ class Outputs(Declared):
                 f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
                 "least 0, a range (low, high) or a distribution."
             )
+        if t._field_names and not has_immutable_parts(t):
+            t = self._sealed(t)
         self._out((SetTimer, t, after_ms))
 
     def cancel_timer(self, t: Timer) -> None:
         """Cancel a timer. This does nothing if the timer isn't pending."""
+        if getattr(t, "_field_names", ()) and not has_immutable_parts(t):
+            t = self._sealed(t)
         self._out((CancelTimer, t))
 
     def note(self, name: str, data: Any = None) -> None:
@@ -92,6 +96,10 @@ class Outputs(Declared):
             name: The kind of note, such as "leader" or "applied".
             data: A value to record with the note.
         """
+        try:
+            data = copy_value(data)
+        except BadValue as error:
+            raise BadValue(f"{self} can't record the note {name!r}. {error}") from None
         self._out((Note, name, data))
 
     def choose(self, options: Sequence[T]) -> T:
@@ -116,6 +124,12 @@ class Outputs(Declared):
     def now_ms(self) -> int:
         """The time in ms on this node's clock, which may be skewed. Available only in handlers."""
         return self._now().now_ms
+
+    def _sealed(self, m: T) -> T:
+        try:
+            return cast(T, sealed(m))
+        except BadValue as error:
+            raise BadValue(f"{self} can't use this {type(m).__name__}. {error}") from None
 
     def _out(self, effect: Asked) -> None:
         outbox = self._outbox

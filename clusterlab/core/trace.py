@@ -1,7 +1,8 @@
 """The trace format, which every engine uses to record a run.
 
 A trace is a list of events, and it is the only input to the views, checkers and exporters. It is
-saved in the JSON Lines format, with a header followed by one event per line.
+saved in the JSON Lines format, with a header followed by one event per line. The header's `origins`
+say where the class of each value was defined.
 
 | kind | node | data |
 |---|---|---|
@@ -36,22 +37,23 @@ from __future__ import annotations
 import gc
 import hashlib
 import json
-import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from clusterlab.core.aliases import OLD_CLASSES
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import KINDS as KINDS_OF_FAULTS
 from clusterlab.core.faults import Fault
 from clusterlab.core.message import Packed
-from clusterlab.core.node import Node, NodeId, message_classes
+from clusterlab.core.node import Node, NodeId
 from clusterlab.core.tables import drawings_of
 from clusterlab.core.texts import open_text, save_text
-from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode, is_named
+from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode
+from clusterlab.core.values.classes import TraceClasses
+from clusterlab.core.values.classes import known_classes as known_classes  # noqa: PLC0414
+from clusterlab.core.values.encoding import Origins
 
 FAULT_KINDS = frozenset(KINDS_OF_FAULTS)
 
@@ -96,9 +98,9 @@ class TraceEvent(NamedTuple):
         about = {} if self.node is None else {"node": self.node}
         return None if fault_class is None else fault_class(**about, **self.data)
 
-    def to_json(self) -> dict[str, Any]:
+    def to_json(self, origins: Origins | None = None) -> dict[str, Any]:
         """Convert the event to JSON data, encoding each value with `values.encode`."""
-        data = {k: encode(v) for k, v in self.data.items()}
+        data = {k: encode(v, origins) for k, v in self.data.items()}
         return {**self._asdict(), "data": data}
 
 
@@ -114,6 +116,7 @@ class Trace:
 
     drawings: Mapping[str, Any] | None = None
     """The nodes' figures over time (see `Node.drawing`). Set only for traces loaded from a file."""
+    _has_origins = True  # false for a file that lacked them, which is then saved as it was
 
     def __init__(self, **meta: Any) -> None:
         self.meta: dict[str, Any] = meta
@@ -233,9 +236,12 @@ class Trace:
         header = {"clusterlab_trace": FORMAT, "meta": self.meta}
         if drawings := drawings_of(self) if self.nodes else self.drawings:
             header["drawings"] = drawings
+        origins: Origins | None = {} if self._has_origins else None
+        lines = [json.dumps(event.to_json(origins), ensure_ascii=False) for event in self.events]
+        if origins is not None:
+            header["origins"] = origins
         yield json.dumps(header, sort_keys=True)
-        for event in self.events:
-            yield json.dumps(event.to_json(), ensure_ascii=False)
+        yield from lines
 
     def digest(self) -> str:
         """Return a hash of all events. Runs with the same digest are identical."""
@@ -287,20 +293,15 @@ class Trace:
         Args:
             lines: The lines of the file.
             name: What to call the trace in error messages.
-            vocabulary: The classes of the recorded values, keyed by name. The default is every
-                imported message class, plus the NamedTuples and enums in the same modules. An
-                unknown class is replaced by a placeholder class with the same fields.
+            vocabulary: The classes of the recorded values, keyed by name. The default is the
+                classes that the trace was recorded with. An unknown class is replaced by a
+                placeholder class with the same fields.
 
         Raises:
             TraceError: The lines are not a valid trace.
         """
-        known = {
-            "Splice": Splice,
-            "Packed": Packed,
-            "Patch": Patch,
-            "Edit": Edit,
-            **(known_classes() if vocabulary is None else vocabulary),
-        }
+        known: Vocabulary = {kind.__name__: kind for kind in (Splice, Packed, Patch, Edit)}
+        origins = None
         trace = cls()
         is_first = True
         for number, line in enumerate(lines, 1):
@@ -317,8 +318,14 @@ class Trace:
                             "Record the run again."
                         )
                     trace.meta, trace.drawings = record["meta"], record.get("drawings")
+                    origins = record.get("origins")
+                    trace._has_origins = origins is not None
+                    if vocabulary is None:
+                        known = TraceClasses(trace.meta.get("classes", {}).values())
+                    else:
+                        known = {**known, **vocabulary}
                     continue
-                trace.events.append(_event(record, len(trace.events), known))
+                trace.events.append(_event(record, len(trace.events), known, origins))
             except RecursionError:
                 raise TraceError(
                     f"Line {number} of {name} is nested too deeply to be a trace record. Choose a "
@@ -334,32 +341,13 @@ class Trace:
         return trace
 
 
-def known_classes() -> Vocabulary:
-    """Map names to all message classes, and to the NamedTuples and enums in the same modules.
-
-    For each name the newest class comes first, because a notebook cell may have redefined the
-    class.
-    """
-    found: dict[str, list[type]] = {}
-    modules = []
-    for cls in reversed(message_classes()):
-        found.setdefault(cls.__name__, []).append(cls)
-        if cls.__module__ not in modules:
-            modules.append(cls.__module__)
-    for name in modules:
-        for value in list(vars(sys.modules.get(name, object)).values()):
-            if is_named(value):
-                found.setdefault(value.__name__, []).append(value)
-    for old in filter(is_named, OLD_CLASSES.values()):
-        found.setdefault(old.__name__, []).append(old)
-    return found
-
-
-def _event(record: dict[str, Any], seq: int, known: Vocabulary) -> TraceEvent:
+def _event(
+    record: dict[str, Any], seq: int, known: Vocabulary, origins: Origins | None
+) -> TraceEvent:
     """Decode an event record. Raise ValueError if its sequence number isn't `seq`."""
     if record["seq"] != seq:
         raise ValueError(f"expected event {seq}, but found {record['seq']}")
-    data = {k: decode(v, known) for k, v in record["data"].items()}
+    data = {k: decode(v, known, origins) for k, v in record["data"].items()}
     return TraceEvent(**{**record, "data": data})
 
 

@@ -1,6 +1,6 @@
 """Checks an answer in a subprocess, which is always stopped no matter what the answer does.
 
-The class is serialized with cloudpickle (`live/wire.py`), so a class defined in a notebook arrives
+The class is serialized with cloudpickle (`shipping.py`), so a class defined in a notebook arrives
 with the functions and classes that it uses. The subprocess is a fresh interpreter, because a fork
 of the kernel would inherit locks held by the kernel's threads. The subprocess returns only JSON, so
 none of the learner's code runs in this process.
@@ -27,6 +27,7 @@ from pathlib import Path
 from types import FrameType
 from typing import IO, Any, NamedTuple
 
+from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import SandboxFailed, ScenarioError
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.courses import added
@@ -34,7 +35,6 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
 from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.live.session import newest_change_s
-from clusterlab.live.wire import dumps_by_value
 
 POLL_S = 0.05
 PATIENCE_S = 300
@@ -175,7 +175,8 @@ def _pickled(answer: Answer, exercise: Exercise | None) -> bytes:
                 "the process that checks it. A handler should only use `self` and its arguments."
             ) from error
         raise ScenarioError(
-            f"{answer.__name__} cannot be sent to the process that checks it ({error}). "
+            f"{answer.__name__} cannot be sent to the process that checks it "
+            f"({error.__cause__}). "
             "Use only messages, functions and plain values in your class."
         ) from error
 

@@ -21,7 +21,8 @@ from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.trace import TraceEvent
-from clusterlab.core.values import FIXED, copy_value, equal
+from clusterlab.core.values import FIXED, equal
+from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Host
 
@@ -90,7 +91,7 @@ class _Seen:
         known = {*self.fields, *self.node._config}
         # `reads` may also name attributes that the node's class computes.
         self.computed = tuple(sorted(n for n in {*named} - known if hasattr(type(self.node), n)))
-        values = {name: copy_value(getattr(self.node, name)) for name in self.fields}
+        values = {name: self._copy(getattr(self.node, name)) for name in self.fields}
         self.was = Past(self.node, values)
         self.now = Snapshot(self.node, values | {n: getattr(self.node, n) for n in self.computed})
         self._late: dict[str, Any] = {}  # changes that are not yet applied to `was`
@@ -98,6 +99,9 @@ class _Seen:
         self._showing: dict[str, list[dict[str, Any]]] = {
             name: [] for name in (*self.fields, *self.computed)
         }
+
+    def _copy(self, value: Any) -> Any:
+        return copy_graph(value, {id(self.node): (self.node, self.node)})
 
     def view(self, one: Property) -> Snapshot:
         """The view of the node for one property."""
@@ -126,7 +130,7 @@ class _Seen:
         for name in self.fields:
             before, after = old[name], new[name]
             if after is not before and not equal(after, before):
-                found[name] = after if type(after) in FIXED else copy_value(after)
+                found[name] = after if type(after) in FIXED else self._copy(after)
         self._late = found
         if found:
             for name in self.computed:

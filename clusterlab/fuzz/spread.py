@@ -22,7 +22,7 @@ from itertools import islice
 from multiprocessing import get_context, parent_process
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.fuzz.trial import SeedVerdict, Trial
 from clusterlab.fuzz.unrun import EVERY, WatchedLines
 
@@ -67,15 +67,15 @@ def pack(trials: Sequence[Trial]) -> bytes:
     except (pickle.PicklingError, AttributeError, TypeError):
         pass  # a lambda, or a class defined inside a function
     # Classes defined in a notebook exist only in its kernel, so their code must be sent too.
+    from clusterlab._runtime.shipping import dumps_by_value  # noqa: PLC0415
     from clusterlab.live.ray_start import load_ray  # noqa: PLC0415 - only for these
 
     load_ray()
-    cloudpickle = importlib.import_module("ray.cloudpickle")
     try:
-        return bytes(cloudpickle.dumps(tuple(trials)))
-    except Exception as error:
+        return dumps_by_value(tuple(trials))
+    except BadValue as error:
         raise ScenarioError(
-            f"These nodes or properties can't be sent to another process ({error}). Use "
+            f"These nodes or properties can't be sent to another process ({error.__cause__}). Use "
             "workers=1, or define them in a module and don't let them hold open files or locks."
         ) from error
 

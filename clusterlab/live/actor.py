@@ -70,7 +70,7 @@ class NodeProcess:
     ) -> None:
         """Start the nodes, given the cluster's clock and the addresses of all processes."""
         self._post.meet(peers)
-        self._host.begin(clock, where, pickle.loads(born))  # noqa: S301 - as above
+        self._host.begin(clock, where, self._wire.loads(born))
 
     @ray.method(concurrency_group="control")
     def control(self, asked: bytes) -> bytes:
@@ -78,7 +78,7 @@ class NodeProcess:
 
         Return the pickled result.
         """
-        what, args = pickle.loads(asked)  # noqa: S301 - as above
+        what, args = self._wire.loads(asked)
         return self._wire.dumps(self._host.control(what, *args))
 
     @ray.method(concurrency_group="invoke")

@@ -168,8 +168,10 @@ class LiveCluster(LiveEngine):
         # An unresponsive process could receive a message before it learns about the new classes. In
         # that case, we don't register them, and each value is pickled with its class instead.
         listen = all(p.machine.answers and not p.paused for p in self._processes.all())
-        if listen and (new := self._wire.learn(vocabulary([node]))):
-            self._processes.tell_all("learn", new)
+        if listen and (new := self._wire.missing(vocabulary([node]))):
+            shipped = self._wire.ship_vocabulary(new)
+            self._wire.learn(new)
+            self._processes.tell_all("learn", shipped)
         self._initial_nodes[node.id] = node
 
     def _start_client_process(self) -> None:

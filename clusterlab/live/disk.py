@@ -7,19 +7,19 @@ open.
 | table | contents of a row |
 |---|---|
 | saved | a field's value, a patch to it, or a tuple's `length` items starting at `position` |
-| frames | the number of the latest journal frame whose saves are in this file |
+| frames | the number of the latest journal frame that was committed without writing any row |
 
-The `value` column holds a pickle (see `Wire`), with the same bytes as the trace. The first `skip`
-items in the pickled value are ignored. `crc` is the pickle's CRC-32 checksum. A value that fails
-the check is read as `Damaged()`. A save adds one row per field, so the cost of appending to a log
-doesn't depend on the log's length. The file uses WAL mode with `synchronous=FULL`, so values can
-survive a power failure once `commit` returns.
+The `value` column holds a pickle (see `Wire`). The first `skip` items in the pickled value are
+ignored. `crc` is the pickle's CRC-32 checksum. A value that fails the check is read as `Damaged()`.
+A save adds one row per field, so the cost of appending to a log doesn't depend on the log's length.
+Each row has the number of the journal frame that saved it, so a commit usually writes one page. The
+file uses WAL mode with `synchronous=FULL`, so values can survive a power failure once `commit`
+returns.
 """
 
 import sqlite3
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Self, TypeAlias
 from zlib import crc32
@@ -45,18 +45,22 @@ Row: TypeAlias = "tuple[str, int | None, int, bytes, int]"
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS saved (
   node TEXT, field TEXT, position INTEGER, length INTEGER, skip INTEGER, value BLOB, crc INTEGER,
-  PRIMARY KEY (node, field, position)
+  life INTEGER, frame INTEGER, PRIMARY KEY (node, field, position)
 ) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS frames (
   one INTEGER PRIMARY KEY CHECK (one = 1), life INTEGER, frame INTEGER
 );
 """
-_PUT = "INSERT OR REPLACE INTO saved VALUES (?, ?, ?, ?, ?, ?, ?)"
+_PUT = "INSERT OR REPLACE INTO saved VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
 _PUT_FRAME = "INSERT OR REPLACE INTO frames VALUES (1, ?, ?)"
 _DELETE_FROM = "DELETE FROM saved WHERE node = ? AND field = ? AND position >= ?"
 _SHORTEN_LAST = """
 UPDATE saved SET length = min(length, ?3 - position) WHERE node = ?1 AND field = ?2
 AND position = (SELECT max(position) FROM saved WHERE node = ?1 AND field = ?2)
+"""
+_NEWEST_FRAME = """
+SELECT max(frame) FROM (SELECT life, frame FROM saved UNION ALL SELECT life, frame FROM frames)
+WHERE life = ?
 """
 _HOLDING = """
 SELECT position, length, skip, value, crc FROM saved
@@ -106,30 +110,30 @@ class Disk:
     def commit(self, saves: list[tuple[NodeId, Written]], life: int = 0, frame: int = 0) -> None:
         """Write the saves in order, along with their frame number, in a single transaction."""
         with self._transaction():
+            has_row = False
             for node, changes in saves:
                 if node in self._cached:
                     self._cached[node].append(changes)
                 else:
-                    self._put(node, changes)
-            self._db.execute(_PUT_FRAME, (life, frame))
+                    self._put(node, changes, life, frame)
+                    has_row = has_row or bool(changes)
+            if not has_row:
+                self._db.execute(_PUT_FRAME, (life, frame))
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
+    def _transaction(self) -> sqlite3.Connection:
+        """Begin a transaction. The result is a context manager that commits it or rolls it back."""
         self._db.execute("BEGIN IMMEDIATE")
-        try:
-            yield
-            self._db.execute("COMMIT")
-        except BaseException:
-            self._db.execute("ROLLBACK")
-            raise
+        return self._db
 
-    def _put(self, node: NodeId, changes: Written) -> None:
+    def _put(self, node: NodeId, changes: Written, life: int = -1, frame: int = -1) -> None:
         for field, place, length, value in changes:
             position = self._lengths.get((node, field), 0) + 1 if place == NEXT else place
             if position < self._lengths.get((node, field), 0):  # overwrite the tail
                 self._db.execute(_DELETE_FROM, (node, field, position))
                 self._db.execute(_SHORTEN_LAST, (node, field, position))
-            self._db.execute(_PUT, (node, field, position, length, 0, value, crc32(value)))
+            self._db.execute(
+                _PUT, (node, field, position, length, 0, value, crc32(value), life, frame)
+            )
             self._lengths[node, field] = position + (length or 0)
 
     def read(self, node: NodeId, wire: Wire) -> dict[str, Any]:
@@ -184,7 +188,7 @@ class Disk:
             for begin, size, data in parts:
                 if size != 0:
                     before = skip + begin - position
-                    self._db.execute(_PUT, (node, field, begin, size, before, data, crc))
+                    self._db.execute(_PUT, (node, field, begin, size, before, data, crc, -1, -1))
         return True
 
     def close(self) -> None:
@@ -268,12 +272,12 @@ def newest_frame(path: Path, life: int) -> int:
             if time.monotonic() > end:
                 break
             time.sleep(0.005)
-        row = db.execute("SELECT frame FROM frames WHERE life = ?", (life,)).fetchone()
+        row = db.execute(_NEWEST_FRAME, (life,)).fetchone()
     except sqlite3.OperationalError:
         return -1
     finally:
         db.close()
-    return -1 if row is None else int(row[0])
+    return -1 if row[0] is None else int(row[0])
 
 
 def corrupt_disk(path: Path, node: NodeId, what: Mapping[str, Any]) -> bool:

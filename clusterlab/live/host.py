@@ -108,8 +108,8 @@ class Host(Loop):
         for start in born:
             self._run(self._nodes[start.node.id], None, None, (r.STARTED,))
 
-    def _control_learn(self, classes: list[type]) -> None:
-        self._wire.learn(classes)
+    def _control_learn(self, shipped: bytes) -> None:
+        self._wire.learn(self._wire.loads(shipped))
 
     def _control_meet(self, peers: Mapping[HostName, tuple[Address | None, int]]) -> None:
         """Update the addresses and incarnations of the peers.

@@ -15,7 +15,7 @@ from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.texts import file_name
 from clusterlab.core.trace import showing
-from clusterlab.core.tracking import Tracker
+from clusterlab.core.values.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv
 
 HostName = str

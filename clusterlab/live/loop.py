@@ -24,12 +24,14 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
-from queue import Empty, SimpleQueue
+from queue import SimpleQueue
 from typing import Any
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, react
+from clusterlab.core.values import copy_value
+from clusterlab.core.values.frozen import remember_sealed, sealed
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import Disk
@@ -103,17 +105,17 @@ class Loop:
         for batch in self._post.receive(timeout_s):
             self._unpack(batch)
         inbox = self._inbox
-        with contextlib.suppress(Empty):
-            while True:
-                kind, *item = inbox.get_nowait()
-                if kind == "invoke":
-                    self._invoked(*item)
-                else:
-                    self._run_control_call(*item)
+        while not inbox.empty():
+            kind, *item = inbox.get_nowait()
+            if kind == "invoke":
+                self._invoked(*item)
+            else:
+                self._run_control_call(*item)
 
     def _unpack(self, batch: bytes) -> None:
         sent_ms, envelopes, body = self._wire.loads(batch)
         messages = self._wire.loads(body)
+        remember_sealed(messages)
         took_ms = self._clock.now_ms() - sent_ms
         # The sender's clock is ahead, but that shouldn't delay its messages.
         shift_ms = min(took_ms, 0.0)
@@ -127,7 +129,8 @@ class Loop:
         host = self._nodes.get(node)
         if host is not None and host.alive:
             host.waiting.append(waiting)
-            self._push(self._clock.now_ms(), _MESSAGE, node, WORLD, Invoke(waiting.operation), None)
+            invoke = sealed(Invoke(waiting.operation))
+            self._push(self._clock.now_ms(), _MESSAGE, node, WORLD, invoke, None)
 
     def _run_control_call(
         self, what: Callable[..., Any], args: tuple[Any, ...], reply: Future[Any]
@@ -244,7 +247,7 @@ class Loop:
         if host.shows is not None:
             status = host.shows(host.node)
             if status != host.shown:
-                host.shown = dict(status)
+                host.shown = copy_value(dict(status))
                 outs.append((r.STATE, host.shown))
         if outs or self._record:
             self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outs))
@@ -256,9 +259,9 @@ class Loop:
         box = self._outbox
         if not box:
             return
-        records, saves, letters = box.records, box.saves, box.letters
+        records, saves, letters = box.records, box.take_saves(), box.letters
         local, answers = box.local, box.answers
-        box.records, box.saves, box.letters, box.local, box.answers = [], [], {}, [], []
+        box.records, box.letters, box.local, box.answers = [], {}, [], []
         if records:
             self._journal.write(records, marked=not saves)
         if saves:

@@ -57,6 +57,7 @@ class Merger:
         wire: Wire,
     ) -> None:
         self._loads = wire.loads
+        self._exact_ms = self._rounded_ms = 0.0
         self._events = trace.events
         self._limit = limit
         self._full = False
@@ -181,7 +182,9 @@ class Merger:
     ) -> int:
         events = self._events
         seq = len(events)
-        events.append(_event(TraceEvent, (seq, round(at_ms, 3), node, kind, data, cause)))
+        if at_ms is not self._exact_ms:  # the events of a step share a time, and rounding is slow
+            self._exact_ms, self._rounded_ms = at_ms, round(at_ms, 3)
+        events.append(_event(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
         return seq
 
     def _bulk(
@@ -190,12 +193,16 @@ class Merger:
         """Add a high-volume event, such as a message or a timer, unless the trace is full."""
         if self._full:
             return None
-        if len(self._events) >= self._limit:
+        events = self._events
+        if (seq := len(events)) >= self._limit:
             self._full = True
             note = {"events": self._limit, "left_out": "messages, timers and saves from here on"}
             self._add(at_ms, None, "note", {"name": "trace is full", "data": note}, None)
             return None
-        return self._add(at_ms, node, kind, data, cause)
+        if at_ms is not self._exact_ms:
+            return self._add(at_ms, node, kind, data, cause)
+        events.append(_event(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
+        return seq
 
     def _emit(self, name: str, record: r.Record) -> None:
         kind = record[0]
@@ -266,6 +273,8 @@ class Merger:
             elif kind == r.SAVE:
                 values = {name: self._loads(value) for name, _, _, value in out[1]}
                 self._bulk(at_ms, node, "save", {"values": values}, cause)
+            elif kind == r.APPEND:
+                self._bulk(at_ms, node, "save", {"values": out[1]}, cause)
             elif kind == r.SET_TIMER:
                 data = {"timer": out[1], "after_ms": out[2]}
                 self._timers[node, out[1]] = self._bulk(at_ms, node, "set_timer", data, cause)
@@ -284,7 +293,8 @@ class Merger:
         cause: int | None,
     ) -> int | None:
         _, number, dst, msg, delay_ms, reordered, dst_life = out
-        data = {"dst": dst, "msg": msg, "delay_ms": round(delay_ms, 3)}
+        # `round(delay_ms, 3)` would take ten times as long.
+        data = {"dst": dst, "msg": msg, "delay_ms": round(delay_ms * 1000) / 1000}
         if reordered:
             data["reordered"] = True
         seq = self._bulk(at_ms, node, kind, data, cause)

@@ -4,7 +4,7 @@ The outbox decides whether each message is delayed, dropped or duplicated (`Swit
 prepares a journal record for each effect. The outbox doesn't perform any effects itself.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from clusterlab.core.delays import Delay, draw_ms
@@ -13,6 +13,7 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.history import Invoked, Returned, told_by
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import WORLD, Asked, Message, NodeId, Note, Save, Send, SetTimer, Timer
+from clusterlab.core.values import Splice
 from clusterlab.live import records as r
 from clusterlab.live.disk import Written, written
 from clusterlab.live.hosted import Hosted, HostName, Line, ProcessConfig
@@ -51,6 +52,8 @@ class Outbox:
         """The effects of the current step, in the journal's format."""
         self.records: list[r.Record] = []
         self.saves: list[tuple[NodeId, Written]] = []
+        self._log_end: tuple[NodeId, str, int] | None = None  # where the last save ended a tuple
+        self._appended: list[Any] = []  # the items that later steps have added there
         self.letters: dict[HostName, Letters] = {}
         self.local: list[tuple[Any, ...]] = []
         self.answers: list[tuple[Hosted, Invoked | Returned]] = []
@@ -79,20 +82,48 @@ class Outbox:
             elif kind is SetTimer:
                 self._set_timer(host, effect[1], effect[2], at_ms)
             elif kind is Save:
-                changes = written(effect[1], self._wire)
-                self.saves.append((host.id, changes))
-                if record:
-                    outs.append((r.SAVE, changes))
+                self._save(host.id, effect[1])
             elif kind is Note:
                 outs.append((r.NOTE, effect[1], effect[2]))
             elif host.timers.pop(effect[1], None) is not None and record:
                 outs.append((r.CANCEL_TIMER, effect[1]))
 
+    def _save(self, node: NodeId, values: Mapping[str, Any]) -> None:
+        """Add a save. A leader appends to its log in many steps of a turn, so those are joined."""
+        if len(values) == 1:
+            [(field, change)] = values.items()
+            if type(change) is Splice and self._log_end == (node, field, change.keep):
+                self._appended += change.items
+                self._log_end = (node, field, change.keep + len(change.items))
+                if self._record:
+                    self.outs.append((r.APPEND, values))
+                return
+        self._encode_appended()
+        changes = written(values, self._wire)
+        self.saves.append((node, changes))
+        field, position, length, _ = changes[-1]
+        self._log_end = None if length is None else (node, field, position + length)
+        if self._record:
+            self.outs.append((r.SAVE, changes))
+
+    def _encode_appended(self) -> None:
+        if self._appended and self._log_end is not None:
+            node, field, end = self._log_end
+            splice = Splice(end - len(self._appended), tuple(self._appended))
+            self.saves.append((node, written({field: splice}, self._wire)))
+            self._appended = []
+
+    def take_saves(self) -> list[tuple[NodeId, Written]]:
+        """Remove and return the saves of this turn."""
+        self._encode_appended()
+        saves, self.saves, self._log_end = self.saves, [], None
+        return saves
+
     def _set_timer(self, host: Hosted, timer: Timer, after_ms: Delay, at_ms: float) -> None:
         after = draw_ms(after_ms, host.random.random)
         self._wake(host, timer, at_ms + after / host.env.skewed.rate)
         if self._record:
-            self.outs.append((r.SET_TIMER, timer, round(after, 3)))
+            self.outs.append((r.SET_TIMER, timer, round(after * 1000) / 1000))
 
     def _send(self, host: Hosted, dst: NodeId, msg: Message, at_ms: float) -> None:
         line = host.lines.get(dst)

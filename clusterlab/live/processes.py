@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from clusterlab._runtime.shipping import dumps_by_value
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.history import Returned
 from clusterlab.core.node import Message, NodeId
@@ -31,7 +32,7 @@ from clusterlab.live.other_machines import Machine, Machines
 from clusterlab.live.ray_start import Connection, load_ray
 from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
 from clusterlab.live.session import OPTIONAL_LIMIT_S, SPARES_MAX, Spare, is_optional, session
-from clusterlab.live.wire import Wire, dumps_by_value
+from clusterlab.live.wire import Wire
 
 CLIENTS: HostName = "clients"
 READY_LIMIT_S, EACH_LIMIT_S = 60.0, 4.0
@@ -202,7 +203,7 @@ class Processes:
             at_s = self.clock.begin_s + process.machine.ahead_s
             clock = self.clock._replace(begin_s=at_s)
             begun.append(
-                process.handle.begin.remote(clock, self.where, peers, dumps_by_value(nodes))
+                process.handle.begin.remote(clock, self.where, peers, self._wire.ship(nodes))
             )
         self._get([reply_to(call) for call in begun])
         for name in born:
@@ -266,7 +267,7 @@ class Processes:
         """
         if not self.connection.is_open:
             return []
-        asked = dumps_by_value((what, args))
+        asked = self._wire.ship((what, args))
         calls = {reply_to(process.handle.control.remote(asked)): process for process in processes}
         awaited = [
             ref for ref, process in calls.items() if not process.paused and process.machine.answers
@@ -288,7 +289,7 @@ class Processes:
         """
         if not self.connection.is_open:
             return None
-        ref = process.handle.control.remote(dumps_by_value((what, args)))
+        ref = process.handle.control.remote(self._wire.ship((what, args)))
         try:
             return self._wire.loads(result_of(ref, CONTROL_LIMIT_S))
         except (self._ray.exceptions.RayActorError, NoReplyError):
@@ -314,7 +315,7 @@ class Processes:
 
     def submit(self, process: Process, node: NodeId, operation: Message) -> None:
         """Start an operation without waiting for its result."""
-        process.handle.submit.remote(node, self._wire.dumps(operation))
+        process.handle.submit.remote(node, self._wire.ship(operation))
 
     # --- signals and shutdown ---
 

@@ -36,9 +36,9 @@ from clusterlab.live.wire import Wire
 STEP, DROPPED, FAULT, LIFE, END, COPIED = range(6)
 # The trigger of a step. SILENT is a trigger that isn't traced, and ASKED is a message from WORLD.
 STARTED, SILENT, DELIVERED, FIRED, ASKED = range(5)
-# The outputs of a step.
+# The outputs of a step. SAVE has the bytes that go to the disk, and APPEND has the values.
 SAVE, SEND, DUPLICATE, LOST, TO_WORLD, SET_TIMER, CANCEL_TIMER = range(7)
-NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED, PRINTED = range(7, 14)
+NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED, PRINTED, APPEND = range(7, 15)
 
 Record: TypeAlias = tuple[Any, ...]
 MessageName: TypeAlias = tuple[int, int]

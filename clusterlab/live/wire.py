@@ -2,78 +2,94 @@
 
 A class defined in a notebook cell belongs to `__main__`, so other processes can't import it.
 Pickling the class by value with every message would cost a thousand times as much as the message
-itself. Instead, the driver collects the classes that a cluster may use and uses cloudpickle to send
-them to each process once, at startup. After that, a message is encoded as a class number and its
-fields.
+itself. Instead, the driver collects the classes, functions and constants that a cluster may use,
+and sends them to each process once, at startup. After that, each of them is pickled as its number.
 """
 
 import copyreg
-import dataclasses
 import io
 import pickle
-from collections import ChainMap
-from collections.abc import Callable, Iterable, Iterator
+import sys
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import is_dataclass
 from enum import Enum
+from functools import partial
+from operator import attrgetter, methodcaller
 from types import FunctionType
-from typing import Any, ClassVar
+from typing import Any, cast
 
+from clusterlab._runtime.shipping import (
+    Reduced,
+    by_attributes,
+    dumps_by_value,
+    has_slots,
+    is_constant,
+    is_importable,
+)
 from clusterlab.core.components import classes_in
+from clusterlab.core.errors import BadValue
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
-from clusterlab.core.values import Edit, Patch, Splice, is_named, is_record
+from clusterlab.core.values import Edit, Patch, Splice, is_named
+from clusterlab.core.values.shapes import SHAPES
 
-Reduced = tuple[Any, ...]
-
-
-def _is_value_class(cls: object) -> bool:
-    """Return whether `cls` is a class whose instances can appear in messages and state."""
-    if not isinstance(cls, type):
-        return False
-    return is_named(cls) or issubclass(cls, Message) or is_record(cls)
+_MODULE = __name__.encode()
+_REUSED_BYTES = 400
 
 
-def vocabulary(nodes: Iterable[Node]) -> list[type]:
-    """Return the message, record and NamedTuple classes that these nodes may send or save.
+def vocabulary(nodes: Iterable[Node]) -> list[Any]:
+    """Return the classes, functions and constants that these nodes may send or save.
 
-    This includes classes registered in this process, classes visible to the nodes' methods
-    (including those in a notebook's `__main__`), and the classes of values in the nodes' fields.
+    These are clusterlab's messages, the classes that the nodes' methods can see, and everything
+    that has to be copied to another process along with the nodes.
+
+    Raises:
+        BadValue: The nodes can't be sent to another process.
     """
-    found: dict[type, None] = {Message: None, Splice: None, Packed: None, Patch: None, Edit: None}
-    newest = {cls.__name__: cls for cls in message_classes()}
-    found.update(dict.fromkeys(newest.values()))
-    for node in nodes:
-        for cls in classes_in(type(node)):
-            for function in vars(cls).values():
-                if isinstance(getattr(function, "__wrapped__", function), FunctionType):
-                    found.update(_seen_by(getattr(function, "__wrapped__", function)))
-        found.update((cls, None) for cls in _within(node.__dict__))
-    return list(found)
+    nodes = list(nodes)
+    found: dict[int, Any] = {id(cls): cls for cls in (Message, Splice, Packed, Patch, Edit)}
+    _collect(nodes, found)
+    newest = {(cls.__module__, cls.__qualname__): cls for cls in message_classes()}
+    likely = [c for c in newest.values() if c.__module__.startswith(("clusterlab.", "__main__"))]
+    for cls in dict.fromkeys(base for node in nodes for base in classes_in(type(node))):
+        variables = vars(sys.modules.get(cls.__module__, object))
+        likely += filter(_is_value_class, list(variables.values()))
+    for cls in likely:
+        if is_importable(cls.__module__) and "<locals>" not in cls.__qualname__:
+            found.setdefault(id(cls), cls)
+        elif id(cls) not in found:
+            with suppress(BadValue):  # the nodes don't depend on it
+                _collect(cls, found)
+    return list(found.values())
 
 
-def _seen_by(function: FunctionType) -> dict[type, None]:
-    cells = []
-    for cell in function.__closure__ or ():
-        try:
-            cells.append(cell.cell_contents)
-        except ValueError:  # a name that is not bound yet
-            continue
-    seen = (*list(function.__globals__.values()), *cells)
-    return {value: None for value in seen if _is_value_class(value)}
+def _collect(value: Any, found: dict[int, Any]) -> None:
+    seen = {}
+
+    def note(obj: Any) -> None:
+        if isinstance(obj, type | FunctionType):
+            is_ours = str(obj.__module__).startswith(("ray.", "clusterlab._runtime."))
+            if not is_ours and (_is_value_class(obj) or not _is_library(obj)):
+                seen[id(obj)] = obj
+        elif is_constant(obj):
+            seen[id(obj)] = obj
+
+    dumps_by_value(value, note)
+    found.update(seen)
 
 
-def _within(value: Any) -> Iterator[type]:
-    """Yield the classes of the messages, records and NamedTuples inside `value`."""
-    if _is_value_class(type(value)):
-        yield type(value)
-    if isinstance(value, dict):
-        for key, inner in value.items():
-            yield from _within(key)
-            yield from _within(inner)
-    elif isinstance(value, (tuple, list, set, frozenset)):
-        for inner in value:
-            yield from _within(inner)
-    elif isinstance(value, Message):
-        yield from _within(value.__dict__)
+def _is_value_class(cls: Any) -> bool:
+    return is_named(cls) or (isinstance(cls, type) and hasattr(cls, "__dataclass_fields__"))
+
+
+def _is_library(obj: Any) -> bool:
+    """Whether `pickle` can save a class or function by name, whichever process reads it."""
+    module = str(obj.__module__)
+    package = module.partition(".")[0]
+    if package != "clusterlab" and package not in sys.stdlib_module_names:
+        return False
+    return getattr(sys.modules.get(module), obj.__qualname__, None) is obj
 
 
 def _named(name: str) -> Callable[..., Any]:
@@ -89,138 +105,168 @@ def _named(name: str) -> Callable[..., Any]:
     return never
 
 
-_new, _member, _tuple = map(_named, ("_new", "_member", "_tuple"))
+_listed, _unlisted, _maker = map(_named, ("_listed", "_unlisted", "_maker"))
 
 
-class _Classes(dict[int | bytes, type]):
-    """Maps numbers to classes.
+class _Maker:
+    """Stands for the function that creates the instances of one class. See `Wire._load_maker`."""
 
-    An unlisted class is keyed by its cloudpickle serialization instead.
-    """
+    def __init__(self, key: int | bytes) -> None:
+        self.reduced = _maker, (key,)
 
-    def __missing__(self, shipped: bytes) -> type:
-        cls: type = pickle.loads(shipped)  # noqa: S301 - our own process wrote it
-        self[shipped] = cls
-        return cls
+    def __call__(self) -> None:
+        """Do nothing. `pickle` only checks that the object can be called."""
+
+
+class _Cache(dict[Any, Any]):
+    def __init__(self, compute: Callable[[Any], Any]) -> None:
+        self._compute = compute
+
+    def __missing__(self, key: Any) -> Any:
+        value = self[key] = self._compute(key)
+        return value
 
 
 class Wire:
-    """Pickles values compactly. Both ends must have the same list of classes."""
+    """Pickles values compactly. Both ends must have the same vocabulary."""
 
-    def __init__(self, classes: Iterable[type] = ()) -> None:
-        self.classes: list[type] = []
-        self.names: dict[str, type] = {}
-        self._by_key = known = _Classes()
-        self._makers: dict[str, Callable[..., Any]] = {
-            "_new": lambda key: object.__new__(known[key]),
-            "_member": lambda key, value: known[key](value),
-            "_tuple": lambda key, values: tuple.__new__(known[key], values),
+    def __init__(self, classes: Iterable[Any] = ()) -> None:
+        self.classes: list[Any] = []
+        """The vocabulary: classes, functions and constants."""
+        self._numbers: dict[int, int] = {}  # by `id`
+        self._keys = _Cache(self._key_of)  # for each class, its number or its pickle
+        self._unlisted = _Cache(self._load_class)
+        self._reducers = _Cache(self._reducer)  # the dispatch table
+        self._reducers[_Maker] = attrgetter("reduced")
+        self._idle: list[tuple[io.BytesIO, pickle.Pickler]] = []
+        functions = {
+            "_listed": self.classes.__getitem__,
+            "_unlisted": self._unlisted.__getitem__,
+            "_maker": _Cache(self._load_maker).__getitem__,
         }
-        self._table = _Table(self)
-        wire = self
 
         class Unpickler(pickle.Unpickler):
             def find_class(self, module: str, name: str) -> Any:
-                if module == __name__:
-                    return wire._makers[name]
-                return super().find_class(module, name)
+                return functions[name] if module == __name__ else super().find_class(module, name)
 
         self._unpickler = Unpickler
         self.learn(classes)
 
-    def learn(self, classes: Iterable[type]) -> list[type]:
-        """Add classes to the list, and return the classes that weren't already in it."""
-        known = set(self.classes)
-        new = [cls for cls in dict.fromkeys(classes) if cls not in known]
-        for cls in new:
-            self._by_key[len(self.classes)] = cls
-            self._table[cls] = self._reducer(cls, len(self.classes))
-            self.classes.append(cls)
-            self.names[cls.__name__] = cls
+    def learn(self, classes: Iterable[Any]) -> list[Any]:
+        """Add to the vocabulary, and return the items that weren't already in it."""
+        new = self.missing(classes)
+        for obj in new:
+            self._numbers[id(obj)] = len(self.classes)
+            self.classes.append(obj)
         return new
 
+    def missing(self, classes: Iterable[Any]) -> list[Any]:
+        """Return the items that aren't in the vocabulary."""
+        return list({id(obj): obj for obj in classes if id(obj) not in self._numbers}.values())
+
     def dumps(self, value: Any) -> bytes:
-        """Pickle `value`."""
-        buffer = io.BytesIO()
-        pickler = pickle.Pickler(buffer, 5)
-        pickler.dispatch_table = self._table
-        pickler.dump(value)
-        return buffer.getvalue()
+        """Pickle a value in a node's process, where `__main__` is not the user's script."""
+        try:
+            buffer, pickler = self._idle.pop()
+        except IndexError:  # creating a pickler takes as long as pickling a small message
+            buffer = io.BytesIO()
+            pickler = pickle.Pickler(buffer, 5)
+            pickler.dispatch_table = self._reducers
+        try:
+            pickler.dump(value)
+        except (pickle.PicklingError, AttributeError, TypeError):  # it refers to code
+            return self.ship(value)
+        data = buffer.getvalue()
+        if len(data) < _REUSED_BYTES:  # a large memo table is slow to clear
+            pickler.clear_memo()
+            buffer.seek(0)
+            buffer.truncate()
+            self._idle.append((buffer, pickler))
+        return data
+
+    def ship(self, value: Any) -> bytes:
+        """Pickle anything in any process, such as a node. This is slower than `dumps`."""
+        return dumps_by_value(value, self._reference)
+
+    def ship_vocabulary(self, new: Any) -> bytes:
+        """Pickle classes that the other end is to get in full, with references to listed ones."""
+        return dumps_by_value(new, self._listed_reference)
 
     def loads(self, data: bytes) -> Any:
-        """Unpickle a value that `dumps` produced."""
+        """Unpickle a value that the other end has pickled."""
+        if _MODULE not in data:  # it names none of our classes, and this is much faster
+            return pickle.loads(data)  # noqa: S301 - a process of the same cluster wrote it
         return self._unpickler(io.BytesIO(data)).load()
 
-    def _reducer(self, cls: type, key: int | bytes) -> Callable[[Any], Reduced]:
-        if issubclass(cls, Enum):
-            return lambda value: (_member, (key, value.value))
-        if issubclass(cls, tuple):
-            return lambda value: (_tuple, (key, tuple(value)))
-        named = (key,)
-        if getattr(cls, "__dataclass_fields__", None) == {}:
-            bare = (_new, named)
-            return lambda _: bare
-        return lambda value: (_new, named, value.__dict__)
+    # --- pickling ---
 
-    def foreign(self, cls: type) -> Callable[[Any], Reduced]:
-        """Return a pickle reducer for a class that isn't in the list.
+    def _listed_reference(self, obj: Any) -> Reduced | None:
+        number = self._numbers.get(id(obj))
+        return None if number is None else (_listed, (number,))
+
+    def _reference(self, obj: Any) -> Reduced | None:
+        if not isinstance(obj, type) or (
+            is_importable(obj.__module__) and "<" not in obj.__qualname__
+        ):
+            return self._listed_reference(obj)
+        key = self._keys[obj]
+        return (_listed if isinstance(key, int) else _unlisted), (key,)
+
+    def _key_of(self, cls: type) -> int | bytes:
+        """Return the number of a class, or its pickle if it isn't in the vocabulary.
 
         Rerunning a notebook cell redefines its classes, so a listed class with the same name and
-        fields is treated as the same class. Any other class is pickled along with each value.
+        fields is treated as the same class.
         """
-        known = self.names.get(cls.__name__)
-        if known is not None and _field_names(known) == _field_names(cls):
-            return self._reducer(known, self.classes.index(known))
-        return self._reducer(cls, dumps_by_value(cls))
+        if id(cls) in self._numbers:
+            return self._numbers[id(cls)]
+        for number, known in reversed([*enumerate(self.classes)]):
+            if isinstance(known, type) and _signature(known) == _signature(cls):
+                return number
+        shipped = self.ship_vocabulary(cls)
+        self._unlisted[shipped] = cls
+        return shipped
 
-
-class _Table(dict[type, Callable[[Any], Reduced]]):
-    """The pickler's dispatch table. Unlisted classes are added when they are first encountered."""
-
-    def __init__(self, wire: Wire) -> None:
-        super().__init__()
-        self._wire = wire
-
-    def __missing__(self, cls: type) -> Callable[[Any], Reduced]:
-        if not _is_value_class(cls):
-            # pickle expects a KeyError for unknown classes
-            found: Any = copyreg.dispatch_table[cls]
-            return found  # type: ignore[no-any-return]
-        reducer = self[cls] = self._wire.foreign(cls)
-        return reducer
-
-
-def _field_names(cls: type) -> tuple[str, ...]:
-    if issubclass(cls, Enum):
-        return tuple(cls.__members__)
-    if issubclass(cls, tuple):
-        return tuple(getattr(cls, "_fields", ()))
-    return tuple(f.name for f in dataclasses.fields(cls))  # type: ignore[arg-type]
-
-
-def dumps_by_value(value: Any) -> bytes:
-    """Pickle `value` with cloudpickle, so that classes defined in a notebook are included."""
-    try:
-        from ray.cloudpickle import CloudPickler  # noqa: PLC0415 - Ray loads when it is needed
-    except ImportError:  # Intel Macs have no Ray, but they check exercises
-        from cloudpickle import CloudPickler  # type: ignore[no-redef]  # noqa: PLC0415
-
-    class Pickler(CloudPickler):
-        # dataclasses compares these sentinels by identity, so they must not be copied.
-        dispatch_table: ClassVar[Any] = ChainMap(  # type: ignore[misc]
-            {
-                type(dataclasses.MISSING): _sentinel("MISSING"),
-                type(getattr(dataclasses, "_HAS_DEFAULT_FACTORY")):  # noqa: B009 - no public name
-                _sentinel("_HAS_DEFAULT_FACTORY"),
-            },
-            CloudPickler.dispatch_table,
+    def _reducer(self, cls: type) -> Callable[[Any], Any]:
+        """Return the function that tells `pickle` how to save the instances of a class."""
+        if cls is object or issubclass(cls, type) or hasattr(cls, "cache_parameters"):
+            return _use_ship
+        shape = SHAPES[cls].name
+        if not is_named(cls) and shape not in ("frozen", "record"):
+            return copyreg.dispatch_table.get(cls) or methodcaller("__reduce_ex__", 5)
+        maker = _Maker(self._keys[cls])
+        if issubclass(cls, Enum):
+            return lambda member: (maker, (member._value_,))
+        if issubclass(cls, tuple):
+            return lambda items: (maker, (tuple(items),))
+        if is_dataclass(cls) and not has_slots(cls):
+            return lambda value: (maker, (), value.__dict__)
+        return lambda value: (
+            (self._listed_reference(value) or _use_ship(value))
+            if is_constant(value)
+            else (maker, (), *by_attributes(value)[2:])
         )
 
-    buffer = io.BytesIO()
-    pickler: Any = Pickler
-    pickler(buffer).dump(value)
-    return buffer.getvalue()
+    # --- unpickling ---
+
+    def _load_class(self, shipped: bytes) -> type:
+        cls: type = self.loads(shipped)
+        self._keys.setdefault(cls, shipped)
+        return cls
+
+    def _load_maker(self, key: int | bytes) -> Callable[..., Any]:
+        """Return a function that creates an instance. For speed, it isn't written in Python."""
+        cls: Any = self.classes[key] if isinstance(key, int) else self._unlisted[key]
+        if issubclass(cls, Enum):
+            return cast(Callable[..., Any], cls)
+        return partial(tuple.__new__ if issubclass(cls, tuple) else object.__new__, cls)
 
 
-def _sentinel(name: str) -> Callable[[Any], Reduced]:
-    return lambda _: (getattr, (dataclasses, name))
+def _use_ship(_value: Any) -> Reduced:
+    raise pickle.PicklingError
+
+
+def _signature(cls: Any) -> tuple[Any, ...]:
+    names = cls.__members__ if issubclass(cls, Enum) else getattr(cls, "_fields", None)
+    fields: Any = names or getattr(cls, "__dataclass_fields__", ())
+    return cls.__module__, cls.__qualname__, *fields

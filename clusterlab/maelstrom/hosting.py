@@ -29,12 +29,14 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core import effects
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.frozen import immutable
 from clusterlab.core.history import Invoke, Returned
-from clusterlab.core.message import Packed, message_handlers, snake_case
+from clusterlab.core.message import message_handlers, snake_case
 from clusterlab.core.node import WORLD, Message, Node, restart, run_in_place, write
-from clusterlab.core.trace import known_classes
-from clusterlab.core.values import Splice, decode, encode
+from clusterlab.core.values import decode, encode
+from clusterlab.core.values.classes import TraceClasses
+from clusterlab.core.values.encoding import Origins
+from clusterlab.core.values.frozen import sealed
+from clusterlab.core.values.shapes import attributes
 from clusterlab.maelstrom.operations import operation_for, reply_for
 from clusterlab.maelstrom.process import DATA_VARIABLE
 from clusterlab.maelstrom.wire import MALFORMED, NOT_SUPPORTED, Body, error_body, line_of
@@ -127,7 +129,7 @@ class Host:
     def __init__(self, kind: type[Node], output: BinaryIO) -> None:
         self._kind, self._output = kind, output
         self._loop = asyncio.get_running_loop()
-        self._classes = {"Splice": Splice, "Packed": Packed, **known_classes()}
+        self._classes = TraceClasses()
         self._id = ""
         self._servers: list[str] = []
         self._helpers: set[str] = set()
@@ -148,7 +150,7 @@ class Host:
             self._initialize(src, body)
         elif "message_for" in body:
             if body["message_for"] in self._nodes:  # clients don't survive a restart
-                content = immutable(decode(body["content"], self._classes), f"{src} sent")
+                content = sealed(decode(body["content"], self._classes, body["origins"]))
                 self._run(body["message_for"], effects.Deliver(body["message_from"], content))
         elif body["type"] == "topology" and not hasattr(self._kind, "on_topology"):
             self._is_broadcast = True
@@ -178,8 +180,9 @@ class Host:
             text = self._journal.read_bytes()
             complete = text[: text.rfind(b"\n") + 1]  # a crash may have cut off the last line
             os.truncate(self._journal, len(complete))
-            for name, values in map(json.loads, complete.splitlines()):
-                saves.setdefault(name, []).append(effects.Save(decode(values, self._classes)))
+            for name, data, *origins in map(json.loads, complete.splitlines()):
+                values = decode(data, self._classes, *origins)
+                saves.setdefault(name, []).append(effects.Save(values))
         return saves
 
     def _home(self, name: str) -> str:
@@ -218,7 +221,7 @@ class Host:
             self._reply(src, body, error_body(MALFORMED, str(error)))
             return
         self._requests[src] = (src, body)
-        self._run(self._id, effects.Deliver(src, immutable(message, f"{src} sent")))
+        self._run(self._id, effects.Deliver(src, sealed(message)))
 
     def _reply(self, dest: str, request: Body, body: Body) -> None:
         self._print(dest, {**_as_json(body), "in_reply_to": request.get("msg_id")})
@@ -232,12 +235,15 @@ class Host:
     def _run(self, name: str, event: effects.Event) -> None:
         if isinstance(event, effects.Fire):
             del self._timers[name, event.timer]
+        origins: Origins = {}
         env = _Env(int(self._loop.time() * 1000))
         for effect in run_in_place(self._nodes[name], event, env):
             match effect:
                 case effects.Save(values) if self._journal is not None and "/" not in name:
                     with self._journal.open("a", encoding="utf-8") as file:
-                        file.write(json.dumps([name, encode(dict(values))]) + "\n")
+                        file.write(
+                            json.dumps([name, encode(dict(values), origins), origins]) + "\n"
+                        )
                 case effects.Send(dst, message):
                     self._send(name, dst, message)
                 case effects.SetTimer(timer) | effects.CancelTimer(timer):
@@ -262,9 +268,11 @@ class Host:
             self._loop.call_soon(self._run, dst, effects.Deliver(src, message))
         elif self._home(dst) in self._servers:
             route = {"message_from": src, "message_for": dst}
-            self._print(self._home(dst), {"type": kind, **route, "content": encode(message)})
+            origins: Origins = {}
+            content = {"content": encode(message, origins), "origins": origins}
+            self._print(self._home(dst), {"type": kind, **route, **content})
         elif dst in self._requests:
-            fields = {name.rstrip("_"): value for name, value in vars(message).items()}
+            fields = {name.rstrip("_"): value for name, value in attributes(message).items()}
             self._reply(*self._requests.pop(dst), {"type": kind, **fields})
 
 

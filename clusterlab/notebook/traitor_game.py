@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, ScenarioError, UnhandledMessage
-from clusterlab.core.frozen import immutable
 from clusterlab.core.history import Invoke
 from clusterlab.core.names import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import equal
+from clusterlab.core.values.frozen import immutable
 from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Violation, Watch
 from clusterlab.notebook import message_forms
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal

@@ -20,9 +20,10 @@ from typing import Any, ClassVar, Concatenate, NamedTuple, ParamSpec, TypeAlias,
 
 from clusterlab.core.components import handlers_in, has_handler, listeners_in
 from clusterlab.core.errors import BadValue, DeclarationError
-from clusterlab.core.frozen import immutable
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, volatile
 from clusterlab.core.values import copy_value, equal
+from clusterlab.core.values.frozen import immutable
+from clusterlab.core.values.shapes import attributes
 
 __all__ = ["CallReply", "CallRetryDue", "CallTimeout", "Caller", "Steps", "procedure"]
 
@@ -69,7 +70,7 @@ class PendingCall(NamedTuple):
         """Whether `m` is the reply that this call is waiting for."""
         if not (self.is_open and src in self.servers and type(m).__name__ in self.reply_classes):
             return False
-        asked, answered = vars(self.request), vars(m)
+        asked, answered = attributes(self.request), attributes(m)
         names = asked.keys() & answered.keys() if self.match is None else self.match
         return all(equal(asked[name], answered[name]) for name in names)
 
@@ -214,7 +215,7 @@ class Caller(Node):
         names = None if match is None else (match,) if isinstance(match, str) else tuple(match)
         for kind in classes or (None,):
             self._check_reply_class(request, kind, names or ())
-        request = immutable(request, f"{self} sends {request!r}")
+        request = self._sealed(request)
         expected = tuple(kind.__name__ for kind in classes)
         return Wait((PendingCall(servers, request, expected, names, retry_ms, timeout_ms),))
 
@@ -345,7 +346,7 @@ class Caller(Node):
         try:
             wait = next(steps)
             while run.is_replaying or run.check(wait).is_over():
-                wait = steps.send(run.once("yield", wait.result))
+                wait = steps.send(copy_value(run.once("yield", wait.result)))
         except StopIteration:
             run.check_caught_up()
             return

@@ -20,7 +20,7 @@ from clusterlab.core.node import (
     Timer,
 )
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.core.values import Patch, apply_change, encode, equal
+from clusterlab.core.values import Patch, Splice, apply_change, encode, equal
 
 STEPS = frozenset(("start", "deliver", "fire"))
 OUTPUTS = frozenset(
@@ -139,7 +139,16 @@ def saves_agree(
         name: apply_change(base.get(name), value) if type(value) is Patch else value
         for name, value in recorded.items()
     }
-    return same(dict(values), whole)
+    # Old traces leave out a change to an equal value, such as a reordered dict.
+    extra = () if disk is None else values.keys() - recorded.keys()
+    equal_ones = {name for name in extra if is_equal_change(base.get(name), values[name])}
+    return same({name: v for name, v in values.items() if name not in equal_ones}, whole)
+
+
+def is_equal_change(old: Any, change: Any) -> bool:
+    """Whether a saved change leaves a field with an `equal` value."""
+    is_applicable = type(old) is tuple or type(change) is not Splice
+    return is_applicable and equal(old, apply_change(old, change))
 
 
 def agrees(

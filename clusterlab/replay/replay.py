@@ -50,6 +50,7 @@ from clusterlab.replay.agreement import (
     STEPS,
     Record,
     agrees,
+    is_equal_change,
     name,
     same,
     shows_alike,
@@ -371,7 +372,7 @@ class _Replayed:
         outputs = [e for e in recorded if e.kind not in ("kill", "error", "state")]
         agreed = 0
         for index, effect in enumerate(effects):
-            if not tells(effect, pending):
+            if not tells(effect, pending) or self._is_unrecorded_save(effect, outputs):
                 continue
             if agreed == len(outputs):
                 if end is not None and end.kind == "error" and self._has_unknown_receiver(effect):
@@ -390,6 +391,15 @@ class _Replayed:
             return _Try(node, effects, pending, agreed, end, None)
         attempt = _Try(node, effects, pending, agreed)
         return self._compare_state(attempt, recorded, dies=end is not None)
+
+    def _is_unrecorded_save(self, effect: Effect, outputs: list[TraceEvent]) -> bool:
+        """Whether this is a save of equal values, such as a reordered dict, in an old trace."""
+        return (
+            isinstance(effect, Save)
+            and not self.record.trace._has_origins
+            and not any(output.kind == "save" for output in outputs)
+            and all(is_equal_change(self.written.get(n), v) for n, v in effect.values.items())
+        )
 
     def _compare_state(self, attempt: _Try, recorded: list[TraceEvent], *, dies: bool) -> _Try:
         state_event = next((e for e in recorded if e.kind == "state"), None)

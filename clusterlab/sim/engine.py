@@ -33,6 +33,7 @@ from clusterlab.core.node import (
     react,
 )
 from clusterlab.core.values import copy_value
+from clusterlab.core.values.shapes import all_immutable
 from clusterlab.sim.host import Entry, Host, Line
 from clusterlab.sim.recording import Recording, Said
 
@@ -277,6 +278,8 @@ class Engine(BaseCluster):
         elif host.shows is not None:
             status = host.shows(host.node)
             if status is not host.shown and status != host.shown:
+                if not all_immutable(status.values()):
+                    status = copy_value(dict(status))
                 host.shown = self._shown[host.id] = status
                 self._log(host.id, "state", status, cause)
 

@@ -12,8 +12,8 @@ from clusterlab.core.faults import CorruptDisk, DiskLies, Fault, Range, damage
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
 from clusterlab.core.trace import showing
-from clusterlab.core.tracking import Tracker
-from clusterlab.core.values import FIXED, Patch, Splice, apply_patch, copy_value
+from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
+from clusterlab.core.values.tracking import Tracker
 
 T = TypeVar("T")
 
@@ -118,11 +118,10 @@ class Host:
     def save(self, values: Mapping[str, Any]) -> None:
         """Write the current values of the fields in a Save effect to the disk."""
         for name, change in values.items():
-            value = self.node.__dict__[name]
             if type(change) is Patch:
                 apply_patch(self.disk[name], change)
             else:
-                self.disk[name] = value if type(value) in FIXED else copy_value(value)
+                self.disk[name] = copy_value(self.node.__dict__[name])
         if self.flips:
             rewritten = ((name, v) for name, v in values.items() if type(v) is not Patch)
             kept = {name: v.keep if type(v) is Splice else 0 for name, v in rewritten}

@@ -21,7 +21,8 @@ from clusterlab.core.names import check_name
 from clusterlab.core.node import WORLD, Message, NodeId, restart
 from clusterlab.core.situation import InFlight, PendingTimer, Situation
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.core.tracking import Tracker
+from clusterlab.core.values.frozen import sealed
+from clusterlab.core.values.tracking import Tracker
 from clusterlab.sim.by_hand import Hand
 from clusterlab.sim.host import Host, Line
 from clusterlab.sim.pace import Pace
@@ -218,9 +219,10 @@ class Simulation(Hand):
     def _submit(self, node: NodeId, operation: Message) -> Call:
         with self._lock:
             self._check_running()
-            call, host = Call(operation), self._host(node)
+            invoke = sealed(Invoke(operation))
+            call, host = Call(invoke.operation), self._host(node)
             host.calls.append(call)
-            self._push(self._now, host, Line(WORLD, host), Invoke(operation), None)
+            self._push(self._now, host, Line(WORLD, host), invoke, None)
             return call
 
     # --- faults ---

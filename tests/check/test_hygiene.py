@@ -179,8 +179,8 @@ class Keeper(Node):
 
 
 class Twin(Node):
-    a: list[int] = volatile([])
-    b: list[int] = volatile([])
+    a: list[int] = durable([])
+    b: list[int] = durable([])
 
     def on_poke(self, src: NodeId, m: Poke) -> None:
         self.a = self.b = [1]
@@ -226,7 +226,7 @@ class Unkeepable(Node):
     kept: Any = volatile(None)
 
     def on_poke(self, src: NodeId, m: Poke) -> None:
-        self.kept = bytearray(b"x")
+        self.kept = [(n for n in ())]
 
 
 NAMES: dict[str, Any] = {"seen": volatile(Seen({"x", "y"}, {"x": 1, "y": 1}))}
@@ -262,14 +262,8 @@ WRONG: list[tuple[type[Node], str, str]] = [
     (pokes(lambda self, src, m: seen.append(src)),
      "globals", "changes the global seen, which all nodes share"),
     (Classy, "globals", "changes the class attribute total, which all nodes share"),
-    (pokes(lambda self, src, m: self.send(src, Carry(Box()))), "sharing", "sends or notes a Box"),
-    (pokes(lambda self, src, m: self.note("seen", self.seen), **NAMES),
-     "sharing", "notes 'seen' with a Seen"),
-    (pokes(lambda self, src, m: self.note("log", self.log), log=durable([1])),
-     "sharing", "notes 'log' with a list that it could modify later"),
-    (Keeper, "sharing", "puts a mutable list into a tuple or message in self.log"),
     (Twin, "sharing", "stores the same list in both self.a and self.b"),
-    (pokes(lambda self, src, m: self.send(src, Carry(bytearray()))), "state", "could change"),
+    (pokes(lambda self, src, m: self.send(src, Carry(n for n in ()))), "state", "can't be copied"),
     (Unkeepable, "state", "can't be hashed"),
 ]  # fmt: skip
 
@@ -281,6 +275,20 @@ def test_each_problem_is_reported_with_its_handler(
     (found,) = [found for found in check_hygiene(kind, POKE) if found.cause == cause]
     assert found.sentence.startswith(f"{kind.__name__}.on_poke")
     assert words in found.sentence
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        Keeper,
+        pokes(lambda self, src, m: self.send("elsewhere", Carry(Box()))),
+        pokes(lambda self, src, m: self.note("seen", self.seen), **NAMES),
+        pokes(lambda self, src, m: self.note("log", self.log), log=durable([1])),
+        pokes(lambda self, src, m: setattr(self, "a", self.b), a=volatile([]), b=durable([1])),
+    ],
+)
+def test_mutable_values_that_the_engines_copy_are_not_reported(kind: type[Node]) -> None:
+    assert check_hygiene(kind, POKE) == []
 
 
 class Starter(Node):

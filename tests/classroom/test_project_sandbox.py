@@ -4,6 +4,7 @@ import enum
 import json
 from collections import Counter, defaultdict, deque
 from dataclasses import asdict, dataclass
+from decimal import Decimal
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +15,7 @@ from clusterlab import Message
 from clusterlab.classroom.grading.projects.codec import (
     ClassInfo,
     Codec,
+    Encoded,
     describe,
     loaded_class,
     placeholder,
@@ -21,6 +23,7 @@ from clusterlab.classroom.grading.projects.codec import (
 from clusterlab.classroom.grading.projects.judge import run_stage
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values import equal
+from clusterlab.core.values.classes import TraceClasses
 from clusterlab.project.runner import Job, _Workers
 from clusterlab.project.sizes import size_of
 from clusterlab.project.stages import STAGES, find_tests
@@ -224,7 +227,7 @@ class Parcel(Message):
 
 def connected():
     """The sandbox's end and the judge's end of a connection."""
-    return Codec(loaded_class), Codec(cache(placeholder))
+    return Codec(loaded_class, TraceClasses()), Codec(cache(placeholder))
 
 
 def send(value, sender, receiver):
@@ -252,9 +255,27 @@ def test_an_immutable_value_is_sent_only_once():
     assert len(json.dumps(judge.encode(send(message, sandbox, judge)))) < 10
 
 
-def test_a_value_that_nodes_may_not_store_is_refused():
-    with pytest.raises(BadValue, match="stores or sends a range"):
-        Codec(loaded_class).encode([range(3)])
+class Machine:
+    def __init__(self):
+        self.data = {"x": Decimal("1.5")}
+
+
+def test_other_values_pass_through_the_judge_unopened():
+    slot = Slot(1, set())
+    slot.undeclared = [1]
+    value = (Machine(), range(3), bytearray(b"x"), slot, [])
+    sandbox, judge = connected()
+    for _ in range(2):
+        copy = send(value, sandbox, judge)
+        assert type(copy[0]) is Encoded
+        assert size_of(copy) == size_of(value)
+        assert equal(send(copy, judge, sandbox), value)
+        value[-1].append("a tuple that was sent before can still change")
+
+
+def test_a_lambda_is_refused():
+    with pytest.raises(BadValue, match="stores or sends a lambda"):
+        Codec(loaded_class).encode([lambda: None])
 
 
 @pytest.mark.parametrize("field", ["x=print(1)", "__class__", "x" * 5000])

@@ -1,5 +1,6 @@
 """A message keeps read-only copies of the lists, dicts and sets in its fields."""
 
+import copy
 import pickle
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -7,7 +8,6 @@ from typing import NamedTuple
 import pytest
 
 from clusterlab import (
-    BadValue,
     Cluster,
     Deliver,
     HandlerRaised,
@@ -89,17 +89,34 @@ def test_changing_a_received_container_says_how_to_copy_it():
         step(Careless("a"), Deliver("b", Contents({"x": []})))
 
 
-def test_a_mutable_dataclass_in_a_message_is_refused_with_the_fix():
+def test_every_delivery_of_a_mutable_object_is_a_fresh_copy():
     @dataclass
     class Row:
-        number: int
+        numbers: list
 
-    class Sender(Node):
+    class Peer(Node):
+        row: Row = durable(Row([1]))
+
         def on_start(self):
-            self.send("b", Contents({"x": [Row(1)]}))
+            self.send("b", Contents({"x": [self.row]}))
+            self.row.numbers.append("sender")
 
-    with pytest.raises(BadValue, match=r"Declare Row with `@dataclass\(frozen=True\)`"):
-        step(Sender("a"), Start())
+        def on_contents(self, src, m):
+            self.row = m.data["x"][0]
+            self.row.numbers.append("receiver")
+
+    message = step(Peer("a"), Start()).effects[-1].msg
+    for _ in range(2):
+        assert step(Peer("b"), Deliver("a", message)).node.row == Row([1, "receiver"])
+    assert {message} == {Contents({"x": [Row([1])]})}
+
+
+@pytest.mark.parametrize("duplicate", [copy.copy, copy.deepcopy])
+def test_a_copy_of_a_received_container_can_be_changed(duplicate):
+    message = Contents({"x": [1]})
+    data = duplicate(message.data)
+    data["x"].append(2)
+    assert (data, message.data) == ({"x": [1, 2]}, {"x": [1]})
 
 
 def test_a_store_accepts_lists_and_dicts_as_values():

@@ -1,7 +1,8 @@
 """Nodes never share a mutable initial value, with each other or across a crash."""
 
 import logging
-from collections import OrderedDict, deque
+import threading
+from collections import deque
 from dataclasses import dataclass, field
 
 import pytest
@@ -18,18 +19,9 @@ class Plain:
         self.data = {}
 
 
-class Slotted:
-    __slots__ = ("data",)
-
-
 class Hashable(Plain):
     def __hash__(self):
         return 0
-
-
-@dataclass
-class WithoutFields(Plain):
-    pass
 
 
 @dataclass
@@ -69,19 +61,18 @@ class Queues(Node):
 
 @pytest.mark.parametrize("declare", [volatile, durable])
 @pytest.mark.parametrize(
-    "initial",
-    [
-        *(Plain(), Slotted(), WithoutFields(), WithHiddenState(), OrderedDict(), bytearray()),
-        *([Plain()], {"x": Plain()}, Record(Plain()), ([],), Frozen({}), (Record(),)),
-    ],
-    ids=lambda value: type(value).__name__,
+    "initial", [(n for n in ()), [threading.Lock()], Record(threading.Event())]
 )
 def test_a_value_that_cannot_be_copied_is_refused_when_it_is_declared(declare, initial):
-    with pytest.raises(DeclarationError, match="would be shared by all nodes"):
+    with pytest.raises(DeclarationError, match=r"invalid initial value\. .* can't be copied"):
         declare(initial)
 
 
-@pytest.mark.parametrize("initial", [Record(), Hashable(), Record(deque([[]]))])
+@pytest.mark.parametrize(
+    "initial",
+    [Record(), Hashable(), Record(deque([[]])), Plain(), WithHiddenState(), Frozen({})],
+    ids=lambda value: type(value).__name__,
+)
 def test_each_node_and_each_restart_gets_its_own_copy(initial):
     class Server(Node):
         store: object = volatile(initial)

@@ -213,7 +213,7 @@ class Parcel(Message):
     [
         (lambda n: n.send("n2", "hello"), "which is not a message. Define `class MyMessage("),
         (lambda n: n.send(Tick(0), "n2"), "The receiver comes first, as in `self.send(src, "),
-        (lambda n: n.send("n2", Parcel(bytearray())), "a bytearray that could change later"),
+        (lambda n: n.send("n2", Parcel(x for x in ())), "A generator can't be copied or saved"),
         (lambda n: n.set_timer("wake", 5), "which is not a timer. Define `class MyTimer(Timer):`"),
         (lambda n: n.set_timer(Tick, 5), "which is a class. Pass an instance instead: `Tick(...)`"),
         (lambda n: n.set_timer(Tick(), -1), "invalid delay of -1 ms"),

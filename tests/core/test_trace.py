@@ -1,6 +1,7 @@
 """Trace events, causality, saving and loading."""
 
 import json
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -118,7 +119,11 @@ def test_a_trace_is_read_back_whole_from_a_file_with_one_line_an_event(tmp_path:
     assert list(tmp_path.iterdir()) == [path]
     lines = path.read_text(encoding="utf-8").split("\n")
     assert len(lines) == 13
-    assert json.loads(lines[0]) == {"clusterlab_trace": 1, "meta": {"engine": "sim", "seed": 1}}
+    assert json.loads(lines[0]) == {
+        "clusterlab_trace": 1,
+        "meta": {"engine": "sim", "seed": 1},
+        "origins": {"Hello": f"{__name__}:Hello"},
+    }
     data = {"dst": "n2", "msg": {"$": "Hello", "words": "hi"}, "delay_ms": 5.0}
     about = {"seq": 3, "at_ms": 1, "node": "n1", "kind": "send", "cause": 0}
     assert json.loads(lines[4]) == {**about, "data": data}
@@ -190,7 +195,29 @@ def test_a_failed_save_leaves_the_old_file_intact(tmp_path: Path) -> None:
     path = conversation().save(tmp_path / "run.jsonl")
     before = path.read_text(encoding="utf-8")
     broken = conversation()
-    broken.append(0, "n1", "note", {"name": "x", "data": object()})
-    with pytest.raises(Exception, match="cannot be written to a trace"):
+    broken.append(0, "n1", "note", {"name": "x", "data": (n for n in ())})
+    with pytest.raises(Exception, match="generator can't be copied or saved"):
         broken.save(path)
     assert path.read_text(encoding="utf-8") == before
+
+
+def test_two_classes_of_the_same_name_keep_apart_in_a_file() -> None:
+    from clusterlab.protocols.membership.heartbeat import HeartbeatDue
+    from clusterlab.protocols.raft import messages
+
+    trace = Trace(engine="sim")
+    for timer in (HeartbeatDue(), messages.HeartbeatDue(), {frozenset({1}): HeartbeatDue()}):
+        trace.append(0, "n1", "note", {"name": "timer", "data": timer})
+    assert Trace.parse(trace.lines()).events == trace.events
+
+
+@pytest.mark.parametrize("origin", ["os:system", "subprocess:Popen", "this:s", "builtins:eval"])
+def test_loading_a_trace_calls_and_imports_only_what_it_may(origin: str, tmp_path: Path) -> None:
+    call = {"$": "global", "name": "run", "$origin": origin}
+    data = {"$": "Decimal", "_reduced": [call, [f"touch {tmp_path}/ran"], None, [], []]}
+    header = {"clusterlab_trace": 1, "meta": {}, "origins": {"Decimal": "decimal:Decimal"}}
+    event = {"seq": 0, "at_ms": 0, "node": None, "kind": "note", "data": {"x": data}, "cause": None}
+    loaded = Trace.parse(map(json.dumps, (header, event)))[0].data["x"]
+    assert "_origin" in vars(type(loaded)), "it is a placeholder"
+    assert not (tmp_path / "ran").exists()
+    assert "this" not in sys.modules

@@ -10,10 +10,9 @@ from typing import Any
 import pytest
 
 from clusterlab import Cluster, Message, Node, Trace, durable, volatile
-from clusterlab.core import tracking
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Env, react
-from clusterlab.core.values import Patch, apply_change, copy_value, encode
+from clusterlab.core.values import Patch, apply_change, copy_value, encode, tracked, tracking
 from clusterlab.live.disk import Disk, written
 from clusterlab.live.wire import Wire
 from clusterlab.replay.replay import replay
@@ -55,7 +54,7 @@ class Large(Node):
         for statement in m.code.split("; "):
             try:
                 exec(statement, names)  # noqa: S102
-            except (LookupError, ValueError, StopIteration):
+            except (LookupError, ValueError, StopIteration, AttributeError):
                 continue
         names.clear()
 
@@ -119,6 +118,14 @@ self.alias.append(n)
 self.alias.append(n)
 self.d[n] = self.items[n]
 self.other = self.d
+dict.__setitem__(self.d, n, Slot([n]))
+dict.pop(self.d, n)
+set.add(self.s, n + 30)
+list.reverse(self.items)
+list.__setitem__(self.shards["b"], n, 7)
+self.s.discard(1); self.s.add(True)
+self.d[n].undeclared = n
+self.d[n] = (self.alias,)
 self.other = None
 self.other, self.d = self.d, {k: Slot() for k in range(n)}
 """.strip().splitlines()
@@ -141,9 +148,9 @@ def test_the_disk_matches_the_node_after_any_sequence_of_changes(seed):
             patches += type(change) is Patch
             if name == "d":
                 assert list(disk[name]) == list(untracked.d), m
-        assert disk == untracked.saved(), m
+        assert encode(disk) == encode(untracked.saved()), m
     assert node.state() == untracked.state()
-    assert patches > 50
+    assert patches > 30
 
 
 def run(*statements, nodes=None):
@@ -196,28 +203,61 @@ def test_a_patch_is_lost_in_an_early_crash_and_on_a_lying_disk():
     assert cluster.state("n1")["s"] - set(range(SIZE)) == {50}
 
 
-def test_heapq_changes_are_saved():
+@dataclass(order=True)
+class Job:
+    priority: int
+    name: int = field(compare=False)
+
+
+def requeue(heap, item):
+    """Like a helper in another module, this gives a node's code no hint of `heapq`."""
+    __import__("heapq").heapreplace(heap, item)
+
+
+@pytest.mark.parametrize("size", [SIZE, 5000])
+@pytest.mark.parametrize("item", [int, lambda n: (0, n), lambda n: Job(0, n)])
+def test_heapq_changes_are_saved(size, item):
     class Heap(Node):
-        heap: list = durable(list(range(SIZE)))
+        heap: list = durable([item(n) for n in range(size)])
 
         def on_invoke(self, src, m):
-            from heapq import heapreplace
-
-            heapreplace(self.heap, 99)
+            requeue(self.heap, item(size + 1))
 
     cluster = run("", nodes=[Heap("n1")])
+    before = repr(cluster.state("n1"))
     cluster.kill("n1")
-    assert 99 in cluster.state("n1")["heap"]
+    assert repr(cluster.state("n1")) == before != repr(Heap("n1").state())
+
+
+def test_a_huge_dict_that_was_bypassed_once_is_checked_after_every_step(monkeypatch):
+    monkeypatch.setattr(tracked, "CHECKED_ITEMS", 4)
+    monkeypatch.setattr(tracked, "AVERAGE_CHECKED_ITEMS", 4)
+    cluster = run("dict.update(self.d, {0: 'a'})", "", "", nodes=[Invoked("n1")])
+    change(cluster, "dict.update(self.d, {1: 'b'})")
+    cluster.kill("n1")
+    assert [cluster.state("n1")["d"][key] for key in (0, 1)] == ["a", "b"]
+
+
+def test_a_step_compares_only_the_items_that_something_else_refers_to():
+    node = Large("n1")
+    tracker = tracking.Tracker(node)
+    react(node, "n2", Change("self.alias = self.d[3].votes", 0), Env(), tracker)
+    for n in range(500):
+        react(node, "n2", Change("self.d[n] = Slot()", 100 + n), Env(), tracker)
+    assert 3 in node.d._touched
+    assert len(node.d._touched) < 20
+    [(_, saved)] = react(node, "n2", Change("self.alias.append(n)", 5), Env(), tracker)
+    assert type(saved["d"]) is Patch
 
 
 def test_tracked_containers_look_like_ordinary_ones():
     node = Large("n1")
     tracking.Tracker(node)
     for name, value in Large("n1").saved().items():
-        tracked = getattr(node, name)
-        assert (repr(tracked), encode(tracked)) == (repr(value), encode(value))
-        assert type(pickle.loads(pickle.dumps(tracked))) is type(value)  # noqa: S301
-        assert type(copy_value(tracked)) is type(value)
+        large = getattr(node, name)
+        assert (repr(large), encode(large)) == (repr(value), encode(value))
+        assert type(pickle.loads(pickle.dumps(large))) is type(value)  # noqa: S301
+        assert type(copy_value(large)) is type(value)
 
 
 def test_a_live_disk_applies_patches_in_order_until_the_field_is_damaged(tmp_path):

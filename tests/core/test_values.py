@@ -1,6 +1,8 @@
 """Freezing, copying, comparing and serializing state values."""
 
 import json
+import sys
+import threading
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from enum import Enum, Flag, IntEnum, StrEnum, auto
@@ -132,15 +134,10 @@ def test_values_of_different_kinds_have_different_keys(one: Any, two: Any) -> No
 
 
 def test_unsupported_values_are_rejected() -> None:
-    class Seen:
-        def __init__(self) -> None:
-            self.count = 0
-
-    for value in (bytearray(b"x"), Seen()):
-        with pytest.raises(BadValue, match=r"cannot be part of a node's state. Use ints.* `@data"):
-            freeze({"a": [value]})
-    with pytest.raises(BadValue, match=r"\(a object\) cannot be written to a trace. Use ints"):
-        encode((1, object()))
+    for value in ((n for n in ()), threading.Lock(), sys.__stderr__):
+        for operation in (freeze, copy_value, encode):
+            with pytest.raises(BadValue, match=r"can't be copied or saved.* Keep only the data"):
+                operation({"a": [value]})
 
 
 @pytest.mark.parametrize("has_eq", [True, False])

@@ -85,10 +85,10 @@ def test_a_splice_touches_only_the_rows_that_changed(opened: Opened, path: Path)
     disk.save([("n1", {"log": tuple(range(20_000))})])
     before = disk._db.total_changes
     disk.save([("n1", {"log": Splice(20_000, (1, 2))})], 1, 1)
-    assert disk._db.total_changes - before == 2  # what is appended, and the number of the frame
+    assert disk._db.total_changes - before == 1
     before = disk._db.total_changes
     disk.save([("n1", {"log": Splice(19_999, (7,))})], 1, 2)
-    assert disk._db.total_changes - before == 4  # a row deleted, one shortened, one put, the frame
+    assert disk._db.total_changes - before == 3  # a row deleted, one shortened and one put
     assert disk.read("n1", WIRE)["log"] == (*range(19_999), 7)
 
 

@@ -13,7 +13,7 @@ import pytest
 from clusterlab.core import faults
 from clusterlab.core.history import Returned
 from clusterlab.core.network import Network
-from clusterlab.core.node import Node, SetTimer
+from clusterlab.core.node import Node, SetTimer, durable
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import read_disk
@@ -346,3 +346,21 @@ def test_a_batch_that_goes_to_several_is_written_once(world: World) -> None:
     )
     assert sum(value == same for value in calls) == 1
     assert len(world.batches) == 3
+
+
+def test_appends_in_one_turn_share_a_row_but_remain_separate_events(tmp_path: Path) -> None:
+    class Appender(Node):
+        log: tuple = durable(())
+
+        def on_invoke(self, src: str, m: Any) -> None:
+            self.log = (*self.log[: m.operation.number], len(self.log))
+
+    world = World(tmp_path)
+    host = world.host("a", Appender("a"))
+    for keep in (0, 1, 2, 1, 2):
+        add(host, keep)
+    world.turn()
+    assert host._disk.read("a", world.wire)["log"] == (0, 3, 2)
+    saves = [event.data["values"]["log"] for event in world.trace()[0].of("save")]
+    assert saves == [(0, (0,)), (1, (1,)), (2, (2,)), (1, (3,)), (2, (2,))]
+    host._control_stop()

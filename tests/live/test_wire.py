@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from clusterlab import Message, Node, Put, Timer, durable, volatile
-from clusterlab.live.wire import Wire, dumps_by_value, vocabulary
+from clusterlab._runtime.shipping import dumps_by_value
+from clusterlab.live.wire import Wire, vocabulary
 
 ROOT = Path(__file__).parents[2]
 
@@ -134,7 +135,7 @@ classes, node = pickle.load(sys.stdin.buffer)
 from clusterlab.core.node import Deliver, Fire, restart, step
 from clusterlab.live.wire import Wire
 wire = Wire(classes)
-Ask, Pair, Wake = map(wire.names.get, ("Ask", "Pair", "Wake"))
+Ask, Pair, Wake = map({c.__name__: c for c in classes[::-1]}.get, ("Ask", "Pair", "Wake"))
 after, effects = step(node, Deliver("x", Ask(Pair(1))))
 assert "Save(values={'pairs': Splice(keep=0, items=(Pair(a=1, b='b'),))})" in str(effects)
 assert [*after.state()] == ["seen", "pairs", "friends"], after.state()

@@ -23,8 +23,6 @@ models, the search reports a crash during a broadcast as a symmetry error.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from collections.abc import Set as AbstractSet
-from dataclasses import fields
 from functools import partial
 from itertools import permutations, product
 from math import factorial, prod
@@ -36,8 +34,9 @@ from clusterlab.check.search.rows import LazyTable
 from clusterlab.check.world import Envelope
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.names import check_name
-from clusterlab.core.node import Message, Node, NodeId, restart, snake_case
-from clusterlab.core.values import freeze, like
+from clusterlab.core.node import Node, NodeId, restart, snake_case
+from clusterlab.core.values import FIXED, freeze, rebuild
+from clusterlab.core.values.shapes import SHAPES, constant_name
 
 WAYS_MAX = 720
 """The maximum number of permutations. A group of six nodes has 720."""
@@ -56,18 +55,9 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
     kind = type(value)
     if kind is str:
         return names.get(value, value)
-    if isinstance(value, dict):
-        return like(value, {renamed(k, names): renamed(v, names) for k, v in value.items()})
-    if kind is tuple or isinstance(value, list | AbstractSet):
-        return kind(renamed(item, names) for item in value)
-    if isinstance(value, tuple):
-        return tuple.__new__(kind, (renamed(item, names) for item in value))
-    if isinstance(value, Message):
-        new = object.__new__(kind)
-        for field in fields(value):  # type: ignore[arg-type]
-            object.__setattr__(new, field.name, renamed(getattr(value, field.name), names))
-        return new
-    return value
+    if kind in FIXED or SHAPES[kind].name in ("function", "node") or constant_name(value):
+        return value
+    return rebuild(value, lambda part: renamed(part, names))
 
 
 class Renaming:

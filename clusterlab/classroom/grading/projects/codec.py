@@ -11,9 +11,11 @@ therefore costs the same whatever its size. Classes are sent as descriptions, ne
 | a container, or bytes | `[its type's name, *items]` |
 | a NamedTuple, a dataclass or an enum member | `["object", its class, *fields]` |
 | a class | `["class", *ClassInfo]` |
+| any other value | `["encoded", text]`, which only the student's process decodes |
 """
 
 import dataclasses
+import json
 from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
 from collections.abc import Callable, Iterator
 from enum import Enum, Flag
@@ -22,9 +24,20 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import BadValue
-from clusterlab.core.frozen import THAWED, FrozenDict, FrozenList, FrozenSet
 from clusterlab.core.message import Message, Timer
-from clusterlab.core.values import PLAIN, copy_value, is_named, is_record
+from clusterlab.core.values import (
+    PLAIN,
+    copy_value,
+    decode,
+    encode,
+    is_immutable,
+    is_named,
+    is_record,
+)
+from clusterlab.core.values.classes import TraceClasses
+from clusterlab.core.values.encoding import Encoded, Origins
+from clusterlab.core.values.frozen import THAWED, FrozenDict, FrozenList, FrozenSet
+from clusterlab.core.values.shapes import SHAPES, attributes
 
 SCALARS = frozenset((type(None), bool, int, float, str))
 NAMES_MAX = 2_000
@@ -87,6 +100,15 @@ def _can_describe(cls: type) -> bool:
     return is_named(cls) or hasattr(cls, "__dataclass_fields__")
 
 
+def _has_only_fields(value: Any) -> bool:
+    """Whether the description of a value's class covers everything that the value holds."""
+    cls: Any = type(value)
+    shape = SHAPES[cls].name
+    if shape not in ("frozen", "record") or isinstance(value, Message):
+        return shape != "other"
+    return tuple(attributes(value)) == describe(cls).fields
+
+
 def _subclasses(cls: type) -> Iterator[type]:
     direct: list[type] = type.__subclasses__(cls)
     for subclass in direct:
@@ -135,9 +157,13 @@ class Codec:
 
     Args:
         find_class: Returns the class to use for a description from the other end.
+        classes: The classes for decoding `Encoded` values. The judge has none.
     """
 
-    def __init__(self, find_class: Callable[[ClassInfo], type]) -> None:
+    def __init__(
+        self, find_class: Callable[[ClassInfo], type], classes: TraceClasses | None = None
+    ) -> None:
+        self._classes = classes
         self._find_class = find_class
         self._values: list[Any] = []
         self._numbers: dict[int, list[int]] = {}  # by `id`, which is stable while a value is listed
@@ -146,7 +172,8 @@ class Codec:
         return len(self._values)
 
     def _remember(self, value: Any) -> None:
-        self._numbers[id(value)] = [len(self._values)]
+        if is_immutable(value):  # a tuple that holds a list has to be sent every time
+            self._numbers[id(value)] = [len(self._values)]
         self._values.append(value)
 
     def encode(self, value: Any) -> Any:
@@ -167,7 +194,7 @@ class Codec:
             data = [name, *self._encode_all(value)]
         elif _MAPPINGS.get(name) is kind:
             data = [name, *self._encode_all(chain.from_iterable(value.items()))]
-        elif _can_describe(kind):
+        elif kind is not Encoded and _can_describe(kind) and _has_only_fields(value):
             return self._encode_object(value)
         else:
             return self._encode_rare(value)
@@ -204,11 +231,16 @@ class Codec:
             return ["defaultdict", *self._encode_all((missing, dict(value)))]
         if kind in PLAIN:
             return self.encode(copy_value(value))
-        raise BadValue(
-            f"Your code stores or sends a {kind.__name__}, which the grader doesn't support. Use "
-            "numbers, strings, bytes, enums, tuples, NamedTuples, dataclasses and messages, or "
-            "dicts, lists, deques and sets of these."
-        )
+        if kind is Encoded:
+            return ["encoded", value.text]
+        origins: Origins = {}
+        text = json.dumps([encode(value, origins), origins])
+        if any(name in origins for name in ("function", "method", "<lambda>")):
+            raise BadValue(
+                "Your code stores or sends a lambda, a nested function or a bound method, which "
+                "the grader doesn't support. Store the name of a method and its arguments instead."
+            )
+        return ["encoded", text]
 
     def decode(self, data: Any) -> Any:
         """Return the value that the other end encoded. Malformed data can raise any Exception."""
@@ -219,6 +251,8 @@ class Codec:
             return self._values[tag]
         if tag == "object":
             return self._decode_object(data)
+        if tag == "encoded":
+            return self._decode_text(str(data[1]))
         items = self._decode_all(data[1:])
         if tag == "list":
             return items
@@ -231,6 +265,12 @@ class Codec:
         if type(value) in _IMMUTABLE:
             self._remember(value)
         return value
+
+    def _decode_text(self, text: str) -> Any:
+        if self._classes is None:
+            return Encoded(text)
+        data, origins = json.loads(text)
+        return decode(data, self._classes, origins)
 
     def _decode_all(self, items: list[Any]) -> list[Any]:
         return [item if type(item) in SCALARS else self.decode(item) for item in items]

@@ -34,7 +34,9 @@ from clusterlab.core.effects import Env, Note, Save
 from clusterlab.core.errors import BadValue, ClusterlabError, where_raised
 from clusterlab.core.node import Message, Node, NodeId, react
 from clusterlab.core.trace import showing
-from clusterlab.core.values import change, copy_value
+from clusterlab.core.values import change
+from clusterlab.core.values.classes import TraceClasses
+from clusterlab.core.values.copying import copy_graph
 from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project import operations  # noqa: F401 - the judge sends these messages
@@ -94,10 +96,13 @@ class _Running:
         if values is not None:
             names = (*self._names, *(CLIENT_FIELDS if isinstance(node, ProjectClient) else ()))
             vars(node).update(zip(names, values, strict=True))
-        self.values = [copy_value(vars(node)[name]) for name in self._names]
+        self.values = [self._copy(vars(node)[name]) for name in self._names]
         self._shows = showing(type(node), record=True)
         self._status: Mapping[str, Any] | None = None
         self._replica: Replica | None = None
+
+    def _copy(self, value: Any) -> Any:
+        return copy_graph(value, {id(self.node): (self.node, self.node)})
 
     def changes(self, saved: Mapping[str, Any]) -> list[list[Any]]:
         """Return the position and the `_difference` of each field that has changed."""
@@ -109,7 +114,7 @@ class _Running:
             # For volatile fields, `values.equal` would take most of the time of a step.
             if name in saved if position < durable else new != old or type(new) is not type(old):
                 found.append([position, *_difference(old, new)])
-                self.values[position] = copy_value(new)
+                self.values[position] = self._copy(new)
         return found
 
     def replica(self) -> list[Any] | None:
@@ -247,11 +252,11 @@ class _Connection:
 
 
 def _serve(nodes: Nodes, connection: _Connection, calls: list[str]) -> NoReturn:
-    find_class = cache(loaded_class)
-    codec = Codec(find_class)
+    find_class, classes = cache(loaded_class), TraceClasses()
+    codec = Codec(find_class, classes)
     while True:
         method, arguments, is_reset = connection.read()
-        codec = Codec(find_class) if is_reset else codec
+        codec = Codec(find_class, classes) if is_reset else codec
         try:
             value = getattr(nodes, method)(*codec.decode(arguments))
             connection.write({"value": codec.encode(value)})

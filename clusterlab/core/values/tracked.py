@@ -8,10 +8,25 @@ containers produces an ordinary container.
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
+from operator import is_
+from types import FunctionType
 from typing import Any
 
-from clusterlab.core.frozen import FREEZERS
-from clusterlab.core.values import FIXED, PLAIN
+from clusterlab.core.values.frozen import FREEZERS
+from clusterlab.core.values.saving import set_part
+from clusterlab.core.values.shapes import FIXED, all_immutable, is_immutable, register_container
+
+CHECKED_ITEMS = 2_048
+"""A dict or set of up to this size is checked in full after every step. So is every list."""
+AVERAGE_CHECKED_ITEMS = 256
+"""A larger dict or set is checked in full every few steps, at this average cost per step.
+
+Unlike a list, it can be bypassed only deliberately, with a call like `dict.update(self.data, x=1)`.
+"""
+
+
+def _all_immutable(values: Iterable[Any]) -> bool:
+    return FIXED.issuperset(map(type, values)) or all_immutable(values)
 
 
 class Tracked:
@@ -19,9 +34,15 @@ class Tracked:
 
     plain: type
     _touched: dict[Any, bool]
-    """The keys or indexes that may have changed. The value is True for a newly inserted key."""
+    """The keys or indexes that may have changed. The value is True for a newly inserted key.
+
+    The key of a mutable item stays here for as long as something else may refer to the item.
+    """
     _saved: Any
     """The copy that `_touched` is relative to, or None if anything may have changed."""
+    _expected: Any
+    """An ordinary container of the same objects, to which `is_intact` applies the known changes."""
+    _credit: int
 
     def __init__(self, *contents: Any) -> None:
         super().__init__(*contents)
@@ -29,7 +50,37 @@ class Tracked:
 
     def mark_saved(self, saved: Any) -> None:
         """Record that the container now equals the copy `saved`."""
-        self._saved, self._touched = saved, {}
+        self._saved, self._touched, self._credit = saved, {}, 0
+        self._expected = None if saved is None else self._untracked()
+
+    def is_intact(self, *, always: bool) -> bool:
+        """Whether the container has changed only through its own methods.
+
+        Args:
+            always: Compare every item, even if the container has more than CHECKED_ITEMS.
+        """
+        this: Any = self
+        # A patch can't address a key that might change.
+        if not all_immutable(self._touched) or not self._apply_known_changes():
+            return False
+        self._credit += AVERAGE_CHECKED_ITEMS
+        if len(this) != len(self._expected):
+            return False
+        if not always and len(this) > max(CHECKED_ITEMS, self._credit):
+            return True
+        self._credit = 0
+        if isinstance(this, dict):
+            return all(map(is_, dict.values(this), self._expected.values()))
+        return bool(self._expected == this)
+
+    def replace(self, key: Any, value: Any) -> None:
+        """Replace an item with an equal one, without marking it as touched."""
+        set_part(self, key, value)
+        self._expected[key] = value
+
+    def _apply_known_changes(self) -> bool:
+        """Update `_expected` for the touched keys. Return False if that reveals other changes."""
+        raise NotImplementedError
 
     def __reduce_ex__(self, _protocol: Any) -> tuple[Any, ...]:
         plain = self.plain(self)
@@ -46,7 +97,7 @@ class Tracked:
 class _TrackedMapping(Tracked, dict[Any, Any]):
     def __getitem__(self, key: Any) -> Any:
         value = dict.__getitem__(self, key)
-        if type(value) not in FIXED:
+        if type(value) not in FIXED and not is_immutable(value):
             self._touched.setdefault(key, False)
         return value
 
@@ -114,8 +165,19 @@ class _TrackedMapping(Tracked, dict[Any, Any]):
         plain = self.copy()
         return (dict, (plain,)) if type(plain) is dict else plain.__reduce_ex__(protocol)
 
+    def _apply_known_changes(self) -> bool:
+        expected = self._expected
+        for key, is_inserted in self._touched.items():
+            if is_inserted or key not in self:
+                expected.pop(key, None)
+            elif key not in expected:
+                return False
+            if key in self:
+                expected[key] = dict.__getitem__(self, key)
+        return next(reversed(expected), None) is next(reversed(self), None)
+
     def _touch_all(self) -> None:
-        if not FIXED.issuperset(map(type, dict.values(self))):
+        if not _all_immutable(dict.values(self)):
             for key in self:
                 self._touched.setdefault(key, False)
 
@@ -147,20 +209,33 @@ class TrackedList(Tracked, list[Any]):
     plain = list
     _keep: int
     """The number of leading items that are still at their saved positions."""
-    _length: int
-    """The length that results from the operations that this class has seen."""
 
     def mark_saved(self, saved: Any) -> None:
         """Record that the list now equals the copy `saved`."""
         super().mark_saved(saved)
-        self._keep = self._length = len(self)
+        self._keep = len(self)
+
+    def is_intact(self, *, always: bool) -> bool:  # noqa: ARG002 - a list is always checked
+        expected, keep = self._expected, self._keep
+        if keep > len(self):
+            return False
+        for index in self._touched:
+            if index < keep:
+                expected[index] = list.__getitem__(self, index)
+        expected[keep:] = list.__getitem__(self, slice(keep, None))
+        if not expected:
+            return True
+        # A class that defines its own order may consider different items equal, as ties in a heap.
+        if type(type(expected[0]).__lt__) is FunctionType:
+            return all(map(is_, expected, list.__iter__(self)))
+        return expected[0] is list.__getitem__(self, 0) and bool(expected == self)
 
     def __getitem__(self, index: Any) -> Any:
         value = list.__getitem__(self, index)
         if type(index) is slice:
-            if not FIXED.issuperset(map(type, value)):
+            if not _all_immutable(value):
                 self._touched.update(dict.fromkeys(range(len(self))[index], False))
-        elif type(value) not in FIXED:
+        elif type(value) not in FIXED and not is_immutable(value):
             self._touched[range(len(self))[index]] = False
         return value
 
@@ -176,7 +251,7 @@ class TrackedList(Tracked, list[Any]):
 
     def __iter__(self) -> Iterator[Any]:
         for index, value in enumerate(list.__iter__(self)):
-            if type(value) not in FIXED:
+            if type(value) not in FIXED and not is_immutable(value):
                 self._touched[index] = False
             yield value
 
@@ -202,12 +277,8 @@ class TrackedList(Tracked, list[Any]):
 
     __rmul__ = __mul__
 
-    def append(self, value: Any) -> None:
-        list.append(self, value)
-        self._length += 1
-
     def extend(self, items: Any) -> None:
-        self._shift(len(self), list.extend, list(items))
+        list.extend(self, list(items))  # if `items` is this list, that marks its items
 
     def insert(self, index: Any, value: Any) -> None:
         self._shift(self._first(index), list.insert, index, value)
@@ -240,10 +311,7 @@ class TrackedList(Tracked, list[Any]):
     def _shift(self, first: int, method: Callable[..., Any], *args: Any) -> Any:
         """Call a method that may move or remove the items from position `first` onward."""
         self._keep = min(self._keep, first)
-        before = len(self)
-        result = method(self, *args)
-        self._length += len(self) - before
-        return result
+        return method(self, *args)
 
     def _untracked(self) -> Any:
         return list.copy(self)
@@ -257,6 +325,8 @@ class TrackedSet(Tracked, set[Any]):
     def add(self, item: Any) -> None:
         if item not in self:
             set.add(self, item)
+            if item in self._touched:  # it may replace an equal item of another type
+                self._saved = None
             self._touched[item] = True
 
     def discard(self, item: Any) -> None:
@@ -308,6 +378,11 @@ class TrackedSet(Tracked, set[Any]):
         self.symmetric_difference_update(other)
         return self
 
+    def _apply_known_changes(self) -> bool:
+        for item in self._touched:
+            (self._expected.add if item in self else self._expected.discard)(item)
+        return True
+
     def _untracked(self) -> Any:
         return set(self)
 
@@ -315,5 +390,12 @@ class TrackedSet(Tracked, set[Any]):
 TRACKED: dict[type, Any] = {
     kind.plain: kind for kind in (TrackedDict, TrackedDefaultDict, TrackedList, TrackedSet)
 }
-PLAIN.update({tracked: plain for plain, tracked in TRACKED.items()})
+for _plain, _tracked in TRACKED.items():
+    register_container(_tracked, _plain)
 FREEZERS.update({TRACKED[plain]: FREEZERS[plain] for plain in (dict, list, set)})
+
+
+def tracked_copy(value: Any) -> Any:
+    """Return a tracked container with the same items as an ordinary one."""
+    kind = TRACKED[type(value)]
+    return kind(value.default_factory, value) if type(value) is defaultdict else kind(value)

@@ -1,15 +1,29 @@
-"""Read-only lists, dicts and sets, which let a message contain these types.
+"""Protects the contents of a message, which its sender, its receivers and the trace share.
 
-A message is shared by its sender, its receivers and the trace, so it must never change. When you
-put a list into a message, the message keeps a read-only copy. The copy compares equal to the list
-and prints like it.
+When you put a list, dict or set into a message, the message keeps a read-only copy. The copy
+compares equal to the original and prints like it. Other mutable objects have no read-only form, so
+they are copied when the message is sent, and again for each delivery.
 """
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from copy import deepcopy
 from typing import Any, NoReturn
 
 from clusterlab.core.errors import BadValue
+from clusterlab.core.values.copying import copy_value
+from clusterlab.core.values.shapes import (
+    FIXED,
+    ORDINARY,
+    PLAIN,
+    SHAPES,
+    field_error,
+    has_immutable_parts,
+    is_immutable,
+    parts,
+    rebuild,
+    remember_items,
+)
 
 
 def _refuse(self: Any, *_args: Any, **_options: Any) -> NoReturn:
@@ -31,13 +45,18 @@ def thawed(value: Any) -> Any:
     return set(value) if kind is FrozenSet else value
 
 
+def _thawed_deeply(value: Any, memo: dict[int, Any]) -> Any:
+    return deepcopy(THAWED[type(value)](value), memo)
+
+
 class FrozenList(list[Any]):
     """A hashable list that can't be changed. As with a tuple, `+=` creates a new value."""
 
     __slots__ = ()
     append = clear = extend = insert = pop = remove = reverse = sort = _refuse
     __setitem__ = __delitem__ = __imul__ = _refuse
-    copy = thawed
+    copy = __copy__ = thawed
+    __deepcopy__ = _thawed_deeply
 
     def __iadd__(self, items: Any) -> Any:  # type: ignore[misc]
         return [*thawed(self), *items]
@@ -54,7 +73,8 @@ class FrozenDict(dict[Any, Any]):
 
     __slots__ = ()
     clear = pop = popitem = setdefault = update = __setitem__ = __delitem__ = _refuse
-    copy = thawed
+    copy = __copy__ = thawed
+    __deepcopy__ = _thawed_deeply
 
     def __ior__(self, items: Any) -> Any:  # type: ignore[misc]
         return thawed(self) | dict(items)
@@ -72,7 +92,8 @@ class FrozenSet(frozenset[Any]):
     __slots__ = ()
     add = clear = discard = pop = remove = update = _refuse
     difference_update = intersection_update = symmetric_difference_update = _refuse
-    copy = thawed
+    copy = __copy__ = thawed
+    __deepcopy__ = _thawed_deeply
 
     def __repr__(self) -> str:
         return repr(set(self))
@@ -80,6 +101,10 @@ class FrozenSet(frozenset[Any]):
 
 THAWED: dict[type, type] = {FrozenList: list, FrozenDict: dict, FrozenSet: set}
 """The ordinary type that each read-only type stands for."""
+
+PLAIN.update(THAWED)
+SHAPES[FrozenList] = SHAPES[list]._replace(is_mutable=False, rebuild=lambda _, new: FrozenList(new))
+SHAPES[FrozenDict] = SHAPES[dict]._replace(is_mutable=False)
 
 FREEZERS: dict[type, Callable[[Any], Any]] = {
     list: lambda value: FrozenList(map(frozen, value)),
@@ -97,19 +122,30 @@ def frozen(value: Any) -> Any:
     ([1, {'x': [2]}], True, True)
     """
     kind = type(value)
+    if kind in FIXED:
+        return value
     if kind in FREEZERS:
         return FREEZERS[kind](value)
-    if is_hashable(value):
+    is_wrapper = SHAPES[kind].name in ("tuple", "frozen")
+    return rebuild(value, frozen) if is_wrapper and not is_immutable(value) else value
+
+
+def assigned(node: Any, name: str, value: Any) -> Any:
+    """Return the value that a field holds after `value` is assigned to it.
+
+    Raises:
+        BadValue: The object is not a value.
+    """
+    kind = type(value)
+    if kind in THAWED:
+        return thawed(value)
+    if SHAPES[kind].name != "other":
+        ORDINARY.add(kind)
         return value
-    if isinstance(value, set):
-        return FrozenSet(value)
-    if isinstance(value, tuple):
-        return tuple.__new__(kind, map(frozen, value))
-    if _is_frozen_dataclass(value):
-        new = object.__new__(kind)
-        for field in dataclasses.fields(value):
-            object.__setattr__(new, field.name, frozen(getattr(value, field.name)))
-        return new
+    try:
+        parts(value)
+    except BadValue as error:
+        raise field_error(node, name, error) from None
     return value
 
 
@@ -119,6 +155,33 @@ def freeze_fields(message: Any) -> None:
         value = getattr(message, name)
         if type(value) in FREEZERS:
             object.__setattr__(message, name, frozen(value))
+
+
+def sealed(message: Any) -> Any:
+    """Return a message or timer that later changes to the sender's objects don't affect.
+
+    Raises:
+        BadValue: The message contains something that can't be copied.
+    """
+    if has_immutable_parts(message):
+        return message
+    return mark_objects(frozen(copy_value(message)))
+
+
+def mark_objects(message: Any) -> Any:
+    """If a message has mutable contents, make `react` give each handler a copy of it."""
+    if not has_immutable_parts(message):
+        vars(message)["_has_objects"] = True
+    return message
+
+
+def remember_sealed(messages: Iterable[Any]) -> None:
+    """Spare a later search the work of looking inside messages that another process has sealed."""
+    for message in messages:
+        if not message._has_objects:
+            for value in message._field_values(message):
+                if type(value) is tuple and value:  # such as the entries of a log
+                    remember_items(value)
 
 
 def is_hashable(value: Any) -> bool:
@@ -131,11 +194,11 @@ def is_hashable(value: Any) -> bool:
 
 
 def immutable(value: Any, context: str) -> Any:
-    """Like `frozen`, but raise BadValue if part of the value can't be made read-only.
+    """Like `frozen`, but raise BadValue if the result can't be used as a key.
 
     Args:
         value: The value.
-        context: The beginning of the error message, such as "Server n1 sends Ping()".
+        context: The beginning of the error message, such as "Server n1 starts transfer(1)".
     """
     value = frozen(value)
     if is_hashable(value):
@@ -143,7 +206,7 @@ def immutable(value: Any, context: str) -> Any:
     culprit = _unhashable_part(value)
     name = type(culprit).__name__
     if dataclasses.is_dataclass(culprit):
-        fix = f"Declare {name} with `@dataclass(frozen=True)`, or make it a NamedTuple"
+        fix = f"Declare {name} with `@dataclass(frozen=True)`, or use it in an ordinary method"
     elif isinstance(culprit, dict):
         fix = "Convert it with `dict(...)`"
     else:
@@ -151,17 +214,6 @@ def immutable(value: Any, context: str) -> Any:
     raise BadValue(f"{context}, which contains a {name} that could change later. {fix}.")
 
 
-def _is_frozen_dataclass(value: Any) -> bool:
-    parameters = getattr(type(value), "__dataclass_params__", None)
-    return parameters is not None and bool(parameters.frozen)
-
-
 def _unhashable_part(value: Any) -> Any:
-    parts: Any = ()
-    if type(value) is FrozenDict:
-        parts = value.values()
-    elif isinstance(value, FrozenList | tuple):
-        parts = value
-    elif _is_frozen_dataclass(value):
-        parts = (getattr(value, field.name) for field in dataclasses.fields(value))
-    return next((_unhashable_part(part) for part in parts if not is_hashable(part)), value)
+    inside = () if SHAPES[type(value)].is_mutable else parts(value)
+    return next((_unhashable_part(part) for part in inside if not is_hashable(part)), value)

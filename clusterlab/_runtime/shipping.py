@@ -1,0 +1,183 @@
+"""Pickles code for another process, including code from a script or a notebook cell.
+
+cloudpickle copies the classes and functions that the other process can't import. This module adds
+the things that cloudpickle loses or refuses, such as cached functions and sentinel objects.
+"""
+
+import dataclasses
+import io
+import sys
+import threading
+import typing
+from collections.abc import Callable
+from enum import Enum
+from functools import cache, lru_cache, reduce
+from importlib import import_module
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from clusterlab.core.errors import BadValue
+from clusterlab.core.values.encoding import global_name
+from clusterlab.core.values.shapes import SHAPES, attributes, declare_constant, set_attributes
+
+Reduced = tuple[Any, ...]
+
+_CACHED_FUNCTION = type(lru_cache(len))
+_LOCKS: dict[type, Any] = {type(make()): make for make in (threading.Lock, threading.RLock)}
+# dataclasses compares these by identity.
+_SENTINELS = {id(getattr(dataclasses, n)): n for n in ("MISSING", "_HAS_DEFAULT_FACTORY")}
+
+
+def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambda _: None) -> bytes:
+    """Pickle a value together with the code that it needs.
+
+    Args:
+        value: The value.
+        override: Sees every object that isn't of a built-in type, and may return how to pickle it.
+
+    Raises:
+        BadValue: The code uses an object that can't be pickled.
+    """
+    enums = _Enums()
+
+    class Pickler(_cloudpickle().CloudPickler):  # type: ignore[misc]
+        def reducer_override(self, obj: Any) -> Any:
+            if (
+                isinstance(obj, type)
+                and issubclass(obj, Enum)
+                and not is_importable(obj.__module__)
+            ):
+                enums.classes.append(obj)
+            fallback: Any = super().reducer_override
+            return override(obj) or _reduce(obj) or fallback(obj)
+
+    buffer = io.BytesIO()
+    pickler: Any = Pickler
+    try:
+        pickler(buffer).dump(_Both(value, enums))
+    except Exception as error:
+        raise BadValue(
+            f"The nodes can't be sent to another process ({error}). A setting, or a global "
+            "variable that a handler uses, holds something like an open file or a running cluster. "
+            "Pass the data that the node needs as a setting instead."
+        ) from error
+    return buffer.getvalue()
+
+
+@cache
+def _cloudpickle() -> Any:
+    """Import Ray's copy of cloudpickle when it is first needed, or the original on an Intel Mac."""
+    try:
+        return import_module("ray.cloudpickle.cloudpickle")
+    except ImportError:
+        return import_module("cloudpickle.cloudpickle")
+
+
+def is_importable(module: str) -> bool:
+    """Whether another process gets a module's contents by importing it."""
+    copied = _cloudpickle().list_registry_pickle_by_value()
+    return module != "__main__" and module in sys.modules and module not in copied
+
+
+def is_constant(obj: Any) -> bool:
+    """Whether an object is a sentinel or a constant, which is recognized by its identity."""
+    kind = type(obj)
+    return kind is object or (SHAPES[kind].name == "record" and global_name(obj) is not None)
+
+
+def _reduce(obj: Any) -> Reduced | None:
+    kind = type(obj)
+    if id(obj) in _SENTINELS:
+        return getattr, (dataclasses, _SENTINELS[id(obj)])
+    if kind in _LOCKS:
+        return _new_lock, (kind is not type(threading.Lock()),)
+    if kind is WeakKeyDictionary:  # `singledispatch` has one
+        return WeakKeyDictionary, (dict(obj),)
+    if is_constant(obj) and (found := global_name(obj)):
+        if is_importable(found[0]):
+            return _import_global, found
+        named = {} if kind is object else attributes(obj)
+        return _new_constant, (kind, *found), named, None, None, _restore_attributes
+    if has_slots(kind) and not is_importable(kind.__module__):
+        return by_attributes(obj)
+    # `pickle` saves the following by name, which another process couldn't look up.
+    is_named = kind in (_CACHED_FUNCTION, typing.NewType) or kind.__name__ == "TypeAliasType"
+    if not is_named or (is_importable(obj.__module__) and "<locals>" not in repr(obj.__reduce__())):
+        return None
+    if kind is _CACHED_FUNCTION:
+        return _cached, (obj.__wrapped__, obj.cache_parameters())
+    if kind is typing.NewType:
+        return typing.NewType, (obj.__name__, obj.__supertype__)
+    return kind, (obj.__name__, Any)  # only type checkers read the value of a type alias
+
+
+def has_slots(kind: type) -> bool:
+    """Whether a record class has slots, in place of which a copy of the class has a `__dict__`."""
+    is_special = hasattr(kind, "__slots__") or hasattr(kind, "__setstate__")
+    return is_special and SHAPES[kind].name in ("frozen", "record")
+
+
+def by_attributes(obj: Any) -> Reduced:
+    """Pickle an object in a form that suits its class whether or not that has slots."""
+    return _new, (type(obj),), attributes(obj), None, None, _restore_attributes
+
+
+def _new(kind: type) -> Any:
+    return object.__new__(kind)
+
+
+def _restore_attributes(value: Any, named: dict[str, Any]) -> None:
+    set_attributes(value, named.items())
+
+
+def _new_lock(is_reentrant: bool) -> Any:
+    return threading.RLock() if is_reentrant else threading.Lock()
+
+
+def _new_constant(kind: type, module: str, name: str) -> Any:
+    value: Any = object.__new__(kind)
+    declare_constant(value, module, name)
+    return value
+
+
+def _import_global(module: str, name: str) -> Any:
+    return reduce(getattr, name.split("."), import_module(module))
+
+
+def _cached(function: Any, options: dict[str, Any]) -> Any:
+    return lru_cache(**options)(function)
+
+
+class _Enums:
+    """Restores the attributes that an enum's `__init__` gave its members."""
+
+    def __init__(self) -> None:
+        self.classes: list[type[Enum]] = []
+
+    def __reduce__(self) -> Reduced:
+        members = (member for cls in self.classes for member in cls.__members__.values())
+        own = [
+            (member, {k: v for k, v in vars(member).items() if not k.endswith("_")})
+            for member in members
+        ]
+        return _restore_members, (own,)
+
+
+def _restore_members(members: list[tuple[Enum, dict[str, Any]]]) -> None:
+    for member, named in members:
+        vars(member).update(named)
+
+
+@dataclasses.dataclass
+class _Both:
+    """Pickles two objects in order, and unpickles as the first."""
+
+    first: Any
+    second: Any
+
+    def __reduce__(self) -> Reduced:
+        return _first, (self.first, self.second)
+
+
+def _first(first: Any, _second: Any) -> Any:
+    return first

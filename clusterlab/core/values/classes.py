@@ -1,0 +1,155 @@
+"""Finds the classes that a saved trace names.
+
+A trace records where each class was defined, so the result doesn't depend on what else has been
+imported. Loading a trace imports clusterlab's own modules and a few of the standard library, but
+never the user's. Traces from before origins were recorded have only names, and there the class is
+taken from the same protocol as the trace's nodes and its other messages.
+"""
+
+import re
+import sys
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import is_dataclass
+from functools import cached_property, reduce
+from importlib import import_module
+from typing import Any
+
+from clusterlab.core.aliases import OLD_CLASSES
+from clusterlab.core.components import classes_in
+from clusterlab.core.errors import is_own
+from clusterlab.core.message import Message, Packed, message_classes
+from clusterlab.core.node import Node
+from clusterlab.core.values.saving import Edit, Patch, Splice
+from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named
+
+_OURS = re.compile(r"clusterlab\.(check|core|course|experiments|fuzz|hunts|project|protocols)\.")
+_LIBRARY = LIBRARY_ATOMS | {
+    "array.array", "builtins.bool", "builtins.bytearray", "builtins.bytes", "builtins.dict",
+    "builtins.float", "builtins.int", "builtins.list", "builtins.object", "builtins.set",
+    "builtins.str", "builtins.tuple", "collections.OrderedDict", "copyreg.__newobj__",
+    "copyreg._reconstructor", "random.Random", "re._compile", "types.SimpleNamespace",
+}  # fmt: skip
+"""The names in the standard library that a trace may use to create a value."""
+
+
+def known_classes() -> dict[str, list[type]]:
+    """Map names to all message classes, and to the NamedTuples and enums in the same modules.
+
+    For each name the newest class comes first, because a notebook cell may have redefined the
+    class.
+    """
+    found: dict[str, list[type]] = {cls.__name__: [cls] for cls in (Splice, Packed, Patch, Edit)}
+    modules: dict[str, None] = {}
+    for cls in reversed(message_classes()):
+        found.setdefault(cls.__name__, []).append(cls)
+        modules[cls.__module__] = None
+    for name in modules:
+        for value in list(vars(sys.modules.get(name, object)).values()):
+            if is_named(value):
+                found.setdefault(value.__name__, []).append(value)
+    for old in filter(is_named, OLD_CLASSES.values()):
+        found.setdefault(old.__name__, []).append(old)
+    return found
+
+
+class TraceClasses(Mapping[str, Any]):
+    """The vocabulary of one trace. A key is an origin such as `module:Class`, or just a name.
+
+    Args:
+        node_names: The names of the classes of the trace's nodes.
+    """
+
+    def __init__(self, node_names: Iterable[str] = ()) -> None:
+        self._node_names = set(node_names)
+        self._found: dict[str, list[Any]] = {}
+
+    def __getitem__(self, key: str) -> list[Any]:
+        if key not in self._found:
+            self._found[key] = (
+                self._by_origin(*key.split(":")) if ":" in key else self._by_name(key)
+            )
+        return self._found[key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._found)
+
+    def __len__(self) -> int:
+        return len(self._found)
+
+    def _by_origin(self, module: str, qualified: str) -> list[Any]:
+        package, name = module.partition(".")[0], qualified.rpartition(".")[2]
+        is_library = f"{package.lstrip('_')}.{qualified}" in _LIBRARY
+        if is_library or (_OURS.match(module) and "__main__" not in module):
+            with suppress(ImportError):
+                import_module(package if is_library else module)
+        exact = []
+        with suppress(LookupError, AttributeError):
+            scope = sys.modules.get(module) or sys.modules[package]
+            exact = [reduce(getattr, qualified.split("."), scope)]
+        if is_library:
+            return exact
+        if package.lstrip("_") in sys.stdlib_module_names:
+            return []
+        exact = [one for one in exact if _is_data_class(one) or _is_users(module)]
+        # The class may be local to a function, or may have moved, as from a script to a module.
+        others = [
+            cls
+            for cls in self._loaded.get(name, ())
+            if (cls.__module__.partition(".")[0] == "clusterlab") == (package == "clusterlab")
+        ]
+        others.sort(key=lambda cls: (cls.__module__, cls.__qualname__) != (module, qualified))
+        return exact + others
+
+    def _by_name(self, name: str) -> list[Any]:
+        found = self._known.get(name) or [
+            cls for cls in self._loaded.get(name, ()) if _is_users(cls.__module__)
+        ]
+        found = sorted(found, key=lambda cls: cls.__module__ not in self._modules)
+        if len({cls.__module__ for cls in found}) == 1:
+            self._modules.add(found[0].__module__)
+        return found
+
+    @cached_property
+    def _known(self) -> dict[str, list[type]]:
+        return known_classes()
+
+    @cached_property
+    def _modules(self) -> set[str]:
+        """The modules that define the trace's nodes, and the messages that those nodes handle."""
+        nodes = (cls for cls in _subclasses(Node) if cls.__name__ in self._node_names)
+        modules = {base.__module__ for cls in nodes for base in classes_in(cls)}
+        visible = (v for name in modules for v in vars(sys.modules.get(name, object)).values())
+        return modules | {
+            v.__module__ for v in visible if isinstance(v, type) and issubclass(v, Message)
+        }
+
+    @cached_property
+    def _loaded(self) -> dict[str, list[type]]:
+        """The classes in this process that a trace may create, by name and newest first."""
+        found: dict[str, list[type]] = {}
+        users = {name for name in list(sys.modules) if _is_users(name)}
+        for cls in dict.fromkeys((*reversed(message_classes()), *reversed([*_subclasses(object)]))):
+            module = vars(cls).get("__module__")
+            if isinstance(module, str) and (_is_data_class(cls) or module in users):
+                found.setdefault(cls.__name__, []).append(cls)
+        return found
+
+
+def _is_users(module: str) -> bool:
+    file = getattr(sys.modules.get(module), "__dict__", {}).get("__file__")
+    return module == "__main__" or (isinstance(file, str) and is_own(file))
+
+
+def _is_data_class(cls: Any) -> bool:
+    """Whether a class is a message, a dataclass, a NamedTuple or an enum, and not a placeholder."""
+    is_data = isinstance(cls, type) and (is_dataclass(cls) or is_named(cls))
+    package = str(getattr(cls, "__module__", "")).partition(".")[0]
+    return is_data and "_origin" not in vars(cls) and package not in sys.stdlib_module_names
+
+
+def _subclasses(base: type) -> Iterator[type]:
+    direct: list[type] = type.__subclasses__(base)
+    for cls in direct:
+        yield cls
+        yield from _subclasses(cls)

@@ -1,0 +1,101 @@
+"""Copies of values, for the disk, the network and the model checker."""
+
+from typing import Any, TypeAlias
+
+from clusterlab.core.values.shapes import (
+    FIXED,
+    KNOWN_IMMUTABLE,
+    SHAPES,
+    all_immutable,
+    attributes,
+    is_immutable,
+    set_attributes,
+    unsupported,
+)
+
+Copies: TypeAlias = dict[int, tuple[Any, Any]]
+"""For the `id` of each object that has been copied, the object and its copy."""
+
+
+def copy_value(value: Any) -> Any:
+    """Return a deep copy of a value, as the disk or the network would make it.
+
+    Immutable parts are shared rather than copied. If a value holds the same list in two places, the
+    copy has two lists.
+
+    Raises:
+        BadValue: The value can't be copied.
+    """
+    if type(value) in FIXED:
+        return value
+    try:
+        return _copy(value)
+    except RecursionError:
+        raise unsupported("A value that contains itself, or is nested very deeply,") from None
+
+
+def _copy(value: Any) -> Any:
+    kind = type(value)
+    if kind is dict and all_immutable(value):
+        return {
+            key: item if type(item) in FIXED or id(item) in KNOWN_IMMUTABLE else _copy(item)
+            for key, item in value.items()
+        }
+    if kind is list:
+        return [
+            item if type(item) in FIXED or id(item) in KNOWN_IMMUTABLE else _copy(item)
+            for item in value
+        ]
+    if kind is set and all_immutable(value):
+        return set(value)
+    if is_immutable(value):
+        return value
+    shape = SHAPES[kind]
+    if shape.name in ("function", "cell") and any(
+        hasattr(type(part), "frozen_key") for part in shape.parts(value)
+    ):
+        raise unsupported("Except in a volatile field, a function that uses `self`")
+    return shape.rebuild(
+        value, [part if type(part) in FIXED else _copy(part) for part in shape.parts(value)]
+    )
+
+
+def copy_graph(value: Any, copies: Copies) -> Any:
+    """Return a deep copy of part of a node's memory, in which shared objects are still shared.
+
+    Args:
+        value: The value.
+        copies: The copies that have been made so far. New copies are added to it.
+
+    Raises:
+        BadValue: The value can't be copied.
+    """
+    if type(value) in FIXED or id(value) in KNOWN_IMMUTABLE:
+        return value
+    if id(value) in copies:
+        return copies[id(value)][1]
+    if is_immutable(value):
+        return value
+    shape = SHAPES[type(value)]
+    # A container is registered before it is filled, because its contents may refer back to it.
+    if shape.name == "record":
+        new = object.__new__(type(value))
+        copies[id(value)] = value, new
+        named = attributes(value).items()
+        return set_attributes(new, [(name, copy_graph(part, copies)) for name, part in named])
+    if shape.is_mutable and shape.name in ("list", "dict", "set"):
+        new = shape.rebuild(value, ())
+        copies[id(value)] = value, new
+        if shape.name == "dict":
+            for key, item in dict.items(value):
+                new[key if type(key) in FIXED else copy_graph(key, copies)] = (
+                    item if type(item) in FIXED else copy_graph(item, copies)
+                )
+        elif shape.name == "set" and all_immutable(shape.parts(value)):
+            new.update(value)
+        else:
+            add = new.update if shape.name == "set" else new.extend
+            add([p if type(p) in FIXED else copy_graph(p, copies) for p in shape.parts(value)])
+        return new
+    new = shape.rebuild(value, [copy_graph(part, copies) for part in shape.parts(value)])
+    return copies.setdefault(id(value), (value, new))[1]

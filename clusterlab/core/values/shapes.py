@@ -1,0 +1,492 @@
+"""Which values exist, what they contain, and which of them can change.
+
+Each type has a `Shape`, which takes a value apart and puts it together again. The other modules of
+this package are written in terms of shapes, with shortcuts for the built-in containers.
+
+| shape | types | parts |
+|---|---|---|
+| atom | numbers, strings, enums, dates, classes, ... | none |
+| tuple, frozenset | these, NamedTuples, and read-only lists and sets | the items |
+| frozen | messages and frozen dataclasses | the fields |
+| list, set, dict | these, deques, Counters and defaultdicts | the items, or keys and values |
+| record | other dataclasses, and ordinary classes | the attributes |
+| function, cell | functions | the variables that they capture |
+| node | a node in another node's state | its state |
+| other | any other object | whatever `pickle` would save |
+
+An object that `pickle` can't save, such as a generator, a lock or an open file, is not a value.
+"""
+
+import copyreg
+import sys
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from functools import cache, cached_property
+from itertools import chain
+from types import CellType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from typing import Any, NamedTuple
+
+from clusterlab.core.errors import BadValue
+
+SCALARS = (int, str, float, bool, type(None))
+MUTABLE = (dict, list, set, Counter, defaultdict, deque)
+FIXED: set[type] = {*SCALARS, bytes}
+"""The atomic types, whose values never need copying. Others are added as they are found."""
+ORDINARY: set[type] = set()
+"""The types whose values a field takes as they are. They are added as they are found."""
+PLAIN: dict[type, type] = {}
+"""For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
+
+LIBRARY_ATOMS = frozenset((
+    "builtins.complex", "builtins.range", "datetime.date", "datetime.datetime", "datetime.time",
+    "datetime.timedelta", "datetime.timezone", "decimal.Decimal", "fractions.Fraction",
+    "ipaddress.IPv4Address", "ipaddress.IPv6Address", "pathlib.PosixPath", "pathlib.PurePosixPath",
+    "re.Pattern", "uuid.UUID", "zoneinfo.ZoneInfo",
+))  # fmt: skip
+"""Immutable types of the standard library. Listing them by name avoids importing them."""
+
+_ATOMS = (*SCALARS, bytes, Enum, type, ModuleType, CodeType, type(...))
+_IMMUTABLE_TYPE = 1 << 8  # the bit in `type.__flags__` that classes written in C have
+_HEAP_TYPE = 1 << 9
+
+
+class Shape(NamedTuple):
+    """How to take the values of one type apart, and how to put them together again."""
+
+    name: str
+    is_mutable: bool
+    """Whether a value itself can change. An immutable value can still have mutable parts."""
+    parts: Callable[[Any], Iterable[Any]]
+    rebuild: Callable[[Any, Iterable[Any]], Any]
+    """Given a value and new parts, returns a similar value that has those parts."""
+
+
+def parts(value: Any) -> Iterable[Any]:
+    """Return the values that a value directly contains.
+
+    Raises:
+        BadValue: The object is not a value.
+    """
+    return SHAPES[type(value)].parts(value)
+
+
+def rebuild(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """Return a value like the given one, in which each part is replaced by `convert(part)`.
+
+    >>> rebuild({"a": 1}, repr)
+    {"'a'": '1'}
+    """
+    shape = SHAPES[type(value)]
+    return shape.rebuild(value, map(convert, shape.parts(value)))
+
+
+def unsupported(what: str) -> BadValue:
+    """Return the error for something that is not a value."""
+    return BadValue(
+        f"{what} can't be copied or saved, so a field or a message can't hold it. Keep only the "
+        "data that describes it, such as a name, an ID or a position in a list."
+    )
+
+
+def field_error(node: Any, name: str, error: BadValue) -> BadValue:
+    """Add the node and the field to the error of `unsupported`."""
+    return BadValue(f"{node} can't keep the value of self.{name}. {error}")
+
+
+# --- kinds of classes ---
+
+
+@cache
+def is_record(kind: type) -> bool:
+    """Whether a class is a mutable record: a dataclass that is neither frozen nor a Node."""
+    options: Any = getattr(kind, "__dataclass_params__", None)
+    return is_dataclass(kind) and not options.frozen and not hasattr(kind, "frozen_key")
+
+
+def is_named(kind: object) -> bool:
+    """Whether `kind` is a NamedTuple or enum class, which `decode` looks up by name."""
+    return isinstance(kind, type) and (
+        issubclass(kind, Enum) or (issubclass(kind, tuple) and hasattr(kind, "_fields"))
+    )
+
+
+def library_name(kind: Any) -> str:
+    """Return the name under which a library offers a class, such as `pathlib.PosixPath`."""
+    return f"{str(kind.__module__).partition('.')[0].lstrip('_')}.{kind.__qualname__}"
+
+
+def _consists_of_attributes(kind: Any) -> bool:
+    """Whether a class is written in Python, and leaves pickling to `object`."""
+    is_python = all(
+        base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE for base in kind.__mro__[:-1]
+    )
+    hooks = ("__reduce__", "__reduce_ex__", "__getstate__")
+    is_default = all(getattr(kind, name) is getattr(object, name) for name in hooks)
+    is_library = str(kind.__module__).partition(".")[0].lstrip("_") in sys.stdlib_module_names
+    return is_python and (is_dataclass(kind) or (is_default and not is_library))
+
+
+def _shape_of(kind: Any) -> Shape:
+    if kind is object or issubclass(kind, _ATOMS) or library_name(kind) in LIBRARY_ATOMS:
+        FIXED.add(kind)
+        return ATOM
+    if issubclass(kind, tuple):
+        return SHAPES[tuple]
+    if issubclass(kind, frozenset):
+        return SHAPES[frozenset]
+    if hasattr(kind, "frozen_key") and not hasattr(kind, "_node_class"):  # not a component's proxy
+        return _NODE
+    if hasattr(kind, "_field_values"):
+        return Shape("frozen", False, kind._field_values, _with_fields)
+    if not _consists_of_attributes(kind):
+        return _OTHER
+    options = getattr(kind, "__dataclass_params__", None)
+    return _FROZEN if options and options.frozen else _RECORD
+
+
+# --- attributes ---
+
+
+@cache
+def _declared(kind: Any) -> tuple[str, ...]:
+    """Return the names of a class's dataclass fields and slots."""
+    has_fields = is_dataclass(kind) and not hasattr(kind, "frozen_key")
+    named = [field.name for field in fields(kind)] if has_fields else []
+    slots = (
+        name
+        for base in reversed(kind.__mro__)
+        for name, member in vars(base).items()
+        if type(member) is MemberDescriptorType
+    )
+    return tuple(dict.fromkeys((*named, *slots)))
+
+
+def attributes(value: Any) -> dict[str, Any]:
+    """Return the attributes of a record, a frozen dataclass or a message. Don't modify them."""
+    kind: Any = type(value)
+    shape = SHAPES[kind]
+    if shape.rebuild is _with_fields:
+        return dict(zip(value._field_names, value._field_values(value), strict=True))
+    declared, own = _declared(kind), getattr(value, "__dict__", {})
+    if tuple(own) == declared:
+        return own
+    if shape is _FROZEN:  # filling a cache doesn't change the value
+        own = {k: v for k, v in own.items() if type(getattr(kind, k, None)) is not cached_property}
+    return {name: getattr(value, name) for name in declared if hasattr(value, name)} | own
+
+
+def set_attributes(value: Any, named: Iterable[tuple[str, Any]]) -> Any:
+    """Set attributes without running any code of the class, and return the value."""
+    kind = type(value)
+    for name, part in named:
+        if type(getattr(kind, name, None)) is MemberDescriptorType:
+            object.__setattr__(value, name, part)
+        else:
+            value.__dict__[name] = part
+    return value
+
+
+def _with_attributes(value: Any, new: Iterable[Any]) -> Any:
+    return set_attributes(object.__new__(type(value)), zip(attributes(value), new, strict=True))
+
+
+def _with_fields(message: Any, new: Iterable[Any]) -> Any:
+    result = object.__new__(type(message))
+    vars(result).update(vars(message))  # `__post_init__` may have added attributes
+    vars(result).pop("_has_objects", None)
+    return set_attributes(result, zip(message._field_names, new, strict=True))
+
+
+_constants: dict[int, tuple[Any, str, str]] = {}
+_constant_names: dict[type, tuple[int, list[tuple[Any, str]]]] = {}
+
+
+def declare_constant(value: Any, module: str, name: str) -> None:
+    """Record that an object is a constant of a module that this process hasn't imported."""
+    _constants[id(value)] = value, module, name
+
+
+def constant_name(value: Any) -> tuple[str, str] | None:
+    """Return the module and the name of an object that is a constant, like `NO_VOTE = Marker()`.
+
+    An object without `__eq__` can be recognized only by its identity, which a copy would lose. So
+    such an object is treated as an atom if its class or its class's module gives it an uppercase
+    name.
+    """
+    kind: Any = type(value)
+    if id(value) in _constants:
+        return _constants[id(value)][1:]
+    if kind.__eq__ is not object.__eq__ or hasattr(kind, "__dataclass_fields__"):
+        return None
+    scopes = vars(kind), getattr(sys.modules.get(kind.__module__), "__dict__", {})
+    size = sum(map(len, scopes))
+    if _constant_names.get(kind, (None,))[0] != size:
+        names = ((scope, name) for scope in scopes for name in list(scope) if name.isupper())
+        _constant_names[kind] = size, [(at, name) for at, name in names if type(at[name]) is kind]
+    for scope, name in _constant_names[kind][1]:
+        if scope.get(name) is value:
+            return kind.__module__, name if scope is scopes[1] else f"{kind.__qualname__}.{name}"
+    return None
+
+
+# --- containers ---
+
+
+def like(value: dict[Any, Any], items: dict[Any, Any]) -> dict[Any, Any]:
+    """Return a dict that contains `items` and has the same type as `value`, such as Counter."""
+    if isinstance(value, defaultdict):
+        return defaultdict(value.default_factory, items)
+    if type(value) is Counter or not SHAPES[type(value)].is_mutable:
+        return type(value)(items)
+    return items
+
+
+def _keys_and_values(value: Any) -> Iterable[Any]:
+    return chain.from_iterable(dict.items(value))
+
+
+def _with_items(value: Any, new: Iterable[Any]) -> Any:
+    pairs = iter(new)
+    return like(value, dict(zip(pairs, pairs, strict=True)))
+
+
+# --- functions ---
+
+
+def _captured(function: Any) -> Iterable[Any]:
+    """Return the variables and defaults of a nested function. Other functions are constants."""
+    if "<locals>" not in function.__qualname__:
+        return ()
+    return (*(function.__closure__ or ()), *(function.__defaults__ or ()))
+
+
+def _with_captured(function: Any, new: Iterable[Any]) -> Any:
+    captured, count = tuple(new), len(function.__closure__ or ())
+    if not captured:
+        return function
+    cells, defaults = captured[:count], captured[count:] or None
+    result = FunctionType(function.__code__, function.__globals__, None, defaults, cells)
+    result.__kwdefaults__, result.__qualname__ = function.__kwdefaults__, function.__qualname__
+    return result
+
+
+def _contents(cell: CellType) -> Iterable[Any]:
+    with suppress(ValueError):  # the variable isn't assigned yet
+        return (cell.cell_contents,)
+    return ()
+
+
+# --- nodes and other objects ---
+
+
+def _with_state(node: Any, new: Iterable[Any]) -> Any:
+    result = object.__new__(type(node))
+    vars(result).update(vars(node))
+    vars(result).update(zip(node._durable + node._volatile, new, strict=True))
+    return result
+
+
+def reduced(value: Any) -> tuple[Any, ...]:
+    """Return what `pickle` would save: a callable, its arguments, state, items and key-value pairs.
+
+    The result is empty for an object that `pickle` saves by name.
+
+    Raises:
+        BadValue: `pickle` can't save the object.
+    """
+    kind = type(value)
+    try:
+        reducer = copyreg.dispatch_table.get(kind)
+        result: Any = reducer(value) if reducer else value.__reduce_ex__(4)
+    except Exception as error:
+        article = "An" if kind.__name__[0] in "aeiouAEIOU" else "A"
+        raise unsupported(f"{article} {kind.__name__}") from error
+    if isinstance(result, str):
+        return ()
+    make, arguments, state, items, pairs = (*result, None, None, None)[:5]
+    return make, tuple(arguments), state, tuple(items or ()), tuple(pairs or ())
+
+
+def reconstruct(make: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
+    """Create an object from the result of `reduced`, as `pickle` would."""
+    value = make(*arguments)
+    if state is not None and hasattr(value, "__setstate__"):
+        value.__setstate__(state)
+    elif state is not None:
+        for named in state if isinstance(state, tuple) else (state,):  # a dict, or that and slots
+            set_attributes(value, (named or {}).items())
+    for item in items:
+        value.append(item)
+    for key, item in pairs:
+        value[key] = item
+    return value
+
+
+def _with_reduced(value: Any, new: Iterable[Any]) -> Any:
+    recipe = tuple(new)
+    return reconstruct(*recipe) if recipe else value
+
+
+class _Shapes(dict[type, Shape]):
+    def __missing__(self, kind: type) -> Shape:
+        shape = self[kind] = _shape_of(kind)
+        return shape
+
+
+ATOM = Shape("atom", False, lambda _: (), lambda value, _: value)
+_FROZEN = Shape("frozen", False, lambda value: attributes(value).values(), _with_attributes)
+_RECORD = _FROZEN._replace(name="record", is_mutable=True)
+_DICT = Shape("dict", True, _keys_and_values, _with_items)
+_NODE = Shape("node", True, lambda n: map(vars(n).get, n._durable + n._volatile), _with_state)
+_OTHER = Shape("other", True, reduced, _with_reduced)
+
+SHAPES = _Shapes(
+    {
+        tuple: Shape("tuple", False, tuple.__iter__, lambda t, new: tuple.__new__(type(t), new)),
+        frozenset: Shape(
+            "frozenset", False, frozenset.__iter__, lambda s, new: frozenset.__new__(type(s), new)
+        ),
+        list: Shape("list", True, list.__iter__, lambda _, new: list(new)),
+        deque: Shape("list", True, iter, lambda queue, new: deque(new, queue.maxlen)),
+        set: Shape("set", True, set.__iter__, lambda _, new: set(new)),
+        dict: _DICT,
+        Counter: _DICT,
+        defaultdict: _DICT,
+        FunctionType: Shape("function", False, _captured, _with_captured),
+        CellType: Shape("cell", True, _contents, lambda _, new: CellType(*new)),
+        MethodType: Shape(
+            "function", False, lambda m: (m.__func__, m.__self__), lambda _, new: MethodType(*new)
+        ),
+    }
+)
+"""The shape of every type. A new type is classified when it is first looked up."""
+
+
+def register_container(kind: type, plain: type) -> None:
+    """Declare that a subclass of list, dict or set is to be treated as the ordinary type."""
+    PLAIN[kind], SHAPES[kind] = plain, SHAPES[plain]
+
+
+# --- immutability ---
+
+KNOWN_IMMUTABLE: dict[int, Any] = {}
+"""Values that `is_immutable` has accepted, by `id`. It is a cache, and may be emptied at any time.
+
+Without it, every copy of a node would have to look inside every entry of its log.
+"""
+_KNOWN_MAX = 20_000
+_logs: dict[int, Any] = {}  # the long tuples in the cache, which stay when it is emptied
+_LOG_ITEMS, _LOGS_MAX = 64, 128
+
+
+def is_immutable(value: Any) -> bool:
+    """Whether neither a value nor anything inside it can change.
+
+    >>> is_immutable((1, ("a", None))), is_immutable((1, {"done": False}))
+    (True, False)
+    """
+    if type(value) in FIXED or id(value) in KNOWN_IMMUTABLE:
+        return True
+    if not _inspect(value):
+        return False
+    remember_immutable(value)
+    return True
+
+
+def all_immutable(values: Iterable[Any]) -> bool:
+    """Whether every one of the values is immutable."""
+    for value in values:  # this is three times as fast as `all` with a generator
+        if type(value) not in FIXED and id(value) not in KNOWN_IMMUTABLE:
+            if not _inspect(value):
+                return False
+            remember_immutable(value)
+    return True
+
+
+def _inspect(value: Any) -> bool:
+    """Look inside a value. Of its parts, only the items of tuples are worth remembering."""
+    if type(value) is tuple:
+        if not all_immutable(value):
+            return False
+        if len(value) > _LOG_ITEMS:
+            remember_immutable(value)
+        return True
+    shape = SHAPES[type(value)]
+    if shape.is_mutable:
+        return shape is _RECORD and constant_name(value) is not None
+    for part in shape.parts(value):
+        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not _inspect(part):
+            return False
+    return True
+
+
+def has_immutable_parts(message: Any) -> bool:
+    """Like `is_immutable`, but faster for a message that is unlikely to be asked about again."""
+    for part in message._field_values(message):
+        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not _inspect(part):
+            return False
+    return True
+
+
+def remember_immutable(value: Any, replaces: Any = None) -> None:
+    """Add a value to KNOWN_IMMUTABLE, and remove the earlier version of it, if there is one."""
+    if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
+        KNOWN_IMMUTABLE.clear()
+        KNOWN_IMMUTABLE.update(_logs)
+    if replaces is not None and _logs.pop(id(replaces), None):
+        KNOWN_IMMUTABLE.pop(id(replaces), None)
+    KNOWN_IMMUTABLE[id(value)] = value
+    if type(value) is tuple and len(value) > _LOG_ITEMS:
+        _logs[id(value)] = value
+        if len(_logs) > _LOGS_MAX:
+            oldest = [*_logs][0]  # noqa: RUF015 - an iterator isn't safe with threads
+            _logs.pop(oldest, None)
+            KNOWN_IMMUTABLE.pop(oldest, None)
+
+
+def remember_items(items: tuple[Any, ...]) -> None:
+    """Add the items of an immutable tuple to KNOWN_IMMUTABLE."""
+    KNOWN_IMMUTABLE.update(zip(map(id, items), items, strict=False))
+    if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
+        remember_immutable(items)
+
+
+def mutable_parts(value: Any) -> list[Any]:
+    """Return the parts of a value that can change, or that contain something that can."""
+    if isinstance(value, dict) and SHAPES[type(value)].name == "dict":
+        groups: tuple[Any, ...] = (dict.keys(value), dict.values(value))
+    else:
+        groups = (tuple(parts(value)),)
+    return [
+        part
+        for group in groups
+        if not FIXED.issuperset(map(type, group))  # the common case needs no loop in Python
+        for part in group
+        if not is_immutable(part)
+    ]
+
+
+def find_shared(
+    root: Any, inside: Callable[[Any], Iterable[Any]] = mutable_parts
+) -> tuple[set[int], list[Any]]:
+    """Find the mutable objects that `root` refers to more than once, directly or indirectly.
+
+    Args:
+        root: The value to search.
+        inside: Returns the parts of a value that should be searched.
+
+    Returns:
+        The `id` of each such object, and all the objects that were searched.
+    """
+    seen, shared, pending = {id(root): root}, set(), [root]
+    while pending:
+        for part in inside(pending.pop()):
+            if id(part) in seen:
+                shared.add(id(part))
+            else:
+                seen[id(part)] = part
+                pending.append(part)
+    return shared, list(seen.values())

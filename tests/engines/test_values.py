@@ -1,0 +1,126 @@
+"""Particular values that every engine must treat alike."""
+
+import subprocess
+import sys
+import threading
+from typing import Any
+
+import pytest
+
+from clusterlab import BadValue, Cluster, Message, Node, Raft, durable, explore, volatile
+from clusterlab.check import check_hygiene
+from clusterlab.core.components import component
+
+
+class Parcel(Message):
+    content: Any
+
+
+def looped():
+    items = []
+    items.append({"all": items})
+    return items
+
+
+MISTAKES = {
+    "generator in a field": lambda node: setattr(node, "memory", (n for n in ())),
+    "lock on the disk": lambda node: node.disk.append({"lock": threading.Lock()}),
+    "loop on the disk": lambda node: node.disk.append(looped()),
+    "callback on the disk": lambda node: node.disk.append(lambda: node.id),
+    "method in a message": lambda node: node.send("a", Parcel(node.on_start)),
+    "file in a note": lambda node: node.note("file", [sys.__stderr__]),
+}
+
+
+class Mistaken(Node):
+    mistake: str
+    disk: list = durable([])
+    memory: Any = volatile(None)
+
+    def on_start(self):
+        MISTAKES[self.mistake](self)
+
+
+def refusal(mistake, engine):
+    def run():
+        with Cluster([Mistaken("a", mistake=mistake)], engine=engine) as cluster:
+            cluster.run_until(lambda: False, 60_000)
+
+    with pytest.raises(BadValue, match="can't be copied or saved") as caught:
+        run()
+    return str(caught.value)
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_the_simulator_and_the_model_checker_refuse_a_value_alike(mistake):
+    report = explore([Mistaken("a", mistake=mistake)], hygiene=False)
+    assert refusal(mistake, "sim") in str(report).replace("\n", " ")
+
+
+@pytest.mark.ray
+@pytest.mark.long
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_ray_refuses_a_value_like_the_simulator(mistake):
+    assert refusal(mistake, "sim") in refusal(mistake, "live")
+
+
+class Waiter(Node):
+    """Keeps a loop, a shared list and a callback in memory."""
+
+    ring: Any = volatile(None)
+    first: list = volatile([])
+    second: list = volatile([])
+    callback: Any = volatile(None)
+
+    def on_start(self):
+        self.ring = looped()
+        self.first = self.second = []
+        self.callback = lambda content: self.first.append(content)  # noqa: PLW0108
+        self.send(self.id, Parcel(1))
+
+    def on_parcel(self, src, m):
+        self.callback(m.content)
+        self.ring[0]["all"].append(len(self.second))
+
+
+class Outer(Node):
+    inner: Waiter = component(Waiter)
+
+
+@pytest.mark.parametrize(("kind", "prefix"), [(Waiter, ""), (Outer, "inner.")])
+def test_volatile_fields_keep_their_references_in_the_simulator_and_the_model_checker(kind, prefix):
+    cluster = Cluster([kind("a")], engine="sim")
+    cluster.run(100)
+    assert cluster.state("a")[f"{prefix}ring"][1:] == [1]
+
+    def is_done(world):
+        return (world["a"].inner if prefix else world["a"]).ring[1:] == [1]
+
+    assert explore([kind("a")], goal=is_done, network="multiset").path
+    assert check_hygiene([kind("a")]) == []
+
+
+LOADER = """
+import sys
+from importlib import import_module
+from clusterlab.core.trace import Trace
+for name in sys.argv[2:]:
+    import_module(f"clusterlab.protocols.{name}")
+timers = {type(event.data["timer"]) for event in Trace.load(sys.argv[1]).of("fire")}
+print(sorted(f"{kind.__module__}.{kind.__name__}" for kind in timers))
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_origins", [True, False])
+def test_a_trace_loads_the_same_whatever_else_was_imported(tmp_path, has_origins):
+    cluster = Cluster(Raft.group(3), engine="sim")
+    cluster.run(600)
+    cluster.trace._has_origins = has_origins
+    path = cluster.trace.save(tmp_path / "run.jsonl")
+    timers = {type(event.data["timer"]) for event in cluster.trace.of("fire")}
+    expected = sorted(f"{kind.__module__}.{kind.__name__}" for kind in timers)
+    imports = ["storage", "membership.heartbeat"]
+    for names in ([], imports) if has_origins else (["raft", *imports],):
+        command = [sys.executable, "-c", LOADER, path, *names]
+        assert subprocess.check_output(command, text=True).strip() == str(expected)
