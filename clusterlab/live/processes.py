@@ -299,7 +299,7 @@ class Processes:
         self, process: Process, node: NodeId, operation: Message, limit_s: float
     ) -> Callable[[float], tuple[bool, Returned | None]]:
         """Start an operation, and return a polling function that returns (finished, result)."""
-        ref = process.handle.invoke.remote(node, self._wire.dumps(operation), limit_s)
+        ref = process.handle.invoke.remote(node, self._wire.ship(operation), limit_s)
         reply, exceptions = reply_to(ref), self._ray.exceptions
 
         def wait(seconds: float) -> tuple[bool, Returned | None]:

@@ -289,14 +289,13 @@ def test_a_class_that_cannot_be_checked_gets_an_explanation(exercise, answer, se
 
 
 def test_a_class_that_cannot_be_pickled_gets_a_clear_error():
-    held = threading.Lock()
+    numbers = (n for n in range(9))
 
-    def uses_a_lock(self, src, m):
-        with held:
-            pass
+    def uses_a_generator(self, src, m):
+        next(numbers)
 
     with pytest.raises(ScenarioError, match="cannot be sent to the process"):
-        check_exercise("14/acceptor", acceptor_that_accepts(uses_a_lock))
+        check_exercise("14/acceptor", acceptor_that_accepts(uses_a_generator))
 
 
 def test_the_first_lines_are_kept_and_the_others_counted():

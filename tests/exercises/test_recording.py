@@ -24,7 +24,7 @@ class Fails(Coordinator):
 
 class KeepsWhatCannotBeKept(Coordinator):
     def is_written(self, replicas):
-        self.jobs = bytearray(1)
+        self.jobs = [(n for n in ())]
         return True
 
 

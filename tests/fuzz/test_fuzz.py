@@ -4,7 +4,6 @@ import multiprocessing
 import signal
 import subprocess
 import sys
-import threading
 from collections import Counter
 from functools import partial
 from random import Random
@@ -141,9 +140,9 @@ def test_locally_defined_code_can_be_sent_to_workers():
     assert there.run(1).violations == trial.run(1).violations != []
     (there,) = unpack(pack([Trial(hearts, properties=(raft_invariants.LEADER_ELECTED,))]))
     assert there.properties[0] is raft_invariants.LEADER_ELECTED, "by its name in the module"
-    lock = threading.Lock()
+    generator = (n for n in ())
     with pytest.raises(ScenarioError, match="can't be sent to another process"):
-        pack([Trial(lambda: [lock])])
+        pack([Trial(lambda: [generator])])
 
 
 def test_an_error_in_a_worker_propagates():

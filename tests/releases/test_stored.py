@@ -60,7 +60,6 @@ def test_the_saves_in_a_trace_add_up_to_the_final_state(inventory):
     )
 
 
-@pytest.mark.xfail(reason="A loaded trace has placeholders for frozen dataclasses.")
 def test_a_trace_with_varied_values_replays(inventory):
     replayed = replay(Trace.load("values/trace.jsonl"), inventory.nodes())
     assert not replayed, str(replayed)
