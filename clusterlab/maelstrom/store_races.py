@@ -35,7 +35,7 @@ def _accesses(recording: Recording, end: int) -> Iterator[_Access]:
             request = event
         elif event.kind == "send" and request is not None:  # a service replies at once
             asked, reply = recording.body(request), recording.body(event)
-            kind, place, node = asked["type"], (event.node, key_of(asked)), request.data["src"]
+            kind, place, node = asked["type"], (str(event.node), key_of(asked)), request.data["src"]
             if kind == "read" and reply.get("code") in (None, NO_SUCH_KEY):
                 yield _Access(kind, place, node, reply.get("value"), event)
             elif reply["type"] != "error":

@@ -68,7 +68,7 @@ def test_a_node_is_blamed_for_an_element_that_it_received_in_the_usual_field():
 
 def test_a_lost_update_shows_the_read_and_both_writes():
     with start("broken.WritesWithoutCas") as cluster:
-        text = text_of(finish(cluster, "g-counter", 150))
+        text = text_of(finish(cluster, "g-counter", 450))
     assert re.search(r'n. read \d+ from key "total" and then wrote \d+, which overwrote n.', text)
     assert "stale" not in text
 
