@@ -100,7 +100,7 @@ def test_a_project_passes_and_fails_the_same_tests(release, command):
     assert before.items() <= outcomes().items()
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_course_builds_the_same_student_version(release, command):
     def files(folder):
         found = [path for path in Path(folder).rglob("*.*") if "__pycache__" not in path.parts]
