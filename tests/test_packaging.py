@@ -115,7 +115,9 @@ def test_a_browser_has_the_versions_of_the_lock_and_what_labs_import() -> None:
 def test_binder_installs_the_runtime_part_of_the_lock() -> None:
     here, locked = pins(BINDER, "3.12", "linux"), pins(LOCK, "3.12", "linux")
     assert here.items() <= locked.items(), "run 'make lock'"
-    missing = {canonicalize_name(r.name) for r in RUNTIME} - here.keys()
+    linux = environment("3.12", "linux")
+    needed = [r for r in RUNTIME if r.marker is None or r.marker.evaluate(linux)]
+    missing = {canonicalize_name(r.name) for r in needed} - here.keys()
     assert not missing, f"run 'make lock': {missing}"
     only_for_developers = {canonicalize_name(r.name) for r in EXTRAS} - {"nbclient"}  # JupyterLab's
     assert not only_for_developers & here.keys()
