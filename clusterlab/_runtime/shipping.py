@@ -13,12 +13,19 @@ from collections.abc import Callable
 from enum import Enum
 from functools import cache, lru_cache, reduce
 from importlib import import_module
+from itertools import count
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.encoding import global_name
-from clusterlab.core.values.shapes import SHAPES, attributes, declare_constant, set_attributes
+from clusterlab.core.values.shapes import (
+    SHAPES,
+    attributes,
+    declare_constant,
+    reduced,
+    set_attributes,
+)
 
 Reduced = tuple[Any, ...]
 
@@ -91,6 +98,8 @@ def _reduce(obj: Any) -> Reduced | None:
         return getattr, (dataclasses, _SENTINELS[id(obj)])
     if kind in _LOCKS:
         return _new_lock, (kind is not type(threading.Lock()),)
+    if kind is count:
+        return reduced(obj)[:2]
     if kind is WeakKeyDictionary:  # `singledispatch` has one
         return WeakKeyDictionary, (dict(obj),)
     if is_constant(obj) and (found := global_name(obj)):

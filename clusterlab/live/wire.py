@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial
+from itertools import count
 from operator import attrgetter, methodcaller
 from types import FunctionType
 from typing import Any, cast
@@ -229,7 +230,7 @@ class Wire:
 
     def _reducer(self, cls: type) -> Callable[[Any], Any]:
         """Return the function that tells `pickle` how to save the instances of a class."""
-        if cls is object or issubclass(cls, type) or hasattr(cls, "cache_parameters"):
+        if cls in (object, count) or issubclass(cls, type) or hasattr(cls, "cache_parameters"):
             return _use_ship
         shape = SHAPES[cls].name
         if not is_named(cls) and shape not in ("frozen", "record"):

@@ -9,13 +9,16 @@ import copy
 import dataclasses
 import functools
 import heapq
+import itertools
 import random
+import re
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from decimal import Decimal
 from enum import Enum, Flag
 from fractions import Fraction
+from pathlib import PurePosixPath
 from types import SimpleNamespace
 from typing import Any, NamedTuple, NewType
 from uuid import UUID
@@ -24,6 +27,7 @@ from clusterlab import Message, Node, Timer, durable, volatile
 
 Name = NewType("Name", str)
 MISSING = object()
+MUTABLE = (list, dict, set, bytearray, random.Random, itertools.count)
 
 
 class Planet(Enum):
@@ -146,7 +150,7 @@ def pick(value, path):
         else:
             inside = [one for one in children(value) if type(one) not in (int, str)] or [0]
             inner = inside[number % len(inside)]
-        if not children(inner) and not isinstance(inner, (list, dict, set, bytearray)):
+        if not children(inner) and not isinstance(inner, MUTABLE):
             break
         value = inner
     return value
@@ -165,6 +169,8 @@ def change(value, how, new):
             value.append(how)
         elif isinstance(value, random.Random):
             value.getrandbits(8)
+        elif isinstance(value, itertools.count):
+            next(value)
         elif type(value) in (Slot, Cell, Job, Store, SimpleNamespace):
             setattr(value, "extra" if how % 2 and type(value) is Store else "value", new)
         else:

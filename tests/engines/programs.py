@@ -12,6 +12,7 @@ Planet.MARS | Right.READ ^ Right.WRITE | MISSING | NOTHING | Decimal("1.50") | F
 date(2020, 1, 2) | timedelta(3) | UUID(int=5) | frozenset({1, 2}) | {1, "a"} | bytearray(b"ab")
 Counter("aab") | random.Random(3) | [] | {} | {frozenset({1}): Entry(1, 2).next_term}
 list(range(40)) | set(range(40)) | dict.fromkeys(range(40), 0) | tuple(range(70)) | Entry
+itertools.count(1, 2) | re.compile('a+') | PurePosixPath('a/b')
 """
 SHAPES = """
 [@, @] | (@, @) | {"a": @, (1, 2): @} | Pair(@, @) | Entry(1, @) | Ballot(2, @) | Slot(@) | Cell(@)

@@ -28,7 +28,8 @@ _LIBRARY = LIBRARY_ATOMS | {
     "array.array", "builtins.bool", "builtins.bytearray", "builtins.bytes", "builtins.dict",
     "builtins.float", "builtins.int", "builtins.list", "builtins.object", "builtins.set",
     "builtins.str", "builtins.tuple", "collections.OrderedDict", "copyreg.__newobj__",
-    "copyreg._reconstructor", "random.Random", "re._compile", "types.SimpleNamespace",
+    "copyreg._reconstructor", "itertools.count", "random.Random", "re._compile",
+    "types.SimpleNamespace",
 }  # fmt: skip
 """The names in the standard library that a trace may use to create a value."""
 

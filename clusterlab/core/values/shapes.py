@@ -19,13 +19,14 @@ An object that `pickle` can't save, such as a generator, a lock or an open file,
 
 import copyreg
 import sys
+from ast import literal_eval
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache, cached_property
-from itertools import chain
+from itertools import chain, count
 from types import CellType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
@@ -298,6 +299,8 @@ def reduced(value: Any) -> tuple[Any, ...]:
         BadValue: `pickle` can't save the object.
     """
     kind = type(value)
+    if kind is count:  # a common source of IDs, which Python 3.14 no longer pickles
+        return count, tuple(map(literal_eval, repr(value)[6:-1].split(", "))), None, (), ()
     try:
         reducer = copyreg.dispatch_table.get(kind)
         result: Any = reducer(value) if reducer else value.__reduce_ex__(4)
