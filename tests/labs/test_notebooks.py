@@ -106,6 +106,7 @@ def shown(cell: Any) -> str:
     )
 
 
+WRONG_ON_PURPOSE = {"OneWinner"}
 ON_RAY = NAMES if THOROUGH else ()
 """Each takes a minute. Lab 00 runs there in a browser anyway."""
 UNSOLVED = [name for name in NAMES if THOROUGH or name.startswith("05")]
@@ -133,8 +134,9 @@ def test_a_solution_runs_from_top_to_bottom_and_its_exercises_pass(kernel, name,
         if name.startswith("12") and "dial = compare(" in cell.source:  # the same on both engines
             linearizable = re.findall(r"(?m)^(\w+) .* (yes|no) ", shown(cell))
             assert [store for store, is_so in linearizable if is_so == "yes"] == CONSISTENT
-        if engine == "sim" and re.search(r"check_exercise\(.*, (My|said)", cell.source):
-            assert " passed." in shown(cell), f"{cell.source}\n---\n{shown(cell)}"
+        for answer in re.findall(r"check_exercise\(\s*\"[^\"]+\",\s*(\w+)", cell.source):
+            verdict = ": not passed yet." if answer in WRONG_ON_PURPOSE else " passed."
+            assert engine != "sim" or verdict in shown(cell), f"{cell.source}\n---\n{shown(cell)}"
 
 
 @pytest.mark.slow
