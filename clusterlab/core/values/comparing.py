@@ -5,7 +5,7 @@ from collections.abc import Hashable
 from dataclasses import fields
 from enum import Enum
 from operator import is_
-from types import FunctionType
+from types import FunctionType, MethodType
 from typing import Any, cast
 
 from clusterlab.core.values.shapes import (
@@ -14,10 +14,13 @@ from clusterlab.core.values.shapes import (
     PLAIN,
     SCALARS,
     SHAPES,
+    all_immutable,
     attributes,
     find_shared,
     is_immutable,
 )
+
+_COMPARED_BY_PYTHON = frozenset((int, str, bool, bytes, MethodType))
 
 
 class _True: ...
@@ -149,36 +152,46 @@ def equal(one: Any, other: Any) -> bool:
     if one is other:
         return True
     kind = type(one)
-    if kind is not type(other):
-        return kind not in FIXED and _family(one) is _family(other) and freeze(one) == freeze(other)
-    if kind is int or kind is str:
-        return cast(bool, one == other)
+    if kind is not type(other):  # a read-only or tracked container can equal an ordinary one
+        if kind in FIXED or _family(one) is not _family(other):
+            return False
+    elif kind in _COMPARED_BY_PYTHON or hasattr(kind, "_field_values"):
+        return cast(bool, one == other)  # for a message, this calls `equal_fields`
     try:
-        if kind is list or isinstance(one, tuple):
-            return len(one) == len(other) and (
-                all(map(is_, one, other)) or all(map(equal, one, other))
-            )
-        if kind is dict or kind is set:
-            if len(one) != len(other):
-                return False
-            # Fast path: a copy has the same objects in the same order.
-            if all(map(is_, one, other)):
-                return kind is set or (
-                    all(map(is_, one.values(), other.values()))
-                    or all(map(equal, one.values(), other.values()))
-                )
-            if FIXED.issuperset(map(type, one)) and not all(map(other.__contains__, one)):
-                return False
-        elif hasattr(kind, "_field_values"):
-            return cast(bool, one == other)
-        elif kind is float and one == other:
-            return True
-        elif SHAPES[kind].name in ("frozen", "record") and _label(one) == _label(other):
-            mine, others = tuple(SHAPES[kind].parts(one)), tuple(SHAPES[kind].parts(other))
-            return equal(mine, others)
+        answer = _compare_quickly(one, other)
     except RecursionError:
         return _freeze_graph(one) == _freeze_graph(other)
-    return freeze(one) == freeze(other)
+    return freeze(one) == freeze(other) if answer is None else answer
+
+
+def _compare_quickly(one: Any, other: Any) -> bool | None:
+    """Compare two values of one family without building keys. Return None if that isn't enough."""
+    shape = SHAPES[type(one)]
+    if shape.name == "dict":
+        return len(one) == len(other) and _compare_dicts(one, other)
+    if shape.name in ("set", "frozenset"):
+        if len(one) != len(other) or (one != other and all_immutable(one)):
+            return False
+        return all(map(is_, one, other)) or set(map(id, one)) == set(map(id, other)) or None
+    if shape.name in ("atom", "node", "other"):
+        return None
+    if type(one) is not tuple and type(one) is not list:
+        if _label(one) != _label(other):
+            return False
+        one, other = tuple(shape.parts(one)), tuple(SHAPES[type(other)].parts(other))
+    elif type(other) is not type(one):
+        other = list.copy(other)
+    return len(one) == len(other) and (all(map(is_, one, other)) or all(map(equal, one, other)))
+
+
+def _compare_dicts(one: Any, other: Any) -> bool | None:
+    if all(map(is_, one, other)):  # a copy has the same keys in the same order
+        items, others = dict.values(one), dict.values(other)
+        return all(map(is_, items, others)) or all(map(equal, items, others))
+    if not all_immutable(one):
+        return None
+    has_items = all(k in other and equal(v, dict.get(other, k)) for k, v in dict.items(one))
+    return has_items and equal(set(one), set(other))
 
 
 def _family(value: Any) -> type:
@@ -202,6 +215,8 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     if value is saved:
         return True
     kind, saved_kind = type(value), type(saved)
+    if kind is saved_kind is dict:  # the most common case
+        return _is_same_dict(value, saved)
     shape = SHAPES[kind]
     if (PLAIN.get(kind, kind) if shape.is_mutable else kind) is not saved_kind:
         return False
@@ -212,12 +227,21 @@ def is_unchanged(value: Any, saved: Any) -> bool:
             set(map(id, shape.parts(value))) == set(map(id, saved))
             or _freeze_items(value) == _freeze_items(saved)
         )
-    if kind is not dict and kind is not list and _label(value) != _label(saved):
+    if kind is not list and _label(value) != _label(saved):
         return False
     mine, others = tuple(shape.parts(value)), tuple(shape.parts(saved))
     return len(mine) == len(others) and (
         all(map(is_, mine, others)) or all(map(is_unchanged, mine, others))
     )
+
+
+def _is_same_dict(value: dict[Any, Any], saved: dict[Any, Any]) -> bool:
+    if len(value) != len(saved):
+        return False
+    if not all(map(is_, value, saved)) and not all(map(is_unchanged, value, saved)):
+        return False
+    items, saved_items = value.values(), saved.values()
+    return all(map(is_, items, saved_items)) or all(map(is_unchanged, items, saved_items))
 
 
 def _same_atom(value: Any, saved: Any) -> bool:

@@ -13,6 +13,8 @@ from clusterlab.core.values.shapes import (
     unsupported,
 )
 
+_BUILT_IN = frozenset((dict, list, set))
+
 Copies: TypeAlias = dict[int, tuple[Any, Any]]
 """For the `id` of each object that has been copied, the object and its copy."""
 
@@ -60,6 +62,12 @@ def _copy(value: Any) -> Any:
     )
 
 
+def _is_flat(container: Any) -> bool:
+    return all_immutable(container) and (
+        type(container) is not dict or all_immutable(container.values())
+    )
+
+
 def copy_graph(value: Any, copies: Copies) -> Any:
     """Return a deep copy of part of a node's memory, in which shared objects are still shared.
 
@@ -74,6 +82,10 @@ def copy_graph(value: Any, copies: Copies) -> Any:
         return value
     if id(value) in copies:
         return copies[id(value)][1]
+    if type(value) in _BUILT_IN and _is_flat(value):  # the most common case
+        new = value.copy()
+        copies[id(value)] = value, new
+        return new
     if is_immutable(value):
         return value
     shape = SHAPES[type(value)]

@@ -468,7 +468,7 @@ def mutable_parts(value: Any) -> list[Any]:
         for group in groups
         if not FIXED.issuperset(map(type, group))  # the common case needs no loop in Python
         for part in group
-        if not is_immutable(part)
+        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not is_immutable(part)
     ]
 
 
