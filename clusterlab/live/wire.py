@@ -221,7 +221,8 @@ class Wire:
         """
         if id(cls) in self._numbers:
             return self._numbers[id(cls)]
-        for number, known in reversed([*enumerate(self.classes)]):
+        for number in reversed(range(len(self.classes))):
+            known = self.classes[number]
             if isinstance(known, type) and _signature(known) == _signature(cls):
                 return number
         shipped = self.ship_vocabulary(cls)

@@ -84,21 +84,22 @@ class Tracker:
             BadValue: A field holds something that can't be saved.
         """
         changed: dict[str, Any] = {}
-        fields, budgets = self.node.__dict__, self._budgets
+        fields = self.node.__dict__
+        large = tuple(self._budgets) if self._budgets else ()
         for name, saved in self.saved.items():
             value = fields[name]
-            if value is saved:
+            if value is saved or name in large:
                 continue
             if type(value) is tuple and type(saved) is tuple and (splice := appended(saved, value)):
                 changed[name], self.saved[name] = splice, value
                 remember_immutable(value, saved)
-            elif name in budgets:
-                if self._add_patch(changed, name):
-                    self._remember(name, changed[name])
             else:
                 add_change(changed, name, saved, value)
                 if name in changed:
                     self._remember(name, changed[name])
+        for name in large:
+            if self._add_patch(changed, name):
+                self._remember(name, changed[name])
         if self._wasted:
             self._search_if_due()
         if self._compared:
