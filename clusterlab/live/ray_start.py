@@ -272,7 +272,7 @@ def shutdown() -> None:
 # --- error messages ---
 
 
-def explain(error: Exception, address: str | None) -> str:
+def explain(error: BaseException, address: str | None) -> str:
     """Return a message that explains why Ray didn't start and how to fix it."""
     text = " ".join(str(error).split())[:300]
     low = text.lower()

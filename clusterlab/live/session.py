@@ -52,6 +52,7 @@ START_LIMIT_S = 90.0
 OPTIONAL_LIMIT_S = 20.0
 """The shorter startup timeout that applies if the simulator can take Ray's place."""
 LOOK_S = 0.1
+SUPERVISE_S = 2.0
 LINGER_S = 60.0
 PREPARED_S = 600.0
 """How long a Ray instance that was started in advance waits for its first cluster."""
@@ -153,7 +154,6 @@ class _Startup:
     """An attempt to start Ray or to connect to it."""
 
     over: Future[None]
-    in_advance: bool = False
     began_s: float = field(default_factory=time.monotonic)
 
 
@@ -162,6 +162,7 @@ class Session:
 
     def __init__(self) -> None:
         self._lock = threading.RLock()
+        self._crash_lock = threading.Lock()
         self._jobs: Jobs | None = None
         self._users: weakref.WeakSet[Any] = weakref.WeakSet()
         self._linger: threading.Timer | None = None
@@ -195,10 +196,7 @@ class Session:
         """
         if self.was_shut_down:
             self.end()
-        elif self._startup is None and self._has_crashed():
-            self._stop_users()
-            with self._lock:
-                self._abandon()
+        self._end_if_crashed()
         with self._lock:
             if self.failure is not None and is_optional.get():  # it has just failed in advance
                 raise EngineUnavailable(str(self.failure))
@@ -234,14 +232,14 @@ class Session:
             if self.failure or self._abandoned or self.was_shut_down:
                 return
             if not self.ours and not ray.is_initialized():
-                self._launch(ray, in_advance=True)
+                self._launch(ray)
         startup = self._startup
         meanwhile()
         if startup is not None:
             self._watch(startup, START_LIMIT_S)
         with self._lock, self._noting_failure():
             if startup is not None and startup is self._startup:
-                self._finish(startup, None, lambda _: None)
+                self._finish(startup, None)
                 self.connection = Connection(ray)
             if self.ours and not self._users:
                 self._end_later(PREPARED_S)
@@ -296,6 +294,19 @@ class Session:
             if not self._users:
                 self.end()
 
+    def _end_if_crashed(self) -> None:
+        with self._crash_lock:
+            if self._startup is None and self._has_crashed():
+                self._stop_users()
+                with self._lock:
+                    self._abandon()
+
+    def _supervise(self, daemons: list[subprocess.Popen[bytes]]) -> None:
+        """Shut Ray down if a daemon exits. Otherwise, Ray would end this program a minute later."""
+        while self._daemons is daemons:
+            time.sleep(SUPERVISE_S)
+            self._end_if_crashed()
+
     def _stop_users(self) -> None:
         for user in list(self._users):
             user.stop()
@@ -327,7 +338,7 @@ class Session:
         is_local = address in (None, "local")
         if self._startup is not None and is_local:
             progress(STARTING)
-            self._finish(self._startup, None, progress)
+            self._finish(self._startup, None)  # if this is interrupted, the startup continues
         elif self._startup is not None:
             self._abandon()
         if self._abandoned:
@@ -350,10 +361,12 @@ class Session:
         if is_local:
             check_memory()
             progress(STARTING)
-            self._finish(self._launch(ray), None, progress)
+            with self._abandoned_if_interrupted(progress):
+                self._finish(self._launch(ray), None)
             return
         progress(f"connecting to Ray at {address} ...")
-        self._finish(_Startup(self._later(lambda: borrow(ray, str(address)))), address, progress)
+        with self._abandoned_if_interrupted(progress):
+            self._finish(_Startup(self._later(lambda: borrow(ray, str(address)))), address)
         if not is_token_used():
             progress(
                 f"Warning: the Ray cluster at {address} doesn't require a token, so anyone "
@@ -361,7 +374,7 @@ class Session:
                 "RAY_AUTH_MODE=token when you run `ray start`."
             )
 
-    def _launch(self, ray: Any, *, in_advance: bool = False) -> _Startup:
+    def _launch(self, ray: Any) -> _Startup:
         """Begin to start Ray on this machine, without waiting."""
         _sweep()
         try:
@@ -379,8 +392,9 @@ class Session:
 
         atexit.register(self._at_exit)
         self.ours = True  # set this first, because startup may be interrupted at any moment
-        self._startup = _Startup(self._later(start), in_advance)
+        self._startup = _Startup(self._later(start))
         self._pid = os.getpid()
+        threading.Thread(target=self._supervise, args=(daemons,), name="ray", daemon=True).start()
         return self._startup
 
     def _has_crashed(self) -> bool:
@@ -397,16 +411,9 @@ class Session:
             if self._has_crashed() or time.monotonic() > startup.began_s + limit_s:
                 return
 
-    def _finish(self, startup: _Startup, address: str | None, progress: Progress) -> None:
+    def _finish(self, startup: _Startup, address: str | None) -> None:
         """Wait for a startup. If it fails, abandon it and raise EngineUnavailable."""
-        try:
-            self._watch(startup, _limit_s())
-        except BaseException:  # interrupted; a second Ctrl-C ends the next wait, too
-            if not startup.in_advance:
-                self._abandon()
-                progress("interrupted, cleaning up (a few seconds) ...")
-                self._await_abandoned()
-            raise
+        self._watch(startup, _limit_s())
         error = startup.over.exception() if startup.over.done() else None
         if self._has_crashed():
             dead = next(daemon for daemon in self._daemons if daemon.returncode is not None)
@@ -419,6 +426,16 @@ class Session:
         raise (
             _too_slow() if error is None else EngineUnavailable(explain(error, address))
         ) from error
+
+    @contextlib.contextmanager
+    def _abandoned_if_interrupted(self, progress: Progress) -> Iterator[None]:
+        try:
+            yield
+        except (KeyboardInterrupt, SystemExit):  # a second Ctrl-C ends the next wait, too
+            self._abandon()
+            progress("interrupted, cleaning up (a few seconds) ...")
+            self._await_abandoned()
+            raise
 
     def _abandon(self) -> None:
         """Give up on Ray. It is shut down as soon as any startup in progress has finished."""

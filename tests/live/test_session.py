@@ -448,7 +448,11 @@ def test_a_daemon_that_exits_ends_the_wait_while_ray_is_still_trying(fake: FakeR
     session._await_abandoned()
 
 
-def test_ray_is_started_again_if_a_daemon_has_exited_since(fake: FakeRay) -> None:
+@pytest.mark.parametrize("unattended", [False, True])
+def test_ray_is_shut_down_and_started_again_if_a_daemon_has_exited_since(
+    fake: FakeRay, monkeypatch: pytest.MonkeyPatch, unattended: bool
+) -> None:
+    monkeypatch.setattr(module, "SUPERVISE_S", 0.01 if unattended else 600)
     launched = []
     launch = lambda: fake._private.services.ConsolePopen(["sleep", "600"])  # noqa: E731
     fake._init = lambda **_: launched.append(launch())
@@ -456,6 +460,7 @@ def test_ray_is_started_again_if_a_daemon_has_exited_since(fake: FakeRay) -> Non
     assert os.getpgid(launched[0].pid) != os.getpgid(0), "the group's signals don't reach it"
     launched[0].kill()
     launched[0].wait()
+    assert not unattended or machine.wait_for(lambda: fake.ended == 1, 60)
     fake._init = lambda **_: None
     session.join(User(), None, quiet)
     assert (user.stopped, fake.ended, len(fake.options)) == (1, 1, 2)
@@ -502,9 +507,12 @@ def test_a_cluster_joins_the_startup_that_is_in_progress(fake: FakeRay) -> None:
 
 
 def test_interrupting_a_cell_leaves_the_startup_in_progress(fake: FakeRay) -> None:
-    def interrupt(*_: Any) -> None:
-        raise KeyboardInterrupt
+    def interrupt(*arguments: Any) -> None:
+        if threading.current_thread() is cell:
+            raise KeyboardInterrupt
+        Session._watch(session, *arguments)
 
+    cell = threading.current_thread()
     with preparing(fake) as (session, go_on):
         session._watch = interrupt
         with pytest.raises(KeyboardInterrupt):
