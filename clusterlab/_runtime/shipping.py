@@ -75,6 +75,7 @@ def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambd
 def _cloudpickle() -> Any:
     """Import Ray's copy of cloudpickle when it is first needed, or the original on an Intel Mac."""
     try:
+        import_module("ray")  # waits for a background thread that may be importing it
         return import_module("ray.cloudpickle.cloudpickle")
     except ImportError:
         return import_module("cloudpickle.cloudpickle")

@@ -89,7 +89,6 @@ class LiveEngine(BaseCluster):
         self._failures: list[Exception] = []
         self._pending_kills: set[NodeId] = set()  # nodes that were told to crash in their next step
         self._lost: set[str] = set()  # machines whose loss was reported
-        self._wire = Wire(vocabulary(nodes))
         self._ticked = threading.Condition()
         self._stopped = False
         is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
@@ -108,6 +107,7 @@ class LiveEngine(BaseCluster):
     # --- start and stop ---
 
     def _start(self, nodes: list[Node], address: str | None, directory: str | Path | None) -> None:
+        self._wire = Wire(vocabulary(nodes))  # it imports Ray, so the session must come first
         if session.directory is None:  # an external Ray cluster won't clean up our files
             self._kept = temporary.Folder(PREFIX)
         root = session.directory or self._kept.path

@@ -27,11 +27,12 @@ from clusterlab.live.hosted import (
     disk_path,
     journal_path,
 )
+from clusterlab.live.idle import SPARES_MAX, Spare
 from clusterlab.live.machine import pause_process, see_off, send_signal
 from clusterlab.live.other_machines import Machine, Machines
 from clusterlab.live.ray_start import Connection, load_ray
 from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
-from clusterlab.live.session import OPTIONAL_LIMIT_S, SPARES_MAX, Spare, is_optional, session
+from clusterlab.live.session import OPTIONAL_LIMIT_S, is_optional, session
 from clusterlab.live.wire import Wire
 
 CLIENTS: HostName = "clients"

@@ -27,8 +27,6 @@ OBJECT_STORE_BYTES = 80 * MIB  # Ray's minimum is 75 MiB, and we don't use the s
 _QUIET = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "0",
-    # Otherwise, Ray would abort this program on SIGTERM, even if the program has its own handler.
-    "RAY_DISABLE_FAILURE_SIGNAL_HANDLER": "1",
     "RAY_USAGE_STATS_ENABLED": "0",
     # Otherwise, Ray would silently kill our nodes when the machine is low on memory.
     "RAY_memory_monitor_refresh_ms": "0",
@@ -83,6 +81,9 @@ def _without_warnings() -> Iterator[None]:
 
 
 def _init(ray: Any, **options: Any) -> None:
+    # Otherwise, Ray would abort this program on SIGTERM, even if the program has its own handler.
+    # The environment variable of the same name has no effect once Ray has been imported.
+    ray._private.ray_constants.RAY_DISABLE_FAILURE_SIGNAL_HANDLER = True
     reported_crashes = faulthandler.is_enabled()
     try:
         with _without_warnings(), _without_uv_hook(ray):

@@ -28,8 +28,9 @@ from clusterlab.core.trace import TraceEvent
 from clusterlab.live import LiveCluster
 from clusterlab.live.disk import read_disk
 from clusterlab.live.engine import LiveEngine
+from clusterlab.live.idle import Spare, Spares
 from clusterlab.live.machine import is_alive, wait_for
-from clusterlab.live.session import Spare, Spares, session
+from clusterlab.live.session import session
 from clusterlab.replay.replay import replay
 from tests.live.nodes import Add, Counter, Explode, counters
 from tests.processes import MARK, command, started_by
@@ -410,7 +411,7 @@ def test_a_start_that_fails_half_way_leaves_nothing(shared: LiveCluster) -> None
 def test_a_process_that_is_older_than_the_code_is_not_used_again(monkeypatch) -> None:
     kept = Spares()
     assert kept.keep(Spare("handle", os.getpid(), time.time()))
-    monkeypatch.setattr("clusterlab.live.session.newest_change_s", lambda: time.time() + 1)
+    monkeypatch.setattr("clusterlab.live.idle.newest_change_s", lambda: time.time() + 1)
     assert kept.take() is None
     monkeypatch.undo()
     assert kept.take() is None  # the process was dropped

@@ -100,6 +100,7 @@ time.sleep(60)
 # Each signal goes to the whole process group, as it does from a terminal or from `timeout`.
 SIGNALS = """
 import os, signal, sys, threading
+import ray
 from clusterlab import Cluster, Raft
 
 received = []

@@ -26,6 +26,7 @@ from clusterlab._runtime import temporary
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.live import machine
 from clusterlab.live import session as module
+from clusterlab.live.idle import Spare
 from clusterlab.live.machine import check_memory
 from clusterlab.live.processes import Processes
 from clusterlab.live.ray_start import load_ray
@@ -144,7 +145,7 @@ def test_joining_after_ray_shutdown_discards_the_old_session(
 ) -> None:
     session, user, _ = joined()
     directory, connection = session.directory, session.connection
-    session.spares.keep(module.Spare(object(), os.getpid(), float("inf")))
+    session.spares.keep(Spare(object(), os.getpid(), float("inf")))
     fake.shutdown()
     if user_starts_ray:
         fake.up = True

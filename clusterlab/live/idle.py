@@ -1,0 +1,91 @@
+"""The idle Ray processes that the next cluster can use instead of starting new ones."""
+
+import sys
+import sysconfig
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from clusterlab.live.machine import is_alive
+
+SPARES_MAX = 6
+"""The maximum number of idle processes, which use 45 MB each.
+
+This is enough for five servers and the clients.
+"""
+_LIBRARIES = tuple(sysconfig.get_paths()[name] for name in ("stdlib", "platstdlib", "purelib"))
+
+
+class Spare(NamedTuple):
+    """An idle process that has no nodes."""
+
+    handle: Any
+    pid: int
+    """The process ID, or 0 while the process is still starting."""
+    began_s: float
+    """The start time in seconds since the epoch, for comparison with file modification times."""
+
+
+class Spares:
+    """Idle processes that were started in advance or kept from stopped clusters.
+
+    A new process needs a second of CPU time before it can run a node, mostly to import Ray. When a
+    cluster stops, its healthy processes therefore discard their state and, like Ray itself, keep
+    running until the session ends. Killed and paused processes are never reused. In the next
+    cluster, a reused process still exits when its node crashes.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._waiting: list[Spare] = []
+
+    def take(self) -> Spare | None:
+        """Remove and return an idle process whose loaded code is up to date.
+
+        Return None if there is no such process.
+        """
+        with self._lock:
+            changed_s = newest_change_s() if self._waiting else 0.0
+            while self._waiting:
+                self._waiting.sort(key=lambda spare: spare.pid != 0)  # prefer those that are up
+                spare = self._waiting.pop()
+                if spare.began_s > changed_s and (spare.pid == 0 or is_alive(spare.pid)):
+                    return spare
+        return None
+
+    def keep(self, spare: Spare) -> bool:
+        """Keep an idle process. Return False if there are already enough idle processes."""
+        with self._lock:
+            if len(self._waiting) >= SPARES_MAX:
+                return False
+            self._waiting.append(spare)
+            return True
+
+    def mark_up(self, handle: Any, pid: int | None) -> None:
+        """Record the ID of a process that has started, or None if it failed to start."""
+        with self._lock:
+            for index, spare in enumerate(self._waiting):
+                if spare.handle is handle:  # otherwise it has been taken already
+                    self._waiting[index : index + 1] = [spare._replace(pid=pid)] if pid else []
+
+    def count(self, *, only_up: bool = False) -> int:
+        """Return the number of idle processes."""
+        with self._lock:
+            return sum(spare.pid != 0 or not only_up for spare in self._waiting)
+
+    def forget(self) -> None:
+        """Forget all idle processes, because they exited when Ray shut down."""
+        with self._lock:
+            self._waiting.clear()
+
+
+def newest_change_s() -> float:
+    """Return the latest modification time (Unix time) of any loaded non-library module."""
+    changed = [0.0]
+    for module in list(sys.modules.values()):
+        file = getattr(module, "__dict__", {}).get("__file__")
+        if isinstance(file, str) and not file.startswith(_LIBRARIES):
+            with suppress(OSError):
+                changed.append(Path(file).stat().st_mtime)
+    return max(changed)
