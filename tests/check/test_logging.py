@@ -80,7 +80,7 @@ def log_file(tmp_path, caplog):
     handler.setFormatter(logging.Formatter("%(asctime)s %(relativeCreated)d %(message)s"))
     caplog.set_level(logging.DEBUG, LOG.name)
     LOG.addHandler(handler)
-    with warnings.catch_warnings(action="always"):
+    with warnings.catch_warnings(action="always", record=True):
         yield tmp_path / "log"
     LOG.removeHandler(handler)
     handler.close()

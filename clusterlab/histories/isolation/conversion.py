@@ -131,10 +131,12 @@ def _transaction(one: Recorded, name: str, *, strict: bool, is_indexed: bool) ->
     if told is not None:
         txn.outcome = (one.type or "info") if is_usual else _outcome(one, told, strict=strict)
     if requested is None and (returned is None or one.apart):
-        raise _not_a_transaction(asked.peek("value"), first.where)
+        raise _not_a_transaction(asked.take(*_REQUEST), first.where)
     is_unreported = txn.outcome == "ok" and one.apart and returned is None
-    if told and is_unreported and any(op[0] == "r" for op in requested or ()):
-        raise _not_a_transaction(told.peek("value"), last.where)
+    if told and is_unreported:  # only a transaction without reads has nothing to report
+        value = told.take(*_RESPONSE)
+        if value is not None or any(op[0] == "r" for op in requested or ()):
+            raise _not_a_transaction(value, last.where)
     txn.ops = requested or ()
     if returned is not None:
         if requested is not None:
