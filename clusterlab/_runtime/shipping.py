@@ -13,18 +13,19 @@ from collections.abc import Callable
 from enum import Enum
 from functools import cache, lru_cache, reduce
 from importlib import import_module
-from itertools import count
+from types import MemberDescriptorType
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.encoding import global_name
+from clusterlab.core.values.objects import differs_from_pickle, reduced, set_attributes
 from clusterlab.core.values.shapes import (
     SHAPES,
     attributes,
+    constant_name,
     declare_constant,
-    reduced,
-    set_attributes,
+    is_named,
 )
 
 Reduced = tuple[Any, ...]
@@ -89,8 +90,13 @@ def is_importable(module: str) -> bool:
 
 def is_constant(obj: Any) -> bool:
     """Whether an object is a sentinel or a constant, which is recognized by its identity."""
-    kind = type(obj)
-    return kind is object or (SHAPES[kind].name == "record" and global_name(obj) is not None)
+    return type(obj) is object or constant_name(obj) is not None
+
+
+def needs_reduced(kind: Any) -> bool:
+    """Whether `pickle` would run code of a value's class, or couldn't save the value at all."""
+    is_foreign = str(kind.__module__).startswith(("ray.", "cloudpickle."))
+    return not is_named(kind) and not is_foreign and differs_from_pickle(kind)
 
 
 def _reduce(obj: Any) -> Reduced | None:
@@ -99,11 +105,13 @@ def _reduce(obj: Any) -> Reduced | None:
         return getattr, (dataclasses, _SENTINELS[id(obj)])
     if kind in _LOCKS:
         return _new_lock, (kind is not type(threading.Lock()),)
-    if kind is count:
+    if needs_reduced(kind):
         return reduced(obj)[:2]
+    if kind is MemberDescriptorType and not is_importable(obj.__objclass__.__module__):
+        return type(None), ()  # a private slot, which the copy of its class doesn't need
     if kind is WeakKeyDictionary:  # `singledispatch` has one
         return WeakKeyDictionary, (dict(obj),)
-    if is_constant(obj) and (found := global_name(obj)):
+    if is_constant(obj) and (found := constant_name(obj) or global_name(obj)):
         if is_importable(found[0]):
             return _import_global, found
         named = {} if kind is object else attributes(obj)
@@ -111,8 +119,10 @@ def _reduce(obj: Any) -> Reduced | None:
     if has_slots(kind) and not is_importable(kind.__module__):
         return by_attributes(obj)
     # `pickle` saves the following by name, which another process couldn't look up.
-    is_named = kind in (_CACHED_FUNCTION, typing.NewType) or kind.__name__ == "TypeAliasType"
-    if not is_named or (is_importable(obj.__module__) and "<locals>" not in repr(obj.__reduce__())):
+    is_by_name = kind in (_CACHED_FUNCTION, typing.NewType) or kind.__name__ == "TypeAliasType"
+    if not is_by_name or (
+        is_importable(obj.__module__) and "<locals>" not in repr(obj.__reduce__())
+    ):
         return None
     if kind is _CACHED_FUNCTION:
         return _cached, (obj.__wrapped__, obj.cache_parameters())

@@ -288,10 +288,12 @@ class _Examined:
         for name in node._durable:
             for inner in filter(_is_container, inside(node.__dict__[name])):
                 if id(inner) in seen:
-                    both = f"self.{seen[id(inner)]} and self.{name}"
+                    first = seen[id(inner)]
+                    both = f"both self.{first} and self.{name}"
+                    places = f"two places in self.{name}" if first == name else both
                     self._add(
                         "sharing",
-                        f"stores the same {type(inner).__name__} in both {both}, but they become "
+                        f"stores the same {type(inner).__name__} in {places}, but they become "
                         "separate objects when the node restarts. Copy the value when you assign "
                         "it",
                     )

@@ -75,7 +75,8 @@ from clusterlab.core.values import FIXED, apply_change, changes, copy_value, rem
 from clusterlab.core.values.comparing import freeze_state
 from clusterlab.core.values.copying import Copies, copy_graph
 from clusterlab.core.values.frozen import assigned
-from clusterlab.core.values.shapes import ORDINARY, field_error
+from clusterlab.core.values.shapes import CHANGEABLE_CONSTANTS, ORDINARY, field_error
+from clusterlab.core.values.shapes import attributes as attributes_of
 from clusterlab.core.values.tracking import Tracker
 
 __all__ = [
@@ -235,7 +236,8 @@ class Node(Outputs):
         fields.update(old_fields)
         # A callback in a volatile field may refer to the node, or to one of its components.
         copies: Copies = {id(self): (self, new), id(old_fields): (old_fields, fields)}
-        for name in self._durable + self._volatile:
+        held = ("_held_timers",) if "_held_timers" in fields else ()
+        for name in self._durable + self._volatile + held:
             if type(fields[name]) not in FIXED:
                 try:
                     fields[name] = copy_graph(fields[name], copies)
@@ -375,6 +377,7 @@ def react(
     before = remember(attributes, node._durable) if tracker is None else ()
     if getattr(m, "_has_objects", False):
         m = copy_value(m)
+    constants = _constants_now() if CHANGEABLE_CONSTANTS else None
     outbox: list[Asked] = []
     attributes["_outbox"] = outbox
     attributes["_env"] = env
@@ -382,7 +385,7 @@ def react(
         if src is not None:
             node.on_message(src, m)  # type: ignore[arg-type]
         elif m is not None:
-            node.on_timer(m)  # type: ignore[arg-type]
+            node.on_timer(node._held_timers.pop(m, m) if node._held_timers else m)  # type: ignore[arg-type]
         else:
             start_components(node)
             answer = node.on_start()  # type: ignore[func-returns-value]
@@ -397,6 +400,8 @@ def react(
         raise _explain(node, src, m, error) from error
     finally:
         attributes["_outbox"] = attributes["_env"] = None
+    if constants:
+        _check_constants(node, constants)
     if node._durable:
         try:
             changed = changes(before, attributes) if tracker is None else tracker.changes()
@@ -405,6 +410,21 @@ def react(
         if changed:
             outbox.insert(0, (Save, changed))
     return outbox
+
+
+def _constants_now() -> list[tuple[str, Any, dict[str, Any]]]:
+    constants = list(CHANGEABLE_CONSTANTS.items())
+    return [(name, value, dict(attributes_of(value))) for (_, name), value in constants]
+
+
+def _check_constants(node: Node, before: list[tuple[str, Any, dict[str, Any]]]) -> None:
+    """Raise BadValue if a step has changed a constant, because no engine would save that."""
+    for name, value, named in before:
+        if attributes_of(value) != named:
+            raise BadValue(
+                f"{node} changes {name}, which all nodes share because its uppercase name makes it "
+                f"a constant. Give each node its own {type(value).__name__}(...) instead."
+            )
 
 
 def _unsaved(node: Node, error: BadValue) -> BadValue:

@@ -7,12 +7,14 @@ from clusterlab.core.delays import Delay, can_take
 from clusterlab.core.effects import Asked, CancelTimer, Env, Note, Send, SetTimer
 from clusterlab.core.errors import BadValue
 from clusterlab.core.fields import Declared, instead
+from clusterlab.core.held_timers import timer_for_engine
 from clusterlab.core.message import Message, NodeId, Timer
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import has_immutable_parts
 
 T = TypeVar("T")
+_TIMER_EFFECTS = (SetTimer, CancelTimer)
 
 
 class Outputs(Declared):
@@ -20,6 +22,7 @@ class Outputs(Declared):
 
     _env: ClassVar[Env | None] = None
     _outbox: ClassVar[list[Asked] | None] = None
+    _held_timers: ClassVar[dict[Message, Message] | None] = None
 
     def send(self, dst: NodeId, m: Message) -> None:
         """Send a message. The network may lose, delay or duplicate it.
@@ -79,14 +82,10 @@ class Outputs(Declared):
                 f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
                 "least 0, a range (low, high) or a distribution."
             )
-        if t._field_names and not has_immutable_parts(t):
-            t = self._sealed(t)
         self._out((SetTimer, t, after_ms))
 
     def cancel_timer(self, t: Timer) -> None:
         """Cancel a timer. This does nothing if the timer isn't pending."""
-        if getattr(t, "_field_names", ()) and not has_immutable_parts(t):
-            t = self._sealed(t)
         self._out((CancelTimer, t))
 
     def note(self, name: str, data: Any = None) -> None:
@@ -139,6 +138,10 @@ class Outputs(Declared):
                 "the node to a cluster and run the cluster, which calls the handlers for you. To "
                 "run it inside another node, declare it there with `component(...)`."
             )
+        has_fields = effect[0] in _TIMER_EFFECTS and getattr(effect[1], "_field_names", ())
+        if has_fields and not has_immutable_parts(effect[1]):
+            timer = timer_for_engine(self, effect[1], is_set=effect[0] is SetTimer)
+            effect = (effect[0], timer, *effect[2:])
         outbox.append(effect)
 
     def _now(self) -> Env:

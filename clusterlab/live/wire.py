@@ -15,7 +15,6 @@ from contextlib import suppress
 from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial
-from itertools import count
 from operator import attrgetter, methodcaller
 from types import FunctionType
 from typing import Any, cast
@@ -27,13 +26,15 @@ from clusterlab._runtime.shipping import (
     has_slots,
     is_constant,
     is_importable,
+    needs_reduced,
 )
 from clusterlab.core.components import classes_in
 from clusterlab.core.errors import BadValue
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
 from clusterlab.core.values import Edit, Patch, Splice, is_named
-from clusterlab.core.values.shapes import SHAPES
+from clusterlab.core.values.objects import reduced
+from clusterlab.core.values.shapes import SHAPES, constant_name
 
 _MODULE = __name__.encode()
 _REUSED_BYTES = 400
@@ -56,6 +57,7 @@ def vocabulary(nodes: Iterable[Node]) -> list[Any]:
     for cls in dict.fromkeys(base for node in nodes for base in classes_in(type(node))):
         variables = vars(sys.modules.get(cls.__module__, object))
         likely += filter(_is_value_class, list(variables.values()))
+        found |= {id(v): v for n, v in list(variables.items()) if n.isupper() and constant_name(v)}
     for cls in likely:
         if is_importable(cls.__module__) and "<locals>" not in cls.__qualname__:
             found.setdefault(id(cls), cls)
@@ -231,8 +233,10 @@ class Wire:
 
     def _reducer(self, cls: type) -> Callable[[Any], Any]:
         """Return the function that tells `pickle` how to save the instances of a class."""
-        if cls in (object, count) or issubclass(cls, type) or hasattr(cls, "cache_parameters"):
+        if cls is object or issubclass(cls, type) or hasattr(cls, "cache_parameters"):
             return _use_ship
+        if needs_reduced(cls):
+            return lambda value: reduced(value)[:2]
         shape = SHAPES[cls].name
         if not is_named(cls) and shape not in ("frozen", "record"):
             return copyreg.dispatch_table.get(cls) or methodcaller("__reduce_ex__", 5)
@@ -241,7 +245,8 @@ class Wire:
             return lambda member: (maker, (member._value_,))
         if issubclass(cls, tuple):
             return lambda items: (maker, (tuple(items),))
-        if is_dataclass(cls) and not has_slots(cls):
+        has_constants = any(type(listed) is cls for listed in self.classes)
+        if is_dataclass(cls) and not has_slots(cls) and not has_constants:
             return lambda value: (maker, (), value.__dict__)
         return lambda value: (
             (self._listed_reference(value) or _use_ship(value))

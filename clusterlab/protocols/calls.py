@@ -342,7 +342,7 @@ class Caller(Node):
         """Replay a procedure's journal, and continue until the procedure waits or returns."""
         name, arguments = key
         run = _Run(f"{self}: the procedure {name}", journal)
-        steps = getattr(type(self), name).__wrapped__(_Recorded(self, run), *arguments)
+        steps = getattr(type(self), name).__wrapped__(_Recorded(self, run), *_fresh(arguments))
         try:
             wait = next(steps)
             while run.is_replaying or run.check(wait).is_over():
@@ -360,6 +360,11 @@ class Caller(Node):
             self._attempt(key, index, call)
             if call.timeout_ms is not None:
                 self.set_timer(CallTimeout(*key, index), call.timeout_ms)
+
+
+def _fresh(arguments: tuple[Any, ...]) -> list[Any]:
+    """Copy the messages among a procedure's arguments, so that each replay can change them."""
+    return [copy_value(one) if isinstance(one, Message) else one for one in arguments]
 
 
 class _Run:

@@ -12,7 +12,7 @@ import heapq
 import itertools
 import random
 import re
-from collections import Counter, OrderedDict, defaultdict, deque
+from collections import Counter, OrderedDict, UserDict, defaultdict, deque
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from decimal import Decimal
@@ -95,10 +95,48 @@ class Marker:
 
 
 NOTHING = Marker()
+NO_OP = Entry(0, None)
 
 
 class Log(list):
     pass
+
+
+class Recent(OrderedDict):
+    def __init__(self, capacity):
+        super().__init__()
+        self.capacity, self.writes = capacity, 0
+
+    def __setitem__(self, key, value):
+        super().__setitem__(key, value)
+        self.writes += 1
+
+
+class ConflictError(Exception):
+    def __init__(self, key, reason):
+        super().__init__(f"{key}: {reason}")
+
+
+class Version(tuple):
+    __slots__ = ()
+
+    def __new__(cls, number, value):
+        return super().__new__(cls, (number, value))
+
+
+class Account:
+    __slots__ = ("__balance",)
+    CLOSED = object()
+
+    def __init__(self):
+        self.__balance = 3
+
+    def __repr__(self):
+        return f"Account({self.__balance})"
+
+
+def tree():
+    return defaultdict(tree)
 
 
 class Key(str):
@@ -207,11 +245,12 @@ def describe(value, order=list):
     """Describe everything that a handler could observe in a value, without clusterlab's help."""
     inner = functools.partial(describe, order=order)
     name = type(value).__name__.removeprefix("Tracked").lower()
-    if value is MISSING or value is NOTHING:
-        return "MISSING" if value is MISSING else "NOTHING"
+    constants = {"MISSING": MISSING, "NOTHING": NOTHING, "NO_OP": NO_OP, "CLOSED": Account.CLOSED}
+    name += "".join(f" {label}" for label, constant in constants.items() if value is constant)
     if isinstance(value, dict):
         inside = order(f"{inner(key)}: {inner(item)}" for key, item in value.items())
-        inside += [describe(value.default_factory())] if isinstance(value, defaultdict) else []
+        inside += [repr(getattr(value, "__dict__", {}).get("writes"))]
+        inside += [type(value.default_factory()).__name__] if isinstance(value, defaultdict) else []
     elif isinstance(value, (set, frozenset)):
         inside = sorted(map(describe, value))
     elif isinstance(value, Planet):

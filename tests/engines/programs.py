@@ -12,14 +12,15 @@ Planet.MARS | Right.READ ^ Right.WRITE | MISSING | NOTHING | Decimal("1.50") | F
 date(2020, 1, 2) | timedelta(3) | UUID(int=5) | frozenset({1, 2}) | {1, "a"} | bytearray(b"ab")
 Counter("aab") | random.Random(3) | [] | {} | {frozenset({1}): Entry(1, 2).next_term}
 list(range(40)) | set(range(40)) | dict.fromkeys(range(40), 0) | tuple(range(70)) | Entry
-itertools.count(1, 2) | re.compile('a+') | PurePosixPath('a/b')
+itertools.count(1, 2) | re.compile('a+') | PurePosixPath('a/b') | NO_OP | Account.CLOSED | tree()
+Recent(2) | ConflictError('x', 'stale') | KeyError(1) | Account() | UserDict(a=1)
 """
 SHAPES = """
 [@, @] | (@, @) | {"a": @, (1, 2): @} | Pair(@, @) | Entry(1, @) | Ballot(2, @) | Slot(@) | Cell(@)
 Store(@) | Reply(0, @) | deque([@], 3) | OrderedDict(a=@, b=1) | Log([@]) | SimpleNamespace(value=@)
 defaultdict(lambda: [0], a=@) | defaultdict(list, a=@) | [Slot(n) for n in range(35)] + [@]
 {n: [n] for n in range(35)} | [Job(0, n) for n in range(35)] | tuple({"n": n} for n in range(70))
-{"shard": {n: Store(n) for n in range(35)}, "other": @}
+{"shard": {n: Store(n) for n in range(35)}, "other": @} | Version(1, @)
 """
 
 

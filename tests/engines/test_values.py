@@ -1,5 +1,6 @@
 """Particular values that every engine must treat alike."""
 
+import logging
 import subprocess
 import sys
 import threading
@@ -7,9 +8,23 @@ from typing import Any
 
 import pytest
 
-from clusterlab import BadValue, Cluster, Message, Node, Raft, durable, explore, volatile
+from clusterlab import (
+    BadValue,
+    Caller,
+    Cluster,
+    Message,
+    Node,
+    Raft,
+    Timer,
+    Trace,
+    durable,
+    explore,
+    procedure,
+    volatile,
+)
 from clusterlab.check import check_hygiene
 from clusterlab.core.components import component
+from clusterlab.replay.replay import replay
 
 
 class Parcel(Message):
@@ -98,6 +113,94 @@ def test_volatile_fields_keep_their_references_in_the_simulator_and_the_model_ch
 
     assert explore([kind("a")], goal=is_done, network="multiset").path
     assert check_hygiene([kind("a")]) == []
+
+
+class Job:
+    def __init__(self):
+        self.tries = 0
+
+
+class Due(Timer):
+    job: Any
+
+
+class Scheduler(Node):
+    """Puts its own objects and callbacks into timers."""
+
+    jobs: list = volatile([])
+    done: tuple = durable(())
+
+    def on_start(self):
+        self.jobs = [Job(), Job(), Job()]
+        for job in (*self.jobs, self.jobs[0], self.finish):
+            self.set_timer(Due(job), 5)
+        self.jobs[1].tries = 7
+        self.cancel_timer(Due(self.jobs[2]))
+
+    def on_due(self, t):
+        self.done += (t.job() if callable(t.job) else f"job {self.jobs.index(t.job)}",)
+
+    def finish(self):
+        return f"{len(self.jobs)} jobs"
+
+
+@pytest.mark.parametrize(
+    "engine", ["sim", pytest.param("live", marks=[pytest.mark.ray, pytest.mark.long])]
+)
+def test_ray_and_the_other_engines_give_a_timer_its_own_objects(engine, tmp_path):
+    nodes, expected = [Scheduler("a")], ["3 jobs", "job 0", "job 1"]
+    with Cluster(nodes, engine=engine) as cluster:
+        cluster.run_until(lambda: len(cluster.state("a")["done"]) == 3)
+        cluster.run(50)
+        assert sorted(cluster.state("a")["done"]) == expected
+    assert not replay(Trace.load(cluster.trace.save(tmp_path / "run.jsonl")), nodes)
+    assert explore(nodes, timers=3, goal=lambda w: sorted(w["a"].done) == expected).path
+
+
+NO_JOB = Job()
+
+
+def test_changing_a_constant_is_refused_because_it_could_not_be_saved():
+    class Careless(Node):
+        job: Job = durable(NO_JOB)
+
+        def on_start(self):
+            self.job.tries += 1
+
+    with pytest.raises(BadValue, match=r"changes NO_JOB.* its own Job\(...\)"):
+        Cluster([Careless("a")], engine="sim")
+
+
+def test_a_procedure_changes_an_object_in_its_message_once():
+    class Retrier(Caller):
+        tries: int = volatile(0)
+
+        def on_start(self):
+            self.send("a", Parcel(Job()))
+
+        @procedure
+        def on_parcel(self, src, m):
+            m.content.tries += 1
+            yield self.sleep(5)
+            yield self.sleep(5)
+            self.tries = m.content.tries
+
+    cluster = Cluster([Retrier("a")], engine="sim")
+    cluster.run(100)
+    assert cluster.state("a")["tries"] == 1
+
+
+def test_a_logger_can_be_a_setting_or_a_field():
+    class Talker(Node):
+        logger: logging.Logger = logging.getLogger("talker")
+        kept: Any = durable(None)
+
+        def on_start(self):
+            self.kept = self.logger
+            self.kept.debug("started")
+
+    assert explore([Talker("a")], goal=lambda w: w["a"].kept is Talker.logger).ok
+    assert check_hygiene([Talker("a")]) == []
 
 
 LOADER = """

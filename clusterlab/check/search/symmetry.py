@@ -55,7 +55,8 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
     kind = type(value)
     if kind is str:
         return names.get(value, value)
-    if kind in FIXED or SHAPES[kind].name in ("function", "node") or constant_name(value):
+    is_constant = SHAPES[kind].name == "record" and constant_name(value)
+    if kind in FIXED or SHAPES[kind].name in ("function", "node") or is_constant:
         return value
     return rebuild(value, lambda part: renamed(part, names))
 

@@ -20,6 +20,7 @@ from clusterlab.core.components import classes_in
 from clusterlab.core.errors import is_own
 from clusterlab.core.message import Message, Packed, message_classes
 from clusterlab.core.node import Node
+from clusterlab.core.values.objects import from_contents
 from clusterlab.core.values.saving import Edit, Patch, Splice
 from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named
 
@@ -27,7 +28,9 @@ _OURS = re.compile(r"clusterlab\.(check|core|course|experiments|fuzz|hunts|proje
 _LIBRARY = LIBRARY_ATOMS | {
     "array.array", "builtins.bool", "builtins.bytearray", "builtins.bytes", "builtins.dict",
     "builtins.float", "builtins.int", "builtins.list", "builtins.object", "builtins.set",
-    "builtins.str", "builtins.tuple", "collections.OrderedDict", "copyreg.__newobj__",
+    "builtins.str", "builtins.tuple", "collections.OrderedDict", "collections.ChainMap",
+    "collections.UserDict", "collections.UserList", "collections.UserString",
+    "copyreg.__newobj__",
     "copyreg._reconstructor", "itertools.count", "random.Random", "re._compile",
     "types.SimpleNamespace",
 }  # fmt: skip
@@ -91,7 +94,9 @@ class TraceClasses(Mapping[str, Any]):
         if is_library:
             return exact
         if package.lstrip("_") in sys.stdlib_module_names:
-            return []
+            return [one for one in exact if module == "builtins" and _is_exception(one)]
+        if exact and exact[0] is from_contents:
+            return exact
         exact = [one for one in exact if _is_data_class(one) or _is_users(module)]
         # The class may be local to a function, or may have moved, as from a script to a module.
         others = [
@@ -135,6 +140,10 @@ class TraceClasses(Mapping[str, Any]):
             if isinstance(module, str) and (_is_data_class(cls) or module in users):
                 found.setdefault(cls.__name__, []).append(cls)
         return found
+
+
+def _is_exception(cls: Any) -> bool:
+    return isinstance(cls, type) and issubclass(cls, Exception)
 
 
 def _is_users(module: str) -> bool:

@@ -2,6 +2,7 @@
 
 from typing import Any, TypeAlias
 
+from clusterlab.core.values.objects import set_attributes, unsupported
 from clusterlab.core.values.shapes import (
     FIXED,
     KNOWN_IMMUTABLE,
@@ -9,8 +10,6 @@ from clusterlab.core.values.shapes import (
     all_immutable,
     attributes,
     is_immutable,
-    set_attributes,
-    unsupported,
 )
 
 _BUILT_IN = frozenset((dict, list, set))

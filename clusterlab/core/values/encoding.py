@@ -17,9 +17,10 @@ from types import ModuleType
 from typing import Any, TypeAlias, cast
 
 from clusterlab.core.errors import TraceError, is_own
-from clusterlab.core.values.comparing import equal_fields, show, sort_key
+from clusterlab.core.values.comparing import equal, equal_fields, show, sort_key
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.frozen import THAWED, freeze_fields, frozen, mark_objects
+from clusterlab.core.values.objects import from_contents, reconstruct, reduced, set_attributes
 from clusterlab.core.values.shapes import (
     PLAIN,
     SCALARS,
@@ -27,9 +28,6 @@ from clusterlab.core.values.shapes import (
     attributes,
     constant_name,
     is_named,
-    reconstruct,
-    reduced,
-    set_attributes,
 )
 
 JSON: TypeAlias = bool | int | float | str | list["JSON"] | dict[str, "JSON"] | None
@@ -86,7 +84,10 @@ def encode(value: Any, origins: Origins | None = None) -> JSON:
         named = {}
     else:
         named = {"_reduced": reduced(value)}
-    return _tag(kind, origins) | {name: encode(part, origins) for name, part in named.items()}
+    data = _tag(kind, origins) | {name: encode(part, origins) for name, part in named.items()}
+    if origins is not None and shape.name == "frozen" and (found := constant_name(value)):
+        data["$constant"] = ":".join(found)
+    return data
 
 
 def _encode_container(value: Any, kind: type, origins: Origins | None) -> dict[str, JSON]:
@@ -94,8 +95,11 @@ def _encode_container(value: Any, kind: type, origins: Origins | None) -> dict[s
         pairs: JSON = [[encode(k, origins), encode(v, origins)] for k, v in dict.items(value)]
         data: dict[str, JSON] = {"$": "dict", "items": pairs}
         if kind is defaultdict:
-            missing = value.default_factory() if value.default_factory else None
-            return {"$": "defaultdict", "missing": encode(missing, origins), "items": data}
+            return {
+                "$": "defaultdict",
+                **_encode_factory(value.default_factory, origins),
+                "items": data,
+            }
         return {"$": "Counter", "items": data} if kind is Counter else data
     items = SHAPES[type(value)].parts(value)
     if kind is list or kind is deque:
@@ -104,6 +108,15 @@ def _encode_container(value: Any, kind: type, origins: Origins | None) -> dict[s
     # Sort the items so that the encoding doesn't depend on PYTHONHASHSEED.
     data = {"$": "set", "items": [encode(item, origins) for item in sorted(items, key=sort_key)]}
     return data | {"frozenset": True} if kind is frozenset and origins is not None else data
+
+
+def _encode_factory(factory: Any, origins: Origins | None) -> dict[str, JSON]:
+    missing = factory() if factory else None
+    is_recursive = getattr(missing, "default_factory", object) is factory
+    data = {"missing": encode({} if is_recursive else missing, origins)}
+    if origins is not None and "<" not in getattr(factory, "__qualname__", "<"):
+        data["factory"] = encode(factory, origins)
+    return data
 
 
 def _tag(kind: type, origins: Origins | None) -> dict[str, JSON]:
@@ -146,6 +159,9 @@ def _sentinel_name(value: object) -> tuple[str, str] | None:
             for name, variable in list(variables.items()):
                 if variable is value:
                     return variables["__name__"], name
+                for inner, member in vars(variable).items() if isinstance(variable, type) else ():
+                    if member is value:
+                        return variables["__name__"], f"{name}.{inner}"
     return None
 
 
@@ -181,7 +197,9 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
         if name == "global":
             return candidates[0] if candidates else stand_in(name, tuple(named))(**named)
         fitting = next((kind for kind in candidates if _fits(kind, named)), None)
-        return _create(fitting or stand_in(name, tuple(named), origin), named)
+        value = create(fitting or stand_in(name, tuple(named), origin), named)
+        constants: Any = vocabulary.get(str(data["$constant"]), ()) if "$constant" in data else ()
+        return next((one for one in constants if equal(one, value)), value)
     except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
         raise TraceError(
             f"Cannot decode {str(data)[:80]} ({error}). Either the class's fields have changed or "
@@ -205,7 +223,9 @@ def _decode_builtin(name: str, named: dict[str, Any]) -> Any:
     elif name == "deque":
         return deque(named["items"], named["maxlen"])
     elif name == "defaultdict":
-        return defaultdict(partial(copy_value, named["missing"]), named["items"])
+        factory = named.get("factory")
+        default = factory if callable(factory) else partial(copy_value, named["missing"])
+        return defaultdict(default, named["items"])
     return frozen(value) if value is not None and named.get("frozen") else value
 
 
@@ -226,14 +246,19 @@ def _fits(kind: Any, named: dict[str, Any]) -> bool:
         return named.keys() == set(cast(Any, kind)._fields)
     if "_reduced" in named:  # never call anything but the class, or a function that creates objects
         make = named["_reduced"][0]
-        return make is kind or getattr(make, "__module__", None) in ("copyreg", "re")
+        return (
+            make is kind
+            or make is from_contents
+            or getattr(make, "__module__", None) in ("copyreg", "re")
+        )
     if SHAPES[kind].name not in ("frozen", "record"):
         return False
     declared = {field.name for field in fields(kind)} if is_dataclass(kind) else set()
     return declared == named.keys() if hasattr(kind, "_field_values") else declared <= named.keys()
 
 
-def _create(kind: Any, named: dict[str, Any]) -> Any:
+def create(kind: Any, named: dict[str, Any]) -> Any:
+    """Create an instance of a class from its recorded fields."""
     if issubclass(kind, Enum):
         return _member(kind, **named)
     if is_named(kind):
@@ -254,7 +279,11 @@ def _member(kind: type[Enum], member: str | int) -> Any:
     """Look up an enum member by name. Flags can also be combined (`READ|WRITE`) or be 0."""
     if type(member) is int:
         return kind(member)
-    return reduce(or_, (kind[name] for name in str(member).split("|")))
+    if member in kind.__members__:
+        return kind[str(member)]
+    return reduce(
+        or_, (kind(int(n, 0)) if n[0].isdigit() else kind[n] for n in str(member).split("|"))
+    )
 
 
 @lru_cache(maxsize=1024)

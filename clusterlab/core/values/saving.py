@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.core.values.copying import copy_value
+from clusterlab.core.values.objects import set_attributes
 from clusterlab.core.values.shapes import (
     KNOWN_IMMUTABLE,
     MUTABLE,
@@ -16,7 +17,6 @@ from clusterlab.core.values.shapes import (
     all_immutable,
     attributes,
     is_immutable,
-    set_attributes,
 )
 
 LOG_ITEMS = 64

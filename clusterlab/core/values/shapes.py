@@ -17,20 +17,27 @@ this package are written in terms of shapes, with shortcuts for the built-in con
 An object that `pickle` can't save, such as a generator, a lock or an open file, is not a value.
 """
 
-import copyreg
 import sys
-from ast import literal_eval
-from collections import Counter, defaultdict, deque
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache, cached_property
-from itertools import chain, count
-from types import CellType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from itertools import chain
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    CodeType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+)
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import BadValue
+from clusterlab.core.values.objects import is_standard, reconstruct, reduced, set_attributes
 
 SCALARS = (int, str, float, bool, type(None))
 MUTABLE = (dict, list, set, Counter, defaultdict, deque)
@@ -84,14 +91,6 @@ def rebuild(value: Any, convert: Callable[[Any], Any]) -> Any:
     return shape.rebuild(value, map(convert, shape.parts(value)))
 
 
-def unsupported(what: str) -> BadValue:
-    """Return the error for something that is not a value."""
-    return BadValue(
-        f"{what} can't be copied or saved, so a field or a message can't hold it. Keep only the "
-        "data that describes it, such as a name, an ID or a position in a list."
-    )
-
-
 def field_error(node: Any, name: str, error: BadValue) -> BadValue:
     """Add the node and the field to the error of `unsupported`."""
     return BadValue(f"{node} can't keep the value of self.{name}. {error}")
@@ -126,8 +125,7 @@ def _consists_of_attributes(kind: Any) -> bool:
     )
     hooks = ("__reduce__", "__reduce_ex__", "__getstate__")
     is_default = all(getattr(kind, name) is getattr(object, name) for name in hooks)
-    is_library = str(kind.__module__).partition(".")[0].lstrip("_") in sys.stdlib_module_names
-    return is_python and (is_dataclass(kind) or (is_default and not is_library))
+    return is_python and (is_dataclass(kind) or (is_default and not is_standard(kind)))
 
 
 def _shape_of(kind: Any) -> Shape:
@@ -179,17 +177,6 @@ def attributes(value: Any) -> dict[str, Any]:
     return {name: getattr(value, name) for name in declared if hasattr(value, name)} | own
 
 
-def set_attributes(value: Any, named: Iterable[tuple[str, Any]]) -> Any:
-    """Set attributes without running any code of the class, and return the value."""
-    kind = type(value)
-    for name, part in named:
-        if type(getattr(kind, name, None)) is MemberDescriptorType:
-            object.__setattr__(value, name, part)
-        else:
-            value.__dict__[name] = part
-    return value
-
-
 def _with_attributes(value: Any, new: Iterable[Any]) -> Any:
     return set_attributes(object.__new__(type(value)), zip(attributes(value), new, strict=True))
 
@@ -201,26 +188,44 @@ def _with_fields(message: Any, new: Iterable[Any]) -> Any:
     return set_attributes(result, zip(message._field_names, new, strict=True))
 
 
-_constants: dict[int, tuple[Any, str, str]] = {}
+_declared_constants: dict[int, tuple[Any, str, str]] = {}
 _constant_names: dict[type, tuple[int, list[tuple[Any, str]]]] = {}
+CHANGEABLE_CONSTANTS: dict[tuple[str, str], Any] = {}
+"""The constants in use whose attributes a handler could assign, by module and name."""
 
 
 def declare_constant(value: Any, module: str, name: str) -> None:
     """Record that an object is a constant of a module that this process hasn't imported."""
-    _constants[id(value)] = value, module, name
+    _declared_constants[id(value)] = value, module, name
 
 
 def constant_name(value: Any) -> tuple[str, str] | None:
     """Return the module and the name of an object that is a constant, like `NO_VOTE = Marker()`.
 
-    An object without `__eq__` can be recognized only by its identity, which a copy would lose. So
-    such an object is treated as an atom if its class or its class's module gives it an uppercase
-    name.
+    Programs test for such an object with `is`, so it must never be copied. A constant is a frozen
+    dataclass or an object without `__eq__`. It has nothing mutable inside, and its class or its
+    class's module gives it an uppercase name.
     """
     kind: Any = type(value)
-    if id(value) in _constants:
-        return _constants[id(value)][1:]
-    if kind.__eq__ is not object.__eq__ or hasattr(kind, "__dataclass_fields__"):
+    shape = SHAPES[kind]
+    found = _declared_constants[id(value)][1:] if id(value) in _declared_constants else None
+    has_identity = shape is _RECORD and kind.__eq__ is object.__eq__ and not is_dataclass(kind)
+    if found is None and (has_identity or shape is _FROZEN):
+        found = _uppercase_name(value)
+        if found and not all(map(_has_no_mutable_part, shape.parts(value))):
+            return None
+    if found and shape is _RECORD:
+        CHANGEABLE_CONSTANTS[found] = value
+    return found
+
+
+def _has_no_mutable_part(value: Any) -> bool:
+    return not SHAPES[type(value)].is_mutable and is_immutable(value)
+
+
+def _uppercase_name(value: Any) -> tuple[str, str] | None:
+    kind = type(value)
+    if kind.__module__.startswith("clusterlab."):
         return None
     scopes = vars(kind), getattr(sys.modules.get(kind.__module__), "__dict__", {})
     size = sum(map(len, scopes))
@@ -283,49 +288,16 @@ def _contents(cell: CellType) -> Iterable[Any]:
 # --- nodes and other objects ---
 
 
+def _state_names(node: Any) -> tuple[str, ...]:
+    names: tuple[str, ...] = node._durable + node._volatile
+    return (*names, "_held_timers") if node._held_timers else names
+
+
 def _with_state(node: Any, new: Iterable[Any]) -> Any:
     result = object.__new__(type(node))
     vars(result).update(vars(node))
-    vars(result).update(zip(node._durable + node._volatile, new, strict=True))
+    vars(result).update(zip(_state_names(node), new, strict=True))
     return result
-
-
-def reduced(value: Any) -> tuple[Any, ...]:
-    """Return what `pickle` would save: a callable, its arguments, state, items and key-value pairs.
-
-    The result is empty for an object that `pickle` saves by name.
-
-    Raises:
-        BadValue: `pickle` can't save the object.
-    """
-    kind = type(value)
-    if kind is count:  # a common source of IDs, which Python 3.14 no longer pickles
-        return count, tuple(map(literal_eval, repr(value)[6:-1].split(", "))), None, (), ()
-    try:
-        reducer = copyreg.dispatch_table.get(kind)
-        result: Any = reducer(value) if reducer else value.__reduce_ex__(4)
-    except Exception as error:
-        article = "An" if kind.__name__[0] in "aeiouAEIOU" else "A"
-        raise unsupported(f"{article} {kind.__name__}") from error
-    if isinstance(result, str):
-        return ()
-    make, arguments, state, items, pairs = (*result, None, None, None)[:5]
-    return make, tuple(arguments), state, tuple(items or ()), tuple(pairs or ())
-
-
-def reconstruct(make: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
-    """Create an object from the result of `reduced`, as `pickle` would."""
-    value = make(*arguments)
-    if state is not None and hasattr(value, "__setstate__"):
-        value.__setstate__(state)
-    elif state is not None:
-        for named in state if isinstance(state, tuple) else (state,):  # a dict, or that and slots
-            set_attributes(value, (named or {}).items())
-    for item in items:
-        value.append(item)
-    for key, item in pairs:
-        value[key] = item
-    return value
 
 
 def _with_reduced(value: Any, new: Iterable[Any]) -> Any:
@@ -343,7 +315,7 @@ ATOM = Shape("atom", False, lambda _: (), lambda value, _: value)
 _FROZEN = Shape("frozen", False, lambda value: attributes(value).values(), _with_attributes)
 _RECORD = _FROZEN._replace(name="record", is_mutable=True)
 _DICT = Shape("dict", True, _keys_and_values, _with_items)
-_NODE = Shape("node", True, lambda n: map(vars(n).get, n._durable + n._volatile), _with_state)
+_NODE = Shape("node", True, lambda n: map(vars(n).get, _state_names(n)), _with_state)
 _OTHER = Shape("other", True, reduced, _with_reduced)
 
 SHAPES = _Shapes(
@@ -358,6 +330,12 @@ SHAPES = _Shapes(
         dict: _DICT,
         Counter: _DICT,
         defaultdict: _DICT,
+        OrderedDict: Shape(
+            "other",
+            True,
+            lambda ordered: chain.from_iterable(ordered.items()),
+            lambda _, new: OrderedDict(_with_items({}, new)),
+        ),
         FunctionType: Shape("function", False, _captured, _with_captured),
         CellType: Shape("cell", True, _contents, lambda _, new: CellType(*new)),
         MethodType: Shape(
@@ -419,6 +397,8 @@ def _inspect(value: Any) -> bool:
         return True
     shape = SHAPES[type(value)]
     if shape.is_mutable:
+        if type(value) is BuiltinFunctionType:
+            return not reduced(value)
         return shape is _RECORD and constant_name(value) is not None
     for part in shape.parts(value):
         if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not _inspect(part):

@@ -217,7 +217,7 @@ class Tracker:
         except BadValue:  # a volatile field can't be searched, so anything might be shared
             self._wasted, self._search_cost = 0, 2 * self._wasted
             return
-        sizes = (len(one) for one in searched if isinstance(one, dict | list | set))
+        sizes = (len(one) for one in searched if type(one) in (dict, list, set))
         self._wasted, self._search_cost = 0, sum(sizes) + len(searched) * SEARCH_ITEMS * 4
         for name in self._budgets:
             _track(self.node.__dict__, name, self.saved[name], shared)

@@ -21,6 +21,7 @@ from collections.abc import Callable, Iterator
 from enum import Enum, Flag
 from functools import cache, partial
 from itertools import chain
+from types import FunctionType
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import BadValue
@@ -35,9 +36,9 @@ from clusterlab.core.values import (
     is_record,
 )
 from clusterlab.core.values.classes import TraceClasses
-from clusterlab.core.values.encoding import Encoded, Origins
+from clusterlab.core.values.encoding import Encoded, Origins, create
 from clusterlab.core.values.frozen import THAWED, FrozenDict, FrozenList, FrozenSet
-from clusterlab.core.values.shapes import SHAPES, attributes
+from clusterlab.core.values.shapes import SHAPES, attributes, constant_name
 
 SCALARS = frozenset((type(None), bool, int, float, str))
 NAMES_MAX = 2_000
@@ -106,7 +107,7 @@ def _has_only_fields(value: Any) -> bool:
     shape = SHAPES[cls].name
     if shape not in ("frozen", "record") or isinstance(value, Message):
         return shape != "other"
-    return tuple(attributes(value)) == describe(cls).fields
+    return not constant_name(value) and tuple(attributes(value)) == describe(cls).fields
 
 
 def _subclasses(cls: type) -> Iterator[type]:
@@ -226,7 +227,9 @@ class Codec:
             return ["bytes", value.hex()]
         if kind is deque:
             return ["deque", value.maxlen, *self._encode_all(value)]
-        if kind is defaultdict:
+        factory = getattr(value, "default_factory", None) if kind is defaultdict else None
+        is_own_factory = type(factory) is FunctionType and "<" not in factory.__qualname__
+        if kind is defaultdict and not is_own_factory:
             missing = [value.default_factory()] if value.default_factory else []
             return ["defaultdict", *self._encode_all((missing, dict(value)))]
         if kind in PLAIN:
@@ -287,6 +290,8 @@ class Codec:
             value = cls(parts[0]) if info.kind == "flag" else cls[parts[0]]
         elif info.kind == "tuple":
             value = cls._make(parts)
+        elif self._classes is not None and issubclass(cls, Message):
+            value = create(cls, dict(zip(info.fields, parts, strict=True)))
         else:
             value = object.__new__(cls)  # the constructor has run at the other end
             for field, part in zip(info.fields, parts, strict=True):

@@ -1,0 +1,142 @@
+"""Takes apart the objects that have no shape of their own, in the way that `pickle` would.
+
+Unlike `pickle`, this never runs the methods of a user's subclass of a built-in type, because an
+overridden `__init__` or `__setitem__` would change the copy.
+"""
+
+import copyreg
+import gc
+import sys
+from ast import literal_eval
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Iterable
+from functools import cache
+from itertools import count
+from types import MappingProxyType, MemberDescriptorType
+from typing import Any
+
+from clusterlab.core.errors import BadValue
+
+_IMMUTABLE_BASES = (tuple, frozenset, str, bytes, int, float)
+_BASES = (OrderedDict, defaultdict, dict, list, deque, set, *_IMMUTABLE_BASES)
+_VIEWS: dict[type, Any] = {type(view({})): view for view in (dict.keys, dict.values, dict.items)}
+_VIEWS[MappingProxyType] = MappingProxyType
+
+
+def unsupported(what: str) -> BadValue:
+    """Return the error for something that is not a value."""
+    return BadValue(
+        f"{what} can't be copied or saved, so a field or a message can't hold it. Keep only the "
+        "data that describes it, such as a name, an ID or a position in a list."
+    )
+
+
+def is_standard(kind: Any) -> bool:
+    """Whether a class belongs to the standard library."""
+    return str(kind.__module__).partition(".")[0].lstrip("_") in sys.stdlib_module_names
+
+
+def set_attributes(value: Any, named: Iterable[tuple[str, Any]]) -> Any:
+    """Set attributes without running any code of the class, and return the value."""
+    kind = type(value)
+    for name, part in named:
+        if type(getattr(kind, name, None)) is MemberDescriptorType:
+            object.__setattr__(value, name, part)
+        else:
+            value.__dict__[name] = part
+    return value
+
+
+@cache
+def built_in_base(kind: Any) -> Any:
+    """Return the container or exception class that a user's class extends, or None."""
+    own = [base for base in kind.__mro__ if not is_standard(base)]
+    hooks = ("__reduce__", "__reduce_ex__", "__getstate__")
+    if not own or any(name in vars(base) for base in own for name in hooks):
+        return None
+    if issubclass(kind, BaseException):
+        return next(base for base in kind.__mro__ if base.__module__ == "builtins")
+    return next((base for base in _BASES if issubclass(kind, base)), None)
+
+
+def differs_from_pickle(kind: Any) -> bool:
+    """Whether `reduced` has its own way to take a type apart."""
+    return kind is count or kind in _VIEWS or built_in_base(kind) is not None
+
+
+def reduced(value: Any) -> tuple[Any, ...]:
+    """Return a function that creates an object, its arguments, and its state, items and pairs.
+
+    The result is empty for an object that `pickle` saves by name.
+
+    Raises:
+        BadValue: The object can't be saved.
+    """
+    kind: Any = type(value)
+    if kind is count:  # a common source of IDs, which Python 3.14 no longer pickles
+        return count, tuple(map(literal_eval, repr(value)[6:-1].split(", "))), None, (), ()
+    if kind in _VIEWS:
+        return _VIEWS[kind], tuple(gc.get_referents(value)), None, (), ()
+    if base := built_in_base(kind):
+        named = {name: getattr(value, name) for name in _slots(kind) if hasattr(value, name)}
+        named |= getattr(value, "__dict__", {})
+        return from_contents, (kind, _contents(base, value), named), None, (), ()
+    try:
+        reducer = copyreg.dispatch_table.get(kind)
+        result: Any = reducer(value) if reducer else value.__reduce_ex__(4)
+    except Exception as error:
+        article = "An" if kind.__name__[0] in "aeiouAEIOU" else "A"
+        raise unsupported(f"{article} {kind.__name__}") from error
+    if isinstance(result, str):
+        return ()
+    make, arguments, state, items, pairs = (*result, None, None, None)[:5]
+    return make, tuple(arguments), state, tuple(items or ()), tuple(pairs or ())
+
+
+def reconstruct(make: Any, arguments: Any, state: Any, items: Any, pairs: Any) -> Any:
+    """Create an object from the result of `reduced`."""
+    value = make(*arguments)
+    if state is not None and hasattr(value, "__setstate__"):
+        value.__setstate__(state)
+    elif state is not None:
+        for named in state if isinstance(state, tuple) else (state,):  # a dict, or that and slots
+            set_attributes(value, (named or {}).items())
+    for item in items:
+        value.append(item)
+    for key, item in pairs:
+        value[key] = item
+    return value
+
+
+def _slots(kind: type) -> list[str]:
+    members = (
+        item for base in kind.__mro__ if not is_standard(base) for item in vars(base).items()
+    )
+    return [name for name, member in members if type(member) is MemberDescriptorType]
+
+
+def _contents(base: Any, value: Any) -> Any:
+    """Return the part of an object that its built-in base class stores."""
+    if issubclass(base, BaseException):
+        return base.__reduce__(value)[1]
+    if issubclass(base, dict):
+        items = dict(base.items(value))
+        return (value.default_factory, items) if base is defaultdict else items
+    if base in (str, bytes, int, float):
+        return base.__getnewargs__(value)[0]
+    items = list(base.__iter__(value)) if base is deque else base(base.__iter__(value))
+    return (items, value.maxlen) if base is deque else items
+
+
+def from_contents(kind: Any, contents: Any, named: dict[str, Any]) -> Any:
+    """Create an instance of a subclass of a built-in type, without running the subclass's code."""
+    base = built_in_base(kind)
+    value = base.__new__(kind, contents) if base in _IMMUTABLE_BASES else base.__new__(kind)
+    if base is OrderedDict:
+        for key, item in contents.items():
+            OrderedDict.__setitem__(value, key, item)
+    elif base in (dict, list, set):
+        base.__init__(value, contents)
+    elif base not in _IMMUTABLE_BASES:
+        base.__init__(value, *contents)
+    return set_attributes(value, named.items())
