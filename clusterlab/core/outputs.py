@@ -138,7 +138,7 @@ class Outputs(Declared):
                 "the node to a cluster and run the cluster, which calls the handlers for you. To "
                 "run it inside another node, declare it there with `component(...)`."
             )
-        has_fields = effect[0] in _TIMER_EFFECTS and getattr(effect[1], "_field_names", ())
+        has_fields = effect[0] in _TIMER_EFFECTS and getattr(effect[1], "_field_names", None)
         if has_fields and not has_immutable_parts(effect[1]):
             timer = timer_for_engine(self, effect[1], is_set=effect[0] is SetTimer)
             effect = (effect[0], timer, *effect[2:])

@@ -87,7 +87,7 @@ class TraceClasses(Mapping[str, Any]):
         if is_library or (_OURS.match(module) and "__main__" not in module):
             with suppress(ImportError):
                 import_module(package if is_library else module)
-        exact = []
+        exact: list[Any] = []
         with suppress(LookupError, AttributeError):
             scope = sys.modules.get(module) or sys.modules[package]
             exact = [reduce(getattr, qualified.split("."), scope)]

@@ -120,8 +120,8 @@ def _contents(base: Any, value: Any) -> Any:
     if issubclass(base, BaseException):
         return base.__reduce__(value)[1]
     if issubclass(base, dict):
-        items = dict(base.items(value))
-        return (value.default_factory, items) if base is defaultdict else items
+        pairs = dict(base.items(value))
+        return (value.default_factory, pairs) if base is defaultdict else pairs
     if base in (str, bytes, int, float):
         return base.__getnewargs__(value)[0]
     items = list(base.__iter__(value)) if base is deque else base(base.__iter__(value))
