@@ -34,7 +34,7 @@ from clusterlab.exercises.courses import added
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
 from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
-from clusterlab.live.session import newest_change_s
+from clusterlab.live.idle import newest_change_s
 
 POLL_S = 0.05
 PATIENCE_S = 300
