@@ -1,6 +1,7 @@
 """Draw a cluster's nodes in a notebook while their processes start.
 
-The drawing is plain HTML, so it appears before the widget libraries have been imported.
+The drawing is plain HTML, so it appears before the widget libraries have been imported. It isn't
+animated, because the browser would compete with the starting processes for the CPU.
 """
 
 import threading
@@ -17,10 +18,6 @@ STYLE = """<style>
 .cl-starting svg { width: 76px; height: 84px; overflow: visible; text-anchor: middle; }
 .cl-starting text { fill: currentColor; font-size: 13px; }
 .cl-starting circle { fill: none; stroke: var(--jp-brand-color1, #0072b2); stroke-width: 3; }
-@keyframes cl-starting { to { stroke-dashoffset: -100; } }
-@media (prefers-reduced-motion: no-preference) {
-  .cl-starting circle { animation: cl-starting 3s linear infinite; }
-}
 </style>"""
 
 
