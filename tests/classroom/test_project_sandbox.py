@@ -2,7 +2,7 @@
 
 import enum
 import json
-from collections import Counter, defaultdict, deque
+from collections import Counter, UserDict, defaultdict, deque
 from dataclasses import asdict, dataclass
 from decimal import Decimal
 from functools import cache
@@ -271,6 +271,33 @@ def test_other_values_pass_through_the_judge_unopened():
         assert size_of(copy) == size_of(value)
         assert equal(send(copy, judge, sandbox), value)
         value[-1].append("a tuple that was sent before can still change")
+
+
+@dataclass(frozen=True)
+class Tombstone:
+    pass
+
+
+TOMBSTONE = Tombstone()
+
+
+class Stamped(Message):
+    client: str
+
+    def __post_init__(self):
+        object.__setattr__(self, "initial", self.client[0])
+
+
+def tree():
+    return defaultdict(tree)
+
+
+def test_constants_factories_and_derived_attributes_survive_the_judge():
+    sandbox, judge = connected()
+    value = (TOMBSTONE, Stamped("c1"), tree(), UserDict(a=1))
+    constant, message, nested, wrapper = send(send(value, sandbox, judge), judge, sandbox)
+    assert constant is TOMBSTONE
+    assert (message.initial, nested["a"]["b"], wrapper["a"]) == ("c", {}, 1)
 
 
 def test_a_lambda_is_refused():
