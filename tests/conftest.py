@@ -151,7 +151,7 @@ def missing(mark: str) -> str | None:
 
 
 STARTS_RAY = re.compile(
-    r"tests/(live/test_(cluster|endings|head_start|joining|pool|replay|session|tasks)"
+    r"tests/(live/test_(cluster|endings|head_start|joining|logging|pool|replay|session|tasks)"
     r"|labs/(test_lab_00|test_notebooks.*live])|cli/test_live"
     r"|(engines/|project/test_live).*test_ray)"
 )
