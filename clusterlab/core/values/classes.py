@@ -101,7 +101,7 @@ class TraceClasses(Mapping[str, Any]):
         # The class may be local to a function, or may have moved, as from a script to a module.
         others = [
             cls
-            for cls in self._loaded.get(name, ())
+            for cls in self._loaded(name)
             if (cls.__module__.partition(".")[0] == "clusterlab") == (package == "clusterlab")
         ]
         others.sort(key=lambda cls: (cls.__module__, cls.__qualname__) != (module, qualified))
@@ -109,7 +109,7 @@ class TraceClasses(Mapping[str, Any]):
 
     def _by_name(self, name: str) -> list[Any]:
         found = self._known.get(name) or [
-            cls for cls in self._loaded.get(name, ()) if _is_users(cls.__module__)
+            cls for cls in self._loaded(name) if _is_users(cls.__module__)
         ]
         found = sorted(found, key=lambda cls: cls.__module__ not in self._modules)
         if len({cls.__module__ for cls in found}) == 1:
@@ -130,16 +130,16 @@ class TraceClasses(Mapping[str, Any]):
             v.__module__ for v in visible if isinstance(v, type) and issubclass(v, Message)
         }
 
+    def _loaded(self, name: str) -> list[type]:
+        """Return the classes of this name that a trace may create, newest first."""
+        named = [cls for cls in self._all_classes if cls.__name__ == name]
+        return [cls for cls in named if _is_data_class(cls) or _is_users(str(cls.__module__))]
+
     @cached_property
-    def _loaded(self) -> dict[str, list[type]]:
-        """The classes in this process that a trace may create, by name and newest first."""
-        found: dict[str, list[type]] = {}
-        users = {name for name in list(sys.modules) if _is_users(name)}
-        for cls in dict.fromkeys((*reversed(message_classes()), *reversed([*_subclasses(object)]))):
-            module = vars(cls).get("__module__")
-            if isinstance(module, str) and (_is_data_class(cls) or module in users):
-                found.setdefault(cls.__name__, []).append(cls)
-        return found
+    def _all_classes(self) -> list[type]:
+        # Some classes of libraries misbehave when they are hashed or inspected, so use only `id`.
+        classes = (*reversed(message_classes()), *reversed([*_subclasses(object)]))
+        return list({id(cls): cls for cls in classes}.values())
 
 
 def _is_exception(cls: Any) -> bool:
