@@ -14,7 +14,6 @@ from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import has_immutable_parts
 
 T = TypeVar("T")
-_TIMER_EFFECTS = (SetTimer, CancelTimer)
 
 
 class Outputs(Declared):
@@ -77,7 +76,7 @@ class Outputs(Declared):
         """
         if not isinstance(t, Timer):
             raise BadValue(f"{self} sets a timer with {t!r}, {instead(t, Timer)}")
-        if not can_take(after_ms):
+        if not (after_ms >= 0 if type(after_ms) is int else can_take(after_ms)):
             raise BadValue(
                 f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
                 "least 0, a range (low, high) or a distribution."
@@ -138,8 +137,8 @@ class Outputs(Declared):
                 "the node to a cluster and run the cluster, which calls the handlers for you. To "
                 "run it inside another node, declare it there with `component(...)`."
             )
-        has_fields = effect[0] in _TIMER_EFFECTS and getattr(effect[1], "_field_names", None)
-        if has_fields and not has_immutable_parts(effect[1]):
+        # Most timers have no fields. The second item of any other effect is a string.
+        if getattr(effect[1], "_field_names", None) and not has_immutable_parts(effect[1]):
             timer = timer_for_engine(self, effect[1], is_set=effect[0] is SetTimer)
             effect = (effect[0], timer, *effect[2:])
         outbox.append(effect)

@@ -162,15 +162,15 @@ class KeyValue(_Object):
 
     def apply(self, state: dict[str, Any], operation: Message) -> tuple[dict[str, Any], Any]:
         """Apply a Put, Get or CompareAndSet to one key."""
-        match operation:
-            case Get(key=key):
-                return state, state.get(key)
-            case Put(key=key, value=value):
-                return {**state, key: value}, None
-            case CompareAndSet(key=key, expected=expected, new=new):
-                if equal(state.get(key), expected):
-                    return {**state, key: new}, True
-                return state, False
+        # This runs for every write on every replica, and `match` is much slower.
+        if isinstance(operation, Put):
+            return {**state, operation.key: operation.value}, None
+        if isinstance(operation, Get):
+            return state, state.get(operation.key)
+        if isinstance(operation, CompareAndSet):
+            if equal(state.get(operation.key), operation.expected):
+                return {**state, operation.key: operation.new}, True
+            return state, False
         raise _unknown(self, operation)
 
     def part(self, operation: Message) -> Hashable:
@@ -254,7 +254,7 @@ def try_apply(spec: Spec, state: Any, operation: Message) -> tuple[Any, Any]:
     ((4, None), 'Counter() has no operation Dequeue()')
     """
     # A rejected operation has no effect, even if `apply` changes the state and then raises.
-    before = state if _is_built_in(spec) else copy_value(state)
+    before = state if type(spec) is KeyValue or _is_built_in(spec) else copy_value(state)
     try:
         after, result = spec.apply(state, operation)
     except (MemoryError, NodeError):  # these aren't caused by the operation

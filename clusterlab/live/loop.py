@@ -32,6 +32,7 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, react
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import remember_sealed, sealed
+from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, forget_immutable
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.disk import Disk
@@ -256,6 +257,8 @@ class Loop:
 
     def _perform(self) -> None:
         """Perform the collected effects: write the journal, save to disk, then send."""
+        if len(KNOWN_IMMUTABLE) > STEPS_A_TURN:  # only recent entries are sent or saved again
+            forget_immutable()
         box = self._outbox
         if not box:
             return

@@ -44,6 +44,7 @@ class Outbox:
         self._record = setting.record
         self._post = post
         self._wake = wake
+        self._bare_timers: dict[type, Timer] = {}
         self._count = 0  # a message's name is the incarnation plus this counter
         self.switch = Switch(setting.network)
         self.set_switch(setting.faults)
@@ -120,10 +121,12 @@ class Outbox:
         return saves
 
     def _set_timer(self, host: Hosted, timer: Timer, after_ms: Delay, at_ms: float) -> None:
-        after = draw_ms(after_ms, host.random.random)
+        if not timer._field_names:  # one object per class is faster to look up and to pickle
+            timer = self._bare_timers.setdefault(type(timer), timer)
+        after = after_ms if type(after_ms) is int else draw_ms(after_ms, host.random.random)
         self._wake(host, timer, at_ms + after / host.env.skewed.rate)
         if self._record:
-            self.outs.append((r.SET_TIMER, timer, round(after * 1000) / 1000))
+            self.outs.append((r.SET_TIMER, timer, after if type(after) is int else round(after, 3)))
 
     def _send(self, host: Hosted, dst: NodeId, msg: Message, at_ms: float) -> None:
         line = host.lines.get(dst)
@@ -170,7 +173,8 @@ class Outbox:
         """Add one copy of a message to the batch for its destination process."""
         due = at_ms + delay
         if not reordered:
-            due = max(due, line.last_due_ms)
+            if due < line.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
+                due = line.last_due_ms
             line.last_due_ms = due
         self._count = number = self._count + 1
         target, name = line.target, (self._life, number)

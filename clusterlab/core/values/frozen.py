@@ -6,7 +6,7 @@ they are copied when the message is sent, and again for each delivery.
 """
 
 import dataclasses
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from copy import deepcopy
 from typing import Any, NoReturn
 
@@ -175,13 +175,12 @@ def mark_objects(message: Any) -> Any:
     return message
 
 
-def remember_sealed(messages: Iterable[Any]) -> None:
+def remember_sealed(messages: list[Any]) -> None:
     """Spare a later search the work of looking inside messages that another process has sealed."""
-    for message in messages:
-        if not message._has_objects:
-            for value in message._field_values(message):
-                if type(value) is tuple and value:  # such as the entries of a log
-                    remember_items(value)
+    for message in messages[:4]:  # a long batch consists of small messages, such as requests
+        for value in () if message._has_objects else message._field_values(message):
+            if type(value) is tuple and value:  # such as the entries of a log
+                remember_items(value)
 
 
 def is_hashable(value: Any) -> bool:

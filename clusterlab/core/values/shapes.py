@@ -417,8 +417,7 @@ def has_immutable_parts(message: Any) -> bool:
 def remember_immutable(value: Any, replaces: Any = None) -> None:
     """Add a value to KNOWN_IMMUTABLE, and remove the earlier version of it, if there is one."""
     if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
-        KNOWN_IMMUTABLE.clear()
-        KNOWN_IMMUTABLE.update(_logs)
+        forget_immutable()
     if replaces is not None and _logs.pop(id(replaces), None):
         KNOWN_IMMUTABLE.pop(id(replaces), None)
     KNOWN_IMMUTABLE[id(value)] = value
@@ -433,8 +432,12 @@ def remember_immutable(value: Any, replaces: Any = None) -> None:
 def remember_items(items: tuple[Any, ...]) -> None:
     """Add the items of an immutable tuple to KNOWN_IMMUTABLE."""
     KNOWN_IMMUTABLE.update(zip(map(id, items), items, strict=False))
-    if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
-        remember_immutable(items)
+
+
+def forget_immutable() -> None:
+    """Empty KNOWN_IMMUTABLE, except for the logs, which would take long to inspect again."""
+    KNOWN_IMMUTABLE.clear()
+    KNOWN_IMMUTABLE.update(_logs)
 
 
 def mutable_parts(value: Any) -> list[Any]:
