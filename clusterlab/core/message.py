@@ -79,7 +79,7 @@ class Message:
         if not cls._field_names:
             # Most timers have no fields and are looked up constantly, so precompute the hash.
             # Unlike a lambda, this method of an int runs in C.
-            cls.__hash__ = crc32(cls.__name__.encode()).__index__  # type: ignore[method-assign]
+            cls.__hash__ = crc32(cls.__name__.encode()).__index__  # type: ignore[assignment,method-assign]
             cls.__eq__ = _same_class  # type: ignore[method-assign]
         message_handlers.setdefault(snake_case(cls.__name__), []).append(cls)
         _message_classes.append(cls)
