@@ -76,7 +76,8 @@ class Outputs(Declared):
         """
         if not isinstance(t, Timer):
             raise BadValue(f"{self} sets a timer with {t!r}, {instead(t, Timer)}")
-        if not (after_ms >= 0 if isinstance(after_ms, int) else can_take(after_ms)):
+        delay: Any = after_ms
+        if not (delay >= 0 if type(delay) is int else can_take(delay)):
             raise BadValue(
                 f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
                 "least 0, a range (low, high) or a distribution."

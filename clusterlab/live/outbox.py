@@ -123,12 +123,12 @@ class Outbox:
     def _set_timer(self, host: Hosted, timer: Timer, after_ms: Delay, at_ms: float) -> None:
         if not timer._field_names:  # one object per class is faster to look up and to pickle
             timer = self._bare_timers.setdefault(type(timer), timer)
-        after = after_ms if isinstance(after_ms, int) else draw_ms(after_ms, host.random.random)
+        after: Any = after_ms
+        if type(after) is not int:
+            after = draw_ms(after, host.random.random)
         self._wake(host, timer, at_ms + after / host.env.skewed.rate)
         if self._record:
-            self.outs.append(
-                (r.SET_TIMER, timer, after if isinstance(after, int) else round(after, 3))
-            )
+            self.outs.append((r.SET_TIMER, timer, after if type(after) is int else round(after, 3)))
 
     def _send(self, host: Hosted, dst: NodeId, msg: Message, at_ms: float) -> None:
         line = host.lines.get(dst)
