@@ -68,7 +68,8 @@ def test_a_restart_keeps_or_loses_the_data_directory_and_a_pause_delays_messages
         cluster.resume("n1")
         assert read(cluster, "n1") == [7]
         assert feed.command({"do": "kill", "node": "n0"}), "a click in the view"
-        assert (cluster.health("n0"), cluster.kill("n0")) == ("dead", False)
+        cluster.run_until(lambda: cluster.health("n0") == "dead")  # a slow click ends later
+        assert not cluster.kill("n0")
         cluster.restart("n0")
         assert read(cluster, "n0") == [7]
         cluster.kill("n0")

@@ -80,6 +80,11 @@ def test_jobs_get_their_machines_all_at_once_or_are_refused() -> None:
             cluster.isolate("n1")
 
 
+def wait_for_label(cluster: ValkeyCluster, node: str, label: str) -> None:
+    """Wait for a status, which is polled and so lags behind the server."""
+    cluster.run_until(lambda: cluster.status(node).get("label") == label, what=label)
+
+
 @pytest.mark.real
 @pytest.mark.slow
 def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() -> None:
@@ -92,7 +97,7 @@ def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() 
             cluster.kill(master)
             cluster.restart(master, disk="lose")
             cluster.run_until(cluster._ready, what="all to serve")
-            assert cluster.status(master)["label"] == f"replica of {replica}"
+            wait_for_label(cluster, master, f"replica of {replica}")
         assert {master: cluster.get(key) for master, key in keys.items()} == {
             master: [master] for master in keys
         }
