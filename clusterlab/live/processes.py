@@ -206,8 +206,16 @@ class Processes:
             begun.append(
                 process.handle.begin.remote(clock, self.where, peers, self._wire.ship(nodes))
             )
-        self._get([reply_to(call) for call in begun])
-        for name in born:
+        for name, reply in zip(born, [*map(reply_to, begun)], strict=True):
+            try:
+                self._get([reply])
+            except EngineUnavailable as error:
+                # If `on_start` fails, the process may exit before it has replied. That is a crash
+                # of the node, and its journal has the reason.
+                journal = self._by_name[name].journal
+                has_exited = isinstance(error.__cause__, self._ray.exceptions.RayActorError)
+                if not (has_exited and journal.exists() and journal.stat().st_size):
+                    raise
             self._by_name[name].begun = True
 
     def _get(self, replies: list[Reply], look: Callable[[], None] | None = None) -> list[Any]:
