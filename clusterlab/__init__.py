@@ -11,14 +11,16 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from clusterlab._compat import import_hook
-from clusterlab.core.tables import draw_with, store_drawings_with
+from clusterlab.core.display.tables import draw_with, store_drawings_with
 
 if TYPE_CHECKING:
     from clusterlab.check.explore import explore
     from clusterlab.check.properties import always, always_step, eventually, sometimes
     from clusterlab.classroom.sharing import share
     from clusterlab.cluster import Cluster
-    from clusterlab.core import draw, faults
+    from clusterlab.core import faults
+    from clusterlab.core.display import draw
+    from clusterlab.core.display.plot import Plot
     from clusterlab.core.errors import (
         BadFault,
         BadValue,
@@ -63,7 +65,6 @@ if TYPE_CHECKING:
         step,
         volatile,
     )
-    from clusterlab.core.plot import Plot
     from clusterlab.core.quorum import majority
     from clusterlab.core.replica import ReplicaState
     from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put, Register, Spec, Txn
@@ -96,7 +97,8 @@ _HOMES = {
     "check.properties": "always always_step eventually sometimes",
     "classroom.sharing": "share",
     "cluster": "Cluster",
-    "core": "draw faults",
+    "core": "faults",
+    "core.display": "draw",
     "core.errors": (
         "BadFault BadValue ClusterStopped ClusterlabError DeclarationError "
         "EngineUnavailable HandlerRaised LimitReached NodeError OperationFailed "
@@ -108,7 +110,7 @@ _HOMES = {
     "core.logs": "Log",
     "core.network": "Network",
     "core.node": "Deliver Message Node NodeId Timer WORLD component durable step volatile",
-    "core.plot": "Plot",
+    "core.display.plot": "Plot",
     "core.quorum": "majority",
     "core.replica": "ReplicaState",
     "core.spec": "CompareAndSet Get KeyValue Put Register Spec Txn",

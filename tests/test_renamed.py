@@ -11,7 +11,7 @@ import pytest
 from clusterlab import predict, run_experiment
 from clusterlab._compat.moved import RENAMED
 from clusterlab.cli import parser
-from clusterlab.core.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES
 from clusterlab.core.trace import Trace
 from clusterlab.exercises import check_exercise
 from clusterlab.experiments import CATALOGUE, known

@@ -13,7 +13,7 @@ from clusterlab import Put, Raft, Trace
 from clusterlab.classroom.grading import reports
 from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import paragraphs, save_text
+from clusterlab.core.files.text import paragraphs, save_text
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.histories.judging import judge_file
 from clusterlab.live.hosted import disk_path, file_stem, journal_path

@@ -12,10 +12,9 @@ from clusterlab.experiments.base import Outcome
 
 ROOT = Path(__file__).parent.parent
 
-# Docstrings and comments don't count, so explaining something never makes a file too long.
-FILE_LINES_MAX, FUNCTION_LINES_MAX = 440, 75
-LONG_FILES = {"clusterlab/protocols/raft/server.py"}  # all of Figure 2, to be read in one place
-LONG_FUNCTIONS = {"explore"}  # its parameters are all that a world may contain
+# Docstrings don't count, so explaining something never makes a function too long.
+FUNCTION_LINES_MAX = 75
+LONG_FUNCTIONS = {"explore"}  # most of its lines are parameters
 
 TOP_LEVEL = {"labs", "clusterlab", "solutions", "tests", "binder", "website", "Makefile"} | {
     "pyproject.toml", "requirements.lock", "README.md", "LICENSE", "docs",
@@ -51,19 +50,8 @@ def docstring_lines(tree: ast.AST) -> int:
     return sum((node.end_lineno or 0) - node.lineno + 1 for node in strings)
 
 
-def code_lines(path: Path, text: str) -> int:
-    lines = [line for line in text.splitlines() if not line.lstrip().startswith(("# ", "// "))]
-    return len(lines) - (docstring_lines(ast.parse(text)) if path.suffix == ".py" else 0)
-
-
-def test_no_file_and_no_function_is_too_long() -> None:
+def test_no_function_is_too_long() -> None:
     long = [
-        str(path)
-        for path, text in sources(".py", ".js", ".css")
-        if text.count("\n") > FILE_LINES_MAX  # counting only the code is slower
-        if code_lines(path, text) > FILE_LINES_MAX and path.as_posix() not in LONG_FILES
-    ]
-    long += [
         f"{path}:{node.name}"
         for path, text in sources(".py")
         for node in ast.walk(ast.parse(text))

@@ -38,8 +38,8 @@ import psutil
 
 from clusterlab._authoring.mutation import mutants
 from clusterlab._authoring.variants import colliding, counting, with_memory, wrong_variants
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Figure, Table
 from clusterlab.exercises.catalog import (
     answers,
     exercises_in,

@@ -19,7 +19,7 @@ from typing import Any
 from clusterlab._authoring.answers import made, solution
 from clusterlab._authoring.release import as_text, release
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import has_files, read_text, writing
+from clusterlab.core.files.text import has_files, read_text, writing
 from clusterlab.exercises.catalog import exercises_in, labs, questions
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import MANIFEST, Course, is_course_module, use_course

@@ -8,7 +8,7 @@ from pathlib import Path
 from string import Template
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import has_files, writing
+from clusterlab.core.files.text import has_files, writing
 
 TEMPLATE = Path(__file__).with_name("course_template")
 

@@ -18,10 +18,10 @@ from pathlib import Path
 from rich.console import Console
 from rich.markup import escape
 
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.names import by_name, check_name
-from clusterlab.core.tables import Figure, Table
-from clusterlab.core.texts import writing
+from clusterlab.core.files.text import writing
+from clusterlab.core.naming.lookup import by_name, check_name
 from clusterlab.course import planted_bugs
 from clusterlab.course.planted_bugs.hunts import PLANTED, Caught, Mutant
 

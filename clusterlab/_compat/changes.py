@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import paragraphs
+from clusterlab.core.files.text import paragraphs
 from clusterlab.exercises.exercise import Answer, Mistake
 
 STILL_RIGHT = "Right."

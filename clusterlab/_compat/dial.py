@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.experiments.cap.dial import CapDial
 from clusterlab.experiments.cap.store import LABELS, Measures
 

@@ -12,6 +12,20 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "core.aliases": "core.naming.aliases",
+    "core.names": "core.naming.lookup",
+    "core.lazy": "core.naming.lazy",
+    "core.draw": "core.display.draw",
+    "core.plot": "core.display.plot",
+    "core.tables": "core.display.tables",
+    "core.texts": "core.files.text",
+    "core.content": "core.files.content",
+    "core.fields": "core.node_support.fields",
+    "core.components": "core.node_support.components",
+    "core.outputs": "core.node_support.outputs",
+    "core.autoreload": "core.node_support.autoreload",
+    "core.initial_values": "core.node_support.initial_values",
+    "core.held_timers": "core.node_support.held_timers",
     "check.accesses": "histories.versions",
     "check.account": "check.search.breadth_first",
     "check.search.base": "check.search.breadth_first",

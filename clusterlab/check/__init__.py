@@ -7,7 +7,7 @@ tries every interleaving of a bounded model and returns a `Report`.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.check.hygiene import check_hygiene

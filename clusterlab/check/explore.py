@@ -82,7 +82,7 @@ from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 
 STATES_MAX = 5_000_000

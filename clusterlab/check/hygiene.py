@@ -26,7 +26,7 @@ from clusterlab.check.orders import handler, inside, order_matters, outcome, spo
 from clusterlab.check.purity import Surroundings, codes_of, watched
 from clusterlab.core.errors import BadValue, NodeError, ScenarioError
 from clusterlab.core.history import Invoke
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,

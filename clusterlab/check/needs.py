@@ -10,8 +10,8 @@ from inspect import unwrap
 from types import CodeType
 from typing import Any, ClassVar
 
-from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
+from clusterlab.core.node_support.components import classes_in
 
 
 @dataclass(frozen=True)

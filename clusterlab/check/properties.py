@@ -29,8 +29,8 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab.check.needs import Need
 from clusterlab.check.world import NodeView, NoteTaker, World
-from clusterlab.core.aliases import NEW_CLASS_NAMES
 from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import in_short

@@ -15,9 +15,9 @@ from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any
 
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
-from clusterlab.core.components import classes_in
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Node
+from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.core.values import MUTABLE, copy_value, equal
 

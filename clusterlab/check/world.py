@@ -3,8 +3,8 @@
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from clusterlab.core.aliases import aliases_of
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Env, Message, Node, NodeId
 
 

@@ -22,7 +22,7 @@ from rich.markup import escape
 
 from clusterlab.cli.exit_codes import CRASHED, FAILED, INTERRUPTED, UNKNOWN, USAGE
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.texts import MENDS
+from clusterlab.core.files.text import MENDS
 
 __all__ = ["CRASHED", "FAILED", "INTERRUPTED", "UNKNOWN", "USAGE", "main", "parser"]
 

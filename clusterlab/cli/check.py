@@ -16,7 +16,7 @@ from clusterlab.cli.debug import target_arguments
 from clusterlab.cli.exit_codes import FAILED, INTERRUPTED
 from clusterlab.cli.validation import require_positive
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import file_name, writing
+from clusterlab.core.files.text import file_name, writing
 
 if TYPE_CHECKING:
     from clusterlab.fuzz.report import FuzzReport

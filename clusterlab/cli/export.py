@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 
 SUMMARY = "convert a saved trace to another tool's format"
 

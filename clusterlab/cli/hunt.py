@@ -64,7 +64,7 @@ def _new(path: Path, seed: int | None, protocol: str | None, difficulty: str | N
     import secrets
     import shlex
 
-    from clusterlab.core.texts import save_text
+    from clusterlab.core.files.text import save_text
     from clusterlab.hunts.hunt import practice_file
 
     if path.exists():
@@ -81,7 +81,7 @@ def _new(path: Path, seed: int | None, protocol: str | None, difficulty: str | N
 
 
 def _read(path: Path) -> str:
-    from clusterlab.core.texts import read_text
+    from clusterlab.core.files.text import read_text
 
     try:
         return read_text(path, "replace")

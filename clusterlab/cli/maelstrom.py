@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.texts import has_files, read_text, writing
+from clusterlab.core.files.text import has_files, read_text, writing
 from clusterlab.maelstrom import challenges
 from clusterlab.maelstrom.options import (
     DISTRIBUTIONS,

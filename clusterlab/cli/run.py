@@ -13,9 +13,9 @@ from rich.markup import escape
 
 from clusterlab.cli.exit_codes import FAILED
 from clusterlab.cli.validation import require_positive
-from clusterlab.core.aliases import experiment_name
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.aliases import experiment_name
+from clusterlab.core.naming.lookup import check_name
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome

@@ -22,7 +22,7 @@ from clusterlab.core.errors import (
 )
 from clusterlab.core.faults import Fault, check_fault
 from clusterlab.core.history import History, Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.situation import Situation

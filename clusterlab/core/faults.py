@@ -16,7 +16,7 @@ from typing import Any, ClassVar, Literal, TypeAlias
 
 from clusterlab.core.errors import BadFault
 from clusterlab.core.message import Message
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 
 Range: TypeAlias = tuple[float, float]

@@ -25,10 +25,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.effects import TRUE_CLOCK, Clock, shows
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Env, Message, Node, NodeId, run_in_place
-from clusterlab.core.tables import Table
 from clusterlab.core.trace import Trace, TraceEvent
 
 LINES_MAX = 30

@@ -11,8 +11,8 @@ from operator import attrgetter
 from typing import Any, ClassVar, NamedTuple, TypeAlias, dataclass_transform
 from zlib import crc32
 
-from clusterlab.core.autoreload import support_autoreload
 from clusterlab.core.errors import DeclarationError
+from clusterlab.core.node_support.autoreload import support_autoreload
 from clusterlab.core.values import PLAIN, equal_fields, freeze, show, sort_key
 from clusterlab.core.values.frozen import freeze_fields, sealed
 

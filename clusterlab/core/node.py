@@ -39,10 +39,8 @@ import traceback
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, ClassVar, NamedTuple, Self
 
-from clusterlab.core.aliases import aliases_of, class_names
-from clusterlab.core.components import component, deliver_reports, route, start_components
 from clusterlab.core.delays import Delay
-from clusterlab.core.draw import Figure, marked_logs
+from clusterlab.core.display.draw import Figure, marked_logs
 from clusterlab.core.effects import (
     Asked,
     CancelTimer,
@@ -67,9 +65,16 @@ from clusterlab.core.errors import (
     UnhandledMessage,
     is_own,
 )
-from clusterlab.core.fields import durable, volatile
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
-from clusterlab.core.outputs import Outputs
+from clusterlab.core.naming.aliases import aliases_of, class_names
+from clusterlab.core.node_support.components import (
+    component,
+    deliver_reports,
+    route,
+    start_components,
+)
+from clusterlab.core.node_support.fields import durable, volatile
+from clusterlab.core.node_support.outputs import Outputs
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
 from clusterlab.core.values import FIXED, apply_change, changes, copy_value, remember
 from clusterlab.core.values.comparing import freeze_state

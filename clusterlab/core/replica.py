@@ -8,7 +8,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
-from clusterlab.core.draw import Log
+from clusterlab.core.display.draw import Log
 
 EPOCH_WORDS = frozenset(("term", "epoch", "view", "ballot"))
 

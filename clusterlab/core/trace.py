@@ -43,13 +43,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.tables import drawings_of
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import KINDS as KINDS_OF_FAULTS
 from clusterlab.core.faults import Fault
+from clusterlab.core.files.text import open_text, save_text
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.tables import drawings_of
-from clusterlab.core.texts import open_text, save_text
 from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.classes import known_classes as known_classes  # noqa: PLC0414

@@ -8,7 +8,7 @@ limits.
 
 from typing import TYPE_CHECKING, Any
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.exercises.demo import Demo

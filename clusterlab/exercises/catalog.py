@@ -22,9 +22,9 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from clusterlab.core.content import content_error, require_one_of
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import by_name
+from clusterlab.core.files.content import content_error, require_one_of
+from clusterlab.core.naming.lookup import by_name
 from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
 from clusterlab.exercises.exercise import Mistake

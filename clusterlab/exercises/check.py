@@ -8,8 +8,8 @@ from weakref import WeakKeyDictionary
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.fields import NOT_RUN, is_late
 from clusterlab.core.node import Node
+from clusterlab.core.node_support.fields import NOT_RUN, is_late
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import is_course_module

@@ -8,7 +8,7 @@ from typing import Any
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback

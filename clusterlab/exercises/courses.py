@@ -13,8 +13,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
-from clusterlab.core.content import content_error, load
 from clusterlab.core.errors import ScenarioError, where_raised
+from clusterlab.core.files.content import content_error, load
 
 MANIFEST = "course.toml"
 _KIT = Path(__file__).parents[1]

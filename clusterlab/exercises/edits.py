@@ -23,8 +23,8 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NotRequired, Self, TypeAlias, TypedDict, final
 
-from clusterlab.core.content import Code, content_error, load, require_one_of
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.content import Code, content_error, load, require_one_of
 from clusterlab.exercises.exercise import Answer, Mistake
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import MISSING
 from typing import Any
 
-from clusterlab.core.aliases import aliases_of
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Exercise, Step

@@ -14,7 +14,7 @@ from pathlib import Path
 from types import CodeType
 from typing import Any, TypedDict
 
-from clusterlab.core.content import content_error, load, require_one_of
+from clusterlab.core.files.content import content_error, load, require_one_of
 from clusterlab.exercises.catalog import exercises, labs
 from clusterlab.exercises.feedback import Feedback, Help
 

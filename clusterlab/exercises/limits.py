@@ -22,10 +22,10 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab.core.aliases import aliases_of
-from clusterlab.core.components import declaration_of
 from clusterlab.core.errors import NodeError, is_own, where_raised
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node, react
+from clusterlab.core.node_support.components import declaration_of
 from clusterlab.exercises.courses import is_course_module, is_protocol_module
 from clusterlab.replay.changes import in_short
 

@@ -9,7 +9,7 @@ to find. The lines from `# BEGIN HIDDEN TESTS` to `# END HIDDEN TESTS` are delet
 import re
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import read_text
+from clusterlab.core.files.text import read_text
 from clusterlab.exercises.courses import Course
 
 STUB = "# YOUR CODE HERE"

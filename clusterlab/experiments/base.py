@@ -21,6 +21,7 @@ from typing import Any, TypeAlias
 from clusterlab.check.search.report import Report
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figure, Figures, Table
 from clusterlab.core.errors import (
     LimitReached,
     NodeError,
@@ -29,7 +30,6 @@ from clusterlab.core.errors import (
 from clusterlab.core.faults import Schedule
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
-from clusterlab.core.tables import Figure, Figures, Table
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.question import Question, of_experiments
 from clusterlab.experiments.small_world import SmallWorld

@@ -11,15 +11,15 @@ from typing import Any
 
 from clusterlab._runtime.waiting import Aside
 from clusterlab.cluster import default_engine, on_engine
-from clusterlab.core.aliases import (
+from clusterlab.core.display.tables import Table
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import (
     NEW_EXPERIMENT_NAMES,
     DictWithAliases,
     aliases_of,
     experiment_name,
 )
-from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import by_name, check_name
-from clusterlab.core.tables import Table
+from clusterlab.core.naming.lookup import by_name, check_name
 from clusterlab.experiments.base import RAN_TO_ITS_END, Experiment, Outcome
 from clusterlab.experiments.real.recorded import run_or_recall
 

@@ -10,8 +10,8 @@ from itertools import pairwise
 from statistics import fmean
 
 from clusterlab.core.delays import Exponential
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.detection.watched import accusations
 from clusterlab.experiments.load.service import NEAR
 from clusterlab.protocols.load import Server, Users

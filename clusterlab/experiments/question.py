@@ -29,10 +29,10 @@ from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict, final
 
-from clusterlab.core.content import content_error, load, require_one_of
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import by_name
-from clusterlab.core.texts import paragraphs
+from clusterlab.core.files.content import content_error, load, require_one_of
+from clusterlab.core.files.text import paragraphs
+from clusterlab.core.naming.lookup import by_name
 
 Seen: TypeAlias = "Callable[[Any], int | None]"
 """A function that returns the index of the option that matches a run, or None if none does."""

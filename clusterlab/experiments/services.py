@@ -6,9 +6,9 @@ The functions whose names end in `_plot` return a `Plot`, which `explorable` can
 from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.failover.recovery import first_note, recovery_of
 from clusterlab.histories.durability import lost_writes
 from clusterlab.histories.load import Served

@@ -21,7 +21,7 @@ from typing import Any, TypeAlias
 from clusterlab.core import spec
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 

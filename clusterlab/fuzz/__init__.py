@@ -7,7 +7,7 @@ short script that `play_scenario` replays. `diagnose` also points to the suspect
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.fuzz.combined import check_trial

@@ -17,10 +17,10 @@ A trace doesn't contain everything, so a fork can differ from the original run i
 from collections.abc import Callable, Iterable
 from typing import Any, Literal, TypeAlias
 
-from clusterlab.core.aliases import as_current
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Heal, LinkFault
+from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
 from clusterlab.core.situation import InFlight, PendingTimer, Situation

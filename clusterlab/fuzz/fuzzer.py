@@ -31,9 +31,9 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.hygiene import check_hygiene
 from clusterlab.check.properties import Property, check_properties
 from clusterlab.check.vacuity import refuse_if_none_applies
-from clusterlab.core.aliases import aliases
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Schedule
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Spec

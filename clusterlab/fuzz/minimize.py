@@ -36,9 +36,9 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
+from clusterlab.core.files.text import writing
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
-from clusterlab.core.texts import writing
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitored import Violation
 from clusterlab.fuzz.reduction import Reduction, Say

@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import (
     CorruptDisk,
@@ -29,6 +28,7 @@ from clusterlab.core.faults import (
     Schedule,
     Skew,
 )
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 
 FLAP_MS = 600

@@ -24,10 +24,10 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import Teller, befall
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS, Clock
-from clusterlab.core.aliases import as_current, class_names
 from clusterlab.core.effects import TRUE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.naming.aliases import as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.trace import Trace, TraceEvent

@@ -35,11 +35,11 @@ from typing import Any, cast
 
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
-from clusterlab.core.aliases import class_names
 from clusterlab.core.errors import NodeError, ScenarioError
-from clusterlab.core.names import LISTED, check_name
+from clusterlab.core.files.text import read_text
+from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.naming.lookup import LISTED, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
-from clusterlab.core.texts import read_text
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitored import Violation
 from clusterlab.fuzz.rerun import Letter, Rehearsal, Step, guarded, retold

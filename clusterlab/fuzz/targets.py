@@ -9,7 +9,7 @@ from pathlib import Path
 from pkgutil import iter_modules
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.fuzz import trials
 from clusterlab.fuzz.trial import Trial

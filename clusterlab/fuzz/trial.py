@@ -9,7 +9,6 @@ from typing import Any, TypeAlias
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.properties import Property, call, check_properties
 from clusterlab.check.search.node_steps import HANDLERS
-from clusterlab.core.aliases import aliases
 from clusterlab.core.cluster import LEADING
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import (
@@ -26,7 +25,8 @@ from clusterlab.core.faults import (
     Skew,
 )
 from clusterlab.core.history import History
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec

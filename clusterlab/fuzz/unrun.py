@@ -12,8 +12,8 @@ from pathlib import Path
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core.components import classes_in
 from clusterlab.core.node import Node
+from clusterlab.core.node_support.components import classes_in
 from clusterlab.protocols.calls import Caller
 
 EVERY = 10

@@ -6,7 +6,7 @@ engine (`cluster.history`) or from a file that another tool recorded (`judge_fil
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.histories.convergence import check_final_reads

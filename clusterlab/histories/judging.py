@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History, Operation
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.convergence import check_final_reads

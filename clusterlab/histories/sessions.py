@@ -24,7 +24,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import combinations
 
 from clusterlab.core.history import Operation
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.histories.knowledge import (
     MONOTONIC_READS,
     MONOTONIC_WRITES,

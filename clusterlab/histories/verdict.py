@@ -4,8 +4,8 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.tables import Pictured
 from clusterlab.core.history import History, Operation
-from clusterlab.core.tables import Pictured
 
 
 class Breach(NamedTuple):

@@ -9,8 +9,8 @@ from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple, NotRequired, TypeAlias, TypedDict, get_args
 
-from clusterlab.core.content import content_error, load
-from clusterlab.core.names import check_name
+from clusterlab.core.files.content import content_error, load
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.walkthrough import Walkthrough, WalkthroughEntry, read_walkthrough
 

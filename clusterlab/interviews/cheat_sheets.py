@@ -11,9 +11,9 @@ from html import escape
 from pathlib import Path
 from typing import Any, TypedDict
 
-from clusterlab.core.content import load
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.files.content import load
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.asked import in_topic, topics
 from clusterlab.interviews.diagram import DiagramEntry, read_diagram

@@ -4,9 +4,9 @@ from collections.abc import Callable
 from statistics import median
 from typing import NamedTuple
 
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
-from clusterlab.core.tables import Figure, Table
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews import measured
 from clusterlab.protocols.load import Users, behind_balancer
 from clusterlab.sim import Simulation

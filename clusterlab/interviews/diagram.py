@@ -11,7 +11,7 @@ from html import escape
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
-from clusterlab.core.content import content_error, require_one_of
+from clusterlab.core.files.content import content_error, require_one_of
 
 EMPTY = "."
 ARROWS = {"->": "", "~>": "asynchronous", "-x": "blocked"}

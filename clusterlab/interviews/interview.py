@@ -10,7 +10,7 @@ from html import escape
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.interviews.asked import Asked, chosen, topics
 from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.interviews.mock import STRONG

@@ -9,8 +9,8 @@ from random import Random
 from statistics import median
 
 from clusterlab.core.delays import Sometimes
+from clusterlab.core.display.tables import Table
 from clusterlab.core.network import Network
-from clusterlab.core.tables import Table
 from clusterlab.experiments.detection.patience import fixed
 from clusterlab.experiments.detection.watched import DetectionRun
 from clusterlab.protocols.client import Client, counting_writes

@@ -15,9 +15,9 @@ from typing import Any, NamedTuple
 
 from fsrs import Card, Rating, Scheduler
 
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
-from clusterlab.core.tables import Figure, Table
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews.asked import LEVELS, Asked, questions, topics
 from clusterlab.workspace import progress
 

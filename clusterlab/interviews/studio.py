@@ -12,7 +12,7 @@ from typing import Any
 import ipywidgets as widgets
 import traitlets
 
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.experiments import known, run_experiment
 from clusterlab.histories.verdict import count_of
 from clusterlab.interviews.asked import LEVELS, questions, topics

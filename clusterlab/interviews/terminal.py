@@ -5,7 +5,7 @@ from contextlib import suppress
 from rich.console import Console
 from rich.markup import escape
 
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.histories.verdict import count_of
 from clusterlab.interviews.asked import Asked, questions
 from clusterlab.interviews.crash_tests import CRASH_TESTS, crash

@@ -6,7 +6,7 @@ from pathlib import Path
 from textwrap import indent
 from typing import NamedTuple, TypeAlias, TypedDict
 
-from clusterlab.core.content import Code
+from clusterlab.core.files.content import Code
 from clusterlab.interviews.diagram import Diagram, DiagramEntry, read_diagram
 
 

@@ -20,7 +20,6 @@ from functools import partial
 from typing import Any
 
 from clusterlab._runtime.waiting import Wait, waiting_for
-from clusterlab.core.aliases import with_old_keys
 from clusterlab.core.cluster import Health
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.errors import ScenarioError
@@ -38,7 +37,8 @@ from clusterlab.core.faults import (
     can_strike,
 )
 from clusterlab.core.history import Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.aliases import with_old_keys
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, Node, NodeId, restart
 from clusterlab.core.situation import PendingTimer, Situation
 from clusterlab.live import records as r

@@ -10,10 +10,10 @@ from zlib import crc32
 
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.faults import Fault, Range
+from clusterlab.core.files.text import file_name
 from clusterlab.core.history import Call, Invoked, Returned, answered
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId, Timer
-from clusterlab.core.texts import file_name
 from clusterlab.core.trace import showing
 from clusterlab.core.values.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv

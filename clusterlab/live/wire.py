@@ -28,10 +28,10 @@ from clusterlab._runtime.shipping import (
     is_importable,
     needs_reduced,
 )
-from clusterlab.core.components import classes_in
 from clusterlab.core.errors import BadValue
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
+from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.values import Edit, Patch, Splice, is_named
 from clusterlab.core.values.objects import reduced
 from clusterlab.core.values.shapes import SHAPES, constant_name

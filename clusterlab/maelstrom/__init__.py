@@ -6,7 +6,7 @@ Maelstrom's workloads from start to finish, and `check_history` checks a recorde
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.maelstrom.cluster import ProgramCluster

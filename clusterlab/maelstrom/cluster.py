@@ -26,7 +26,7 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.history import Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation, Outcome
 from clusterlab.core.node import Message
-from clusterlab.core.texts import read_text
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.wire import DEFINITE, ERRORS, show
 

@@ -16,8 +16,8 @@ from typing import Any, TypeVar
 
 from clusterlab.core.cluster import Health
 from clusterlab.core.faults import Fault, Kill, Pause, Restart, Resume, can_strike
+from clusterlab.core.files.text import file_name
 from clusterlab.core.network import Network
-from clusterlab.core.texts import file_name
 from clusterlab.core.trace import Trace
 from clusterlab.maelstrom.process import Limits, Listener, Log, Process, ProgramError
 from clusterlab.maelstrom.router import Packet, Router

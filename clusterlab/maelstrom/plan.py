@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import read_text, save_text
+from clusterlab.core.files.text import read_text, save_text
 from clusterlab.maelstrom.options import NEMESES, Options
 from clusterlab.maelstrom.wire import show
 

@@ -4,7 +4,7 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from pathlib import Path
 
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.maelstrom.clues import Clue
 from clusterlab.maelstrom.report import Report

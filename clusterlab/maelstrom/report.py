@@ -9,7 +9,7 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.texts import read_text
+from clusterlab.core.files.text import read_text
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom.history import Op, read_history
 from clusterlab.maelstrom.measurements import Load, Traffic

@@ -21,7 +21,7 @@ from typing import TypeVar
 
 from clusterlab._runtime.waiting import Line
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.fuzz.shrink import shrink
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom import simplify

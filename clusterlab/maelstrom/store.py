@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.texts import read_text, save_text, writing
+from clusterlab.core.files.text import read_text, save_text, writing
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.background import IN_BROWSER
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Figure, Table
 from clusterlab.exercises.catalog import WAYS, asked_in, exercises
 from clusterlab.workspace.lab_list import ListedLab, listed_labs
 from clusterlab.workspace.my_labs import PROJECT, desk_around, labs_folder, lay_out

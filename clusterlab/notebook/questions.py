@@ -19,8 +19,8 @@ from typing import Any, Literal
 import traitlets
 from IPython import get_ipython
 
-from clusterlab.core.aliases import experiment_name
-from clusterlab.core.content import ContentError
+from clusterlab.core.files.content import ContentError
+from clusterlab.core.naming.aliases import experiment_name
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, ScenarioError, UnhandledMessage
 from clusterlab.core.history import Invoke
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
 from clusterlab.core.trace import TraceEvent

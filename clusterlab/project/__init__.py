@@ -6,7 +6,7 @@ learner's code imports, and the functions that test and run that code.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.project.client import ProjectClient

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from clusterlab.core.texts import save_text, writing
+from clusterlab.core.files.text import save_text, writing
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import Stage
 from clusterlab.project.stages import STAGES

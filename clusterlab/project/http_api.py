@@ -13,7 +13,7 @@ from urllib.parse import unquote, urlsplit
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError, OperationUnknown, ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.project.operations import (

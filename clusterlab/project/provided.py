@@ -7,9 +7,9 @@ fields and messages can't clash with the learner's. Reports say where it was use
 import sys
 from typing import Any
 
-from clusterlab.core.components import component
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.node import WORLD, Message, Node, NodeId
+from clusterlab.core.node_support.components import component
 from clusterlab.core.replica import ReplicaState
 from clusterlab.protocols.raft.messages import LEADER, Entry
 from clusterlab.protocols.raft.snapshots import Snapshot, Snapshots, pieces

@@ -16,7 +16,7 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import SandboxFailed, ScenarioError
-from clusterlab.core.texts import writing
+from clusterlab.core.files.text import writing
 from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult

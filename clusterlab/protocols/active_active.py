@@ -12,7 +12,7 @@ removing them. Merging takes the union, which loses nothing and gives the same r
 
 from typing import Any, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.protocols.client import Refused, Reply, Request
 

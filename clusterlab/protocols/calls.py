@@ -18,9 +18,9 @@ from functools import partial, wraps
 from types import MethodType
 from typing import Any, ClassVar, Concatenate, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
-from clusterlab.core.components import handlers_in, has_handler, listeners_in
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, volatile
+from clusterlab.core.node_support.components import handlers_in, has_handler, listeners_in
 from clusterlab.core.values import copy_value, equal
 from clusterlab.core.values.frozen import immutable
 from clusterlab.core.values.shapes import attributes

@@ -20,8 +20,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply

@@ -17,8 +17,8 @@ from __future__ import annotations
 
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request

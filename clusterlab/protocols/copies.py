@@ -6,7 +6,7 @@ A backup uses epochs to check whether its log is a prefix of the primary's. This
 the primary of an epoch writes records in that epoch, and its first record is always a no-op.
 """
 
-from clusterlab.core.aliases import formerly
+from clusterlab.core.naming.aliases import formerly
 from clusterlab.core.node import Message, NodeId, Timer, durable
 from clusterlab.protocols.records import Record, Recorder
 

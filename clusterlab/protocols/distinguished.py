@@ -10,7 +10,7 @@ progress but never affects safety.
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.paxos import Paxos, Proposal, ProposalOverdue
 

@@ -13,7 +13,7 @@ narrows this window. To close the window, the disk itself has to check a fencing
 
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Node, NodeId
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.lock_service import LockClient, LockService

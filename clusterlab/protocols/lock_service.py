@@ -28,8 +28,8 @@ was left.
 from abc import abstractmethod
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.records import Bystander
 

@@ -23,10 +23,10 @@ For agreement on a sequence of values (§3), see `multi_paxos`.
 from collections.abc import Collection
 from typing import Any, NamedTuple, Self, cast
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import times
+from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import Flexible, is_majority
 

@@ -25,8 +25,8 @@ Both designs use:
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import times
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.copies import LogGap, Replicate, ReplicateAck, ReplicateDue, Replicator

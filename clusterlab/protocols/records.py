@@ -7,8 +7,8 @@ shared disk, on a majority of replicas, or just on the primary.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, invalid_in_every_state, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request

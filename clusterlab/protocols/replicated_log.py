@@ -26,8 +26,8 @@ replicates its controller with Raft.
 
 from typing import Any
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.client import Request

@@ -24,8 +24,8 @@ server too late.
 
 from typing import Any, Self
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (

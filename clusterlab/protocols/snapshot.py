@@ -16,8 +16,8 @@ that was sent before the snapshot but arrives after it is counted as in flight.
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases, formerly
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 __all__ = [

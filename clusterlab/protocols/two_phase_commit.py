@@ -23,10 +23,10 @@ transaction, the coordinator must have crashed before deciding, so it aborts the
 
 from typing import Any
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
 
 __all__ = [

@@ -23,7 +23,7 @@ while messages from its previous incarnation are still in flight.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.records import (

@@ -25,7 +25,7 @@ from clusterlab.core.faults import (
     can_strike,
 )
 from clusterlab.core.history import Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.real.callers import Caller, Runner, Session
 from clusterlab.real.engine import ServerEngine

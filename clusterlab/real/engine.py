@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 from clusterlab._runtime.waiting import Wait, bind
 from clusterlab.core.cluster import BaseCluster, Condition, Health
 from clusterlab.core.errors import EngineUnavailable
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Node, NodeId
 from clusterlab.real.callers import Caller, Console, Runner, Session

@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 
 from clusterlab.core.cluster import DEFAULT_CLIENT
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.real.callers import Caller, Console

@@ -25,9 +25,9 @@ import time
 from pathlib import Path
 from typing import Any, ClassVar
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.tables import Table
 from clusterlab.real.callers import Caller, Refused, Session
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.members import ENVIRONMENT

@@ -5,9 +5,9 @@ from collections import defaultdict
 from collections.abc import Mapping
 from typing import Any
 
-from clusterlab.core.aliases import NEW_CLASS_NAMES
 from clusterlab.core.delays import bounds_ms
 from clusterlab.core.history import Invoked, Returned, told_by
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,

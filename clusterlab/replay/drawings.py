@@ -9,7 +9,7 @@ import time
 from collections import Counter
 from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.core.draw import Figure
+from clusterlab.core.display.draw import Figure
 from clusterlab.core.effects import Clock
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.trace import Trace, TraceEvent

@@ -12,7 +12,7 @@ from functools import lru_cache
 from itertools import islice
 from typing import Any, TypeAlias
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.message import Timer
 from clusterlab.core.quorum import majority
 from clusterlab.core.values import sort_key

@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.effects import TRUE_CLOCK, Clock
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
 from clusterlab.core.faults import Damaged, damage
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
     Deliver,

@@ -11,13 +11,13 @@ from random import Random
 from threading import RLock
 from typing import Any, ClassVar, NoReturn
 
-from clusterlab.core.aliases import with_old_keys
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Health
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import Invoked, Returned, answered
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.aliases import with_old_keys
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Flight, Network, Switch
 from clusterlab.core.node import (
     WORLD,

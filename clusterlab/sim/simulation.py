@@ -17,7 +17,7 @@ from clusterlab.core.cluster import Condition
 from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault, ScenarioError
 from clusterlab.core.history import Call, Invoke, Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, NodeId, restart
 from clusterlab.core.situation import InFlight, PendingTimer, Situation
 from clusterlab.core.trace import no_garbage_collection

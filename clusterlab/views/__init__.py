@@ -24,7 +24,7 @@ from clusterlab.views.cycle_chart import CycleChart
 from clusterlab.views.finding import Finding, Found
 
 if TYPE_CHECKING:
-    from clusterlab.core.plot import Plot
+    from clusterlab.core.display.plot import Plot
     from clusterlab.views.cluster_view import ClusterView
     from clusterlab.views.interval_chart import IntervalChart
     from clusterlab.views.sliders import Explorable

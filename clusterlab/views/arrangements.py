@@ -14,7 +14,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.views.palette import Point

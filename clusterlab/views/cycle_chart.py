@@ -12,7 +12,7 @@ from typing import Any
 from xml.sax.saxutils import escape
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.histories.isolation.anomalies import Dependency
 from clusterlab.histories.isolation.checker import MAX_LISTED, IsolationVerdict
 from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.interval_drawing import Drawing
 from clusterlab.views.intervals import Bar, Chart, chart_of

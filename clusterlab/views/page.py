@@ -17,7 +17,7 @@ from uuid import uuid4
 from weakref import WeakKeyDictionary
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrangements

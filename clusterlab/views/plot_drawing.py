@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from html import escape
 from typing import TypeAlias
 
-from clusterlab.core.plot import Plot
+from clusterlab.core.display.plot import Plot
 from clusterlab.views.svg import element, stroke, text_at, ticks
 
 WIDTH, HEIGHT = 520, 230

@@ -13,8 +13,8 @@ from typing import Any
 
 import traitlets
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.plot import Plot
 from clusterlab.views.cluster_view import Heard
 from clusterlab.views.last_picture import LastPicture
 from clusterlab.views.page import style, widget_script

@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeAlias, TypedDict
 
-from clusterlab.core.content import load
+from clusterlab.core.files.content import load
 
 Record: TypeAlias = dict[str, Any]
 CHOICES = ("guessed", "saw")

@@ -25,8 +25,8 @@ from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab.core.aliases import experiment_name
-from clusterlab.core.texts import read_text
+from clusterlab.core.files.text import read_text
+from clusterlab.core.naming.aliases import experiment_name
 from clusterlab.workspace.my_labs import DESK, own_desk
 from clusterlab.workspace.old_progress import CHOICES, option_name, with_options
 

@@ -10,8 +10,8 @@ from ray import cloudpickle
 
 from clusterlab.check.explore import explore
 from clusterlab.check.properties import always, sometimes
-from clusterlab.core.aliases import aliases, aliases_of, formerly
 from clusterlab.core.errors import DeclarationError, UndeclaredField
+from clusterlab.core.naming.aliases import aliases, aliases_of, formerly
 from clusterlab.core.node import Deliver, Message, Node, Timer, restart, step, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.fork import fork

@@ -29,8 +29,8 @@ from clusterlab import (
     volatile,
 )
 from clusterlab.check import check_hygiene
-from clusterlab.core.components import ToComponent
 from clusterlab.core.node import Save, Start
+from clusterlab.core.node_support.components import ToComponent
 from clusterlab.replay.replay import replay
 
 MEMBERS = ("n1", "n2", "n3")

@@ -5,7 +5,7 @@ from typing import Literal, NotRequired, TypedDict
 
 import pytest
 
-from clusterlab.core.content import Code, ContentError, load
+from clusterlab.core.files.content import Code, ContentError, load
 
 
 class Entry(TypedDict):

@@ -5,8 +5,9 @@ from typing import Any
 
 import pytest
 
-from clusterlab.core import faults, names
+from clusterlab.core import faults
 from clusterlab.core.errors import BadFault, ScenarioError, UnknownName
+from clusterlab.core.naming import lookup
 from clusterlab.core.network import Network
 
 SERVERS = ("n1", "n2", "n3")
@@ -20,14 +21,14 @@ def test_an_unknown_node_error_lists_the_known_nodes() -> None:
     with pytest.raises(UnknownName, match=r"node1, node2\. Did you mean node2\?$"):
         faults.check_fault(faults.Kill("nod2"), ("node1", "node2"))
     with pytest.raises(UnknownName, match=r"n4, 195 more\. Did you mean n111\?$"):
-        names.check_name("n1111", [f"n{number}" for number in range(200)])
+        lookup.check_name("n1111", [f"n{number}" for number in range(200)])
 
 
 def test_duplicate_names_are_rejected() -> None:
     same = object()
-    assert names.by_name([("R1", same), ("R2", 2), ("R1", same)], "bug") == {"R1": same, "R2": 2}
+    assert lookup.by_name([("R1", same), ("R2", 2), ("R1", same)], "bug") == {"R1": same, "R2": 2}
     with pytest.raises(ScenarioError, match="already a bug named 'R1'"):
-        names.by_name([("R1", 1), ("R1", 2)], "bug")
+        lookup.by_name([("R1", 1), ("R1", 2)], "bug")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 
 ROWS = {
     "raft": {"reads, ms": 12.0, "linearizable": True, "it ...": "waits for a majority, always."},

@@ -11,7 +11,7 @@ from clusterlab import explore
 from clusterlab._authoring import zoo
 from clusterlab.check.invariants.clients import linearizable
 from clusterlab.check.world import World
-from clusterlab.core.aliases import aliases_of
+from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.experiments.raft.reads import ReadsLocally
 from clusterlab.experiments.raft.worlds import (

@@ -23,7 +23,7 @@ from clusterlab import (
     volatile,
 )
 from clusterlab.check import check_hygiene
-from clusterlab.core.components import component
+from clusterlab.core.node_support.components import component
 from clusterlab.replay.replay import replay
 
 

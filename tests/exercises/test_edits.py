@@ -3,7 +3,7 @@
 import pytest
 
 from clusterlab._compat.changes import changed
-from clusterlab.core.content import ContentError
+from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.exercises.edits import (
     Change,

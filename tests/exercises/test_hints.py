@@ -6,7 +6,7 @@ from collections import defaultdict
 import pytest
 
 from clusterlab import Raft, check_exercise
-from clusterlab.core.content import ContentError
+from clusterlab.core.files.content import ContentError
 from clusterlab.exercises import Feedback, check, hints
 from clusterlab.exercises.catalog import COURSE, exercises
 from clusterlab.exercises.feedback import Help

@@ -5,7 +5,7 @@ import copy
 
 import pytest
 
-from clusterlab.core.content import ContentError
+from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import COURSE, questions
 from clusterlab.experiments.question import Question, read, read_all
 from clusterlab.notebook.questions import observe

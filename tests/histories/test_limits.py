@@ -7,8 +7,8 @@ import tracemalloc
 import pytest
 
 from clusterlab import Trace, cli
-from clusterlab.core import texts
 from clusterlab.core.errors import TraceError
+from clusterlab.core.files import text as texts
 from clusterlab.histories.judging import judge_file
 from clusterlab.histories.recorded import jepsen
 from tests.histories.formats import FORMATS, Row

@@ -7,8 +7,8 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from clusterlab import interview
-from clusterlab.core.content import ContentError
 from clusterlab.core.errors import ScenarioError, UnknownName
+from clusterlab.core.files.content import ContentError
 from clusterlab.interviews import mock
 from clusterlab.interviews.asked import in_topic, questions
 from clusterlab.interviews.crash_tests import CRASH_TESTS, NO_WRITES

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from clusterlab.core.content import ContentError
+from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.play import Play, begun, incidents

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.core.content import ContentError, load
+from clusterlab.core.files.content import ContentError, load
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.asked import TopicFile, questions_in
 

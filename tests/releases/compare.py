@@ -6,7 +6,7 @@ from inspect import getattr_static, isclass
 from pathlib import Path
 from typing import NamedTuple
 
-from clusterlab.core.aliases import aliases_of, experiment_name
+from clusterlab.core.naming.aliases import aliases_of, experiment_name
 from tests.releases.offer import TABLES, arguments, commands, listed, targets
 
 ROOT = Path(__file__).parents[2]

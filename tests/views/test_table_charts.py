@@ -2,8 +2,8 @@ import json
 
 import pytest
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Table
 from clusterlab.views import charts
 
 TABLE = Table(

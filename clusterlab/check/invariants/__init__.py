@@ -11,7 +11,7 @@ from importlib import import_module
 from pkgutil import iter_modules
 
 from clusterlab.check.properties import Property
-from clusterlab.core.names import by_name, check_name
+from clusterlab.core.naming.lookup import by_name, check_name
 
 __all__ = [
     "byzantine",

@@ -8,9 +8,9 @@ from itertools import product
 from math import prod
 from typing import TypeAlias
 
-from clusterlab.core.aliases import class_names
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Timer, message_classes
+from clusterlab.core.naming.aliases import class_names
 
 Timers: TypeAlias = "int | Mapping[str, int] | None"
 """One limit for all timers, a limit per timer class, or None for no limit."""

@@ -33,7 +33,7 @@ from clusterlab.check.search.node_steps import Local, Outcome, StepTable, Trigge
 from clusterlab.check.search.rows import LazyTable
 from clusterlab.check.world import Envelope
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.values import FIXED, freeze, rebuild
 from clusterlab.core.values.shapes import SHAPES, constant_name

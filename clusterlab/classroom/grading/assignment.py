@@ -25,8 +25,8 @@ from clusterlab.classroom.grading.exercise_task import ExerciseTask
 from clusterlab.classroom.grading.hunt_task import HuntTask
 from clusterlab.classroom.grading.projects.task import ProjectTask
 from clusterlab.classroom.grading.tasks import Task
-from clusterlab.core.content import Code, content_error, load, require_one_of
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.content import Code, content_error, load, require_one_of
 from clusterlab.exercises.courses import Course, find_course, use_course
 
 KINDS: dict[str, type[Task]] = {

@@ -25,9 +25,9 @@ from clusterlab.classroom.grading.tasks import Candidate, Task
 from clusterlab.classroom.grading.together import target_of
 from clusterlab.classroom.grading.workers import Request, Verdict, key_of, verdicts
 from clusterlab.classroom.grading.works import Class, read_class
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Figure, Table
-from clusterlab.core.texts import save_text, writing
+from clusterlab.core.files.text import save_text, writing
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.courses import added

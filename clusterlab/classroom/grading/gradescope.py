@@ -29,7 +29,7 @@ from clusterlab.classroom.grading.tasks import Task
 from clusterlab.classroom.grading.time_budget import grade_until
 from clusterlab.classroom.grading.works import exercise_shapes, read_work
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import save_text, writing
+from clusterlab.core.files.text import save_text, writing
 from clusterlab.exercises.courses import MANIFEST
 from clusterlab.workspace.my_labs import labs_folder
 

@@ -9,7 +9,7 @@ from clusterlab.classroom.grading.hunt_task import HuntTask
 from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import has_files, save_text, writing
+from clusterlab.core.files.text import has_files, save_text, writing
 
 FOR_MOODLE = f"Zip the folders, and {moodle.UPLOAD}."
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from clusterlab.classroom.grading.class_lists import ClassList
 from clusterlab.classroom.grading.reports import Grade, student_page
-from clusterlab.core.texts import writing
+from clusterlab.core.files.text import writing
 
 FEEDBACK_ZIP = "moodle-feedback.zip"
 UPLOAD = 'choose "Upload multiple feedback files in a zip" in Moodle'

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab.classroom.grading.platforms import Student
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.exercises.answer_code import Attempt
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.views.finding import Finding

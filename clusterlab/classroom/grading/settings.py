@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import text_of
+from clusterlab.core.files.text import text_of
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import text_of
+from clusterlab.core.files.text import text_of
 
 SAVE_AS_UTF8 = 'save the file as "CSV UTF-8"'
 

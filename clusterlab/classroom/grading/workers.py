@@ -23,7 +23,7 @@ import psutil
 from clusterlab._runtime.version import PACKAGE, source_digest
 from clusterlab.classroom.grading import judge
 from clusterlab.core.errors import SandboxFailed
-from clusterlab.core.texts import save_text
+from clusterlab.core.files.text import save_text
 from clusterlab.exercises.examiner import failed
 from clusterlab.exercises.subprocess_check import uninterrupted
 

@@ -26,7 +26,7 @@ from clusterlab.classroom.grading.reports import Work
 from clusterlab.classroom.grading.roster import Roster
 from clusterlab.classroom.grading.submissions import File
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import text_of
+from clusterlab.core.files.text import text_of
 from clusterlab.exercises.answer_code import Attempt, Shapes
 from clusterlab.exercises.catalog import exercises
 from clusterlab.exercises.exercise import Exercise

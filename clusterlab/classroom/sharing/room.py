@@ -9,8 +9,8 @@ from typing import Any, Literal, get_args
 from urllib.parse import urlsplit
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.content import ContentError
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.content import ContentError
 from clusterlab.notebook.games import Game
 from clusterlab.notebook.questions import find_question, order
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout

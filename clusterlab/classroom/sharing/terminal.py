@@ -11,9 +11,9 @@ from rich.markup import escape
 from clusterlab.classroom.sharing import share
 from clusterlab.classroom.sharing.room import Right, Room
 from clusterlab.cluster import on_engine
-from clusterlab.core.aliases import experiment_name
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.aliases import experiment_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments import known
 from clusterlab.experiments.base import Experiment, RunContext
 

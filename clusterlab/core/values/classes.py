@@ -15,11 +15,11 @@ from functools import cached_property, reduce
 from importlib import import_module
 from typing import Any
 
-from clusterlab.core.aliases import OLD_CLASSES
-from clusterlab.core.components import classes_in
 from clusterlab.core.errors import is_own
 from clusterlab.core.message import Message, Packed, message_classes
+from clusterlab.core.naming.aliases import OLD_CLASSES
 from clusterlab.core.node import Node
+from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.values.objects import from_contents
 from clusterlab.core.values.saving import Edit, Patch, Splice
 from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named

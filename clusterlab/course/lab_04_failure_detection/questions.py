@@ -7,8 +7,8 @@ the run doesn't answer the question.
 from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.detection.plots import wrongly_suspected
 from clusterlab.experiments.detection.watched import accusations
 from clusterlab.protocols.membership import Swim

@@ -6,8 +6,8 @@ the run doesn't answer the question.
 
 from collections.abc import Mapping, Sequence
 
-from clusterlab.core.plot import Plot
-from clusterlab.core.tables import Table
+from clusterlab.core.display.plot import Plot
+from clusterlab.core.display.tables import Table
 from clusterlab.exercises.feedback import Feedback
 
 SMALLER_SIDE = "smaller side answered, %"

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.tables import Figure
+from clusterlab.core.display.tables import Figure
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.plot import Plot
+from clusterlab.core.display.plot import Plot
 from clusterlab.notebook.network_game import NetworkGame
 
 

@@ -7,7 +7,7 @@ the run doesn't answer the question.
 from itertools import pairwise
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.experiments.systems.dial import SERVED
 
 NOTICED_MS = 200

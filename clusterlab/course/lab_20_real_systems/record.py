@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from statistics import median_low
 from typing import Any
 
-from clusterlab.core.tables import Figure
+from clusterlab.core.display.tables import Figure
 from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.experiments.base import Experiment, Outcome
 from clusterlab.experiments.real.fifty_faults import FiftyFaults

@@ -15,7 +15,7 @@ from clusterlab.check.invariants.raft import (
 from clusterlab.check.properties import Answer, always, always_step
 from clusterlab.check.world import NodeView, World
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.quorum import majority
 from clusterlab.core.trace import Trace
 from clusterlab.course.lab_21_bug_hunt import bugs, models

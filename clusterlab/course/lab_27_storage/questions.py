@@ -5,7 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.plot import Plot
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.spec import Put
 from clusterlab.experiments.storage import Stripe
 from clusterlab.experiments.storage.durability import REPORTED

@@ -18,7 +18,7 @@ from clusterlab.check.search.report import Progress as SearchProgress
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.raft.worlds import STATES_MAX, firing, up_to

@@ -8,10 +8,10 @@ from clusterlab.check.invariants.byzantine import GENERALS, ONE_REQUEST_PER_NUMB
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.report import Report
 from clusterlab.check.world import NodeView
+from clusterlab.core.display.tables import Figures, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put
-from clusterlab.core.tables import Figures, Table
 from clusterlab.protocols.byzantine import PBFT, OralGeneral, PBFTClient
 from clusterlab.protocols.byzantine.attacks import with_lying_general, with_lying_primary
 from clusterlab.sim import Simulation

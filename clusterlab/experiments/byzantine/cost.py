@@ -3,10 +3,10 @@
 from functools import cache
 from typing import NamedTuple
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Put
 from clusterlab.protocols.byzantine import PBFT, PBFTClient
 from clusterlab.protocols.client import Client

@@ -5,9 +5,9 @@ from statistics import fmean
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.cap.dial import KNOWN
 from clusterlab.protocols.client import Client

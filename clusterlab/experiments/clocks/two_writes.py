@@ -1,7 +1,7 @@
 """Two writes to a last-write-wins store with a skewed clock, as a plot for `explorable`."""
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.clocks import WallClockStore
 from clusterlab.sim import Simulation

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from math import sqrt
 
+from clusterlab.core.display.tables import Figures
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Figures
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.computing.failures import LongJob
 

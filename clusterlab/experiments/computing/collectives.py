@@ -6,9 +6,9 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Sometimes
+from clusterlab.core.display.tables import Figures
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.network import Network
-from clusterlab.core.tables import Figures
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.computing.coupled_worlds import AsTheyCome, ring
 from clusterlab.experiments.load.service import NEAR

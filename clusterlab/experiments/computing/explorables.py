@@ -11,8 +11,8 @@ from math import expm1
 from random import Random
 from statistics import fmean
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.computing.at_scale import FAILS_S, SAVE_S, young
 from clusterlab.experiments.computing.collectives import WORK_MS
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree

@@ -6,7 +6,7 @@ from statistics import fmean
 from typing import TypeAlias
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.tables import Figures
+from clusterlab.core.display.tables import Figures
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.computing.coupled_worlds import GOES_ON, gangs
 from clusterlab.experiments.load.service import NEAR

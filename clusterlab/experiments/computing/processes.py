@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figure
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.tables import Figure
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
 from clusterlab.experiments.summary import summary

@@ -3,9 +3,9 @@
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Add
 from clusterlab.experiments.convergence.tickets import EAST, TICKETS, WEST
 from clusterlab.protocols.client import Client

@@ -1,8 +1,8 @@
 """Short simulations of a shop and its bank, and plots of them for `explorable`."""
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.protocols.delivery import Bank, Shop
 from clusterlab.sim import Simulation
 

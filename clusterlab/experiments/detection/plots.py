@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Exponential
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.detection.watched import accusations
 from clusterlab.sim import Simulation
 

@@ -4,10 +4,10 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figures
 from clusterlab.core.faults import Fault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.tables import Figures
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Experiment, RunContext, play
 

@@ -5,9 +5,9 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Exponential
+from clusterlab.core.display.tables import Figures
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import Node
-from clusterlab.core.tables import Figures
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.load.balancing import SERVICE_MS, users
 from clusterlab.experiments.load.service import ServiceRun

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.node import Node
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.load.service import NEAR
 from clusterlab.protocols.load import Users
 from clusterlab.sim import Simulation

@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figures
 from clusterlab.core.faults import Fault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.tables import Figures
 from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.experiments.base import Check, Experiment, RunContext, play
 from clusterlab.histories.load import Served

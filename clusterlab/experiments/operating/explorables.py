@@ -6,8 +6,8 @@ explorable(alert_window, window_minutes=[1, 2, 5, 10, 30, 60], threshold_percent
 from functools import cache
 from itertools import groupby
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.operating.nights import MINUTES, Nights, judged, nights
 
 __all__ = ["alert_window"]

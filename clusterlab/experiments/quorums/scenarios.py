@@ -4,11 +4,11 @@ from statistics import fmean
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Exponential
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.history import Operation
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.cap.quorum_order import KEY, ask
 from clusterlab.protocols.client import Client

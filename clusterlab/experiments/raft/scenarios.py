@@ -2,8 +2,8 @@
 
 from statistics import median
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.raft import LEADER, Raft

@@ -1,7 +1,7 @@
 """A simulation for the sliders in lab 10."""
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.failover.recovery import settle
 from clusterlab.protocols.replication import ReadReplicas, ReadsAnywhere, WithToken

@@ -1,7 +1,7 @@
 """A simulation for the slider in lab 09."""
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.split_brain.damage import damage_on_disk
 from clusterlab.experiments.split_brain.disk import come_to_rest
 from clusterlab.protocols.client import Client, counting_writes

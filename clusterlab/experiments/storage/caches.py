@@ -2,9 +2,9 @@
 
 from typing import Any
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.network import Network
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.storage import CachingClient, FileServer
 from clusterlab.protocols.storage.caching import Cacheable, Policy

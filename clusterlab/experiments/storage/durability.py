@@ -9,8 +9,8 @@ from itertools import combinations
 from random import Random
 from typing import NamedTuple
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.plot import Plot
 from clusterlab.protocols.storage import across_racks, copysets, loss_probability
 
 RACK_SIZE = 10

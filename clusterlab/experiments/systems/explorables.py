@@ -4,8 +4,8 @@ explorable(pod_recovery, toleration_s=range(0, 301, 30), down_s=range(30, 481, 3
 explorable(rollout_errors, readiness_probe=[False, True], pre_stop_ms=range(0, 1001, 100))
 """
 
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.history import Apply
-from clusterlab.core.plot import Plot
 from clusterlab.experiments.systems.kubernetes import CONTROL, MACHINES, pods, running
 from clusterlab.protocols.systems.hosts import Host
 from clusterlab.protocols.systems.kubernetes import ControlPlane

@@ -1,9 +1,9 @@
 """Runs in which a transaction across several servers is interrupted halfway."""
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
-from clusterlab.core.plot import Plot
 from clusterlab.core.spec import Txn
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.transactions import ShardCoordinator

@@ -9,7 +9,7 @@ from typing import Any
 
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.errors import BadValue, ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.experiments.transactions.backends import (
     LOCKING,
     STORES,

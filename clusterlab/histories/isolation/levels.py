@@ -3,7 +3,7 @@
 from enum import IntEnum
 from typing import NamedTuple
 
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 
 
 class Strength(IntEnum):

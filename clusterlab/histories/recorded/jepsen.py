@@ -38,9 +38,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.files.text import open_text
 from clusterlab.core.history import History, Operation
-from clusterlab.core.names import check_name
-from clusterlab.core.texts import open_text
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.histories.recorded.conversion import Words
 from clusterlab.histories.recorded.edn import TOO_DEEP, TOO_LONG, OversizedValueError, oversized

@@ -16,7 +16,7 @@ simulation then runs with that fix to test whether it prevents a recurrence.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.interviews.incidents.incident import Incident

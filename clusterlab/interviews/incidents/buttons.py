@@ -8,7 +8,7 @@ from typing import Any
 
 import ipywidgets as widgets
 
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import seen
 from clusterlab.interviews.incidents.play import ASKS, LOOK_MS, SOURCE, USERS, Play, begun

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import NotRequired, TypedDict
 
-from clusterlab.core.content import content_error, load, require_one_of
+from clusterlab.core.files.content import content_error, load, require_one_of
 
 
 class ActionOption(TypedDict):

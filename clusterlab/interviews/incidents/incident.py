@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
+from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation
-from clusterlab.core.texts import read_text
 from clusterlab.interviews.incidents.content import ActionStage, answer_first, load_incident
 from clusterlab.interviews.incidents.scene import Happening, Plan, Scene
 

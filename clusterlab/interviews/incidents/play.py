@@ -8,7 +8,7 @@ from pkgutil import iter_modules
 from random import Random
 from typing import Literal, NamedTuple, TypeAlias
 
-from clusterlab.core.tables import Table
+from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import COURSE, find
 from clusterlab.interviews.asked import questions

@@ -4,12 +4,12 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
+from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import History
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.situation import Situation
-from clusterlab.core.tables import Figure, Table
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.sim.going_on import go_on
 from clusterlab.sim.simulation import Simulation

@@ -2,8 +2,8 @@
 
 from collections import Counter
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.history import History
-from clusterlab.core.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.histories.load import Served
 

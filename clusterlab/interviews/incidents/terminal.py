@@ -5,8 +5,8 @@ from rich.padding import Padding
 from rich.table import Table as Grid
 from rich.text import Text
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import TraceError
-from clusterlab.core.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import seen
 from clusterlab.interviews.incidents.play import (

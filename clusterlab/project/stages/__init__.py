@@ -1,7 +1,7 @@
 """The ten stages and their tests."""
 
 from clusterlab.core.errors import UnknownName
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.project.stage import ProjectTest, Stage
 from clusterlab.project.stages import election, key_value, log, shards, single_server
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from itertools import permutations
 from typing import Any
 
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Delay, Message, Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.protocols.byzantine.client import PBFTClient

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.spec import Put
 from clusterlab.protocols.byzantine.signatures import Signed
 

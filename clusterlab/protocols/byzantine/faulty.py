@@ -12,9 +12,9 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import NodeError, ScenarioError
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,

@@ -11,7 +11,7 @@ round, so a missing message can be detected. They run for m + 1 rounds.
 from itertools import permutations
 from typing import Any, Literal, Self, TypeAlias
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.protocols.byzantine.signatures import Signed

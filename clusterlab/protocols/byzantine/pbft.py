@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, try_apply

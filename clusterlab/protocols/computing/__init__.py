@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.core.node import Node
 from clusterlab.protocols.computing.client import JobClient
 from clusterlab.protocols.computing.leader import JobLeader, Prepared

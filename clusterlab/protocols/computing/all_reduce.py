@@ -23,10 +23,10 @@ from __future__ import annotations
 
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import Delay
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 Numbers: TypeAlias = tuple[int, ...]

@@ -13,10 +13,10 @@ Not modeled: sharing a machine between jobs, priorities, and canceling a job.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 

@@ -13,9 +13,9 @@ from __future__ import annotations
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
 from clusterlab.protocols.computing.words import Counts, divide, in_order

@@ -7,7 +7,7 @@ the worker's finished pieces. Results from old jobs are never garbage collected.
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
 from clusterlab.protocols.computing.words import Counts, count_words

@@ -19,7 +19,7 @@ Registers that keep concurrent writes are in `clusterlab.protocols.convergent`.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.protocols.crdt.counters import Add, Counter, GrowOnlyCounter, PlainNumber

@@ -11,7 +11,7 @@ section 2.2 (operation-based objects).
 
 from typing import ClassVar
 
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.replica import GossipDue, Replica, Shared

@@ -16,9 +16,9 @@ full state.
 from collections.abc import Iterable
 from typing import Any, ClassVar, Self, TypeAlias
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Read
 from clusterlab.protocols.client import Refused, Reply, Request

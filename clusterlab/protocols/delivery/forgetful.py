@@ -5,7 +5,7 @@
 That takes two writes, and the bank can crash between them.
 """
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Delay, NodeId, Timer, durable, volatile
 from clusterlab.protocols.delivery.bank import Bank
 from clusterlab.protocols.delivery.shop import Paid, Pay

@@ -10,9 +10,9 @@ RIFL (Lee et al., "Implementing Linearizability at Large Scale and Low Latency",
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 
 

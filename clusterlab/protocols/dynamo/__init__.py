@@ -22,7 +22,7 @@ Available Key-value Store", 2007, section 4.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.dynamo.store import AtomicStore, QuorumStore
 from clusterlab.protocols.dynamo.versions import Siblings, Version, descends
 

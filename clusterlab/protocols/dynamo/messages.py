@@ -6,7 +6,7 @@ incarnation number, because a request sent before a crash may be answered after 
 
 from typing import TypeAlias
 
-from clusterlab.core.aliases import formerly
+from clusterlab.core.naming.aliases import formerly
 from clusterlab.core.node import Message, NodeId, Timer
 from clusterlab.protocols.dynamo.versions import Version
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Self
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.dynamo.messages import (
     Fetch,

@@ -21,8 +21,8 @@ version vectors.
 import zlib
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request

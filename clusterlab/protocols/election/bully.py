@@ -16,7 +16,7 @@ algorithm does nothing to prevent it.
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"

@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.lock_service import Lease
 from clusterlab.protocols.records import Bystander

@@ -16,8 +16,8 @@ elects its own leader.
 
 from typing import Any, Self
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 LEADER, CANDIDATE, FOLLOWER = "leader", "candidate", "follower"

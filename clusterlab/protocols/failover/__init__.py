@@ -18,7 +18,7 @@ The servers being managed are in `protocols.replication`.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.failover.manager import (
     FailoverManager,
     HandedOver,

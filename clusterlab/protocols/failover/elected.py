@@ -17,7 +17,7 @@ writing. See `protocols.lease` for that problem, and `power` for fencing that do
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.protocols.failover.manager import STARTING

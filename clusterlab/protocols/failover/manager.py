@@ -24,8 +24,8 @@ from __future__ import annotations
 from inspect import signature
 from typing import Any
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.power import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd

@@ -26,8 +26,8 @@ avoids this wait.
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases, formerly
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.records import Bystander
 from clusterlab.protocols.shared_storage import DiskServer, Storage

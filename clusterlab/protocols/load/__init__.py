@@ -23,8 +23,8 @@ from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.delays import Delay, Exponential, LogNormal, Sometimes, mean_ms
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.lazy import lazy_exports
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lazy import lazy_exports
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.protocols.load.balancer import Balancer
 from clusterlab.protocols.load.gather import Coordinator

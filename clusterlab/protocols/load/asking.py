@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases, formerly
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Outcome
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load.messages import Done, Numbering, Rejected, Work
 

@@ -23,9 +23,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Node, NodeId, Timer, volatile
 from clusterlab.protocols.load.messages import CheckHealth, Done, Healthy, Rejected, Work
 

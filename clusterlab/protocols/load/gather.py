@@ -9,9 +9,9 @@ result without the slowest parts.
 
 from typing import Any
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.load.messages import Done, Numbering, Rejected, Work
 from clusterlab.protocols.load.server import Server

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import math
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.load.balancer import Balancer

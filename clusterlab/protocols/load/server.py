@@ -13,10 +13,10 @@ from collections.abc import Hashable
 from functools import cache
 from typing import Any
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases
 from clusterlab.core.delays import Delay, check_delay, mean_ms, times
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.load.messages import CheckHealth, Done, Healthy, Rejected, Work
 

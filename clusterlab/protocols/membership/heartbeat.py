@@ -15,7 +15,7 @@ timeout exceeds that bound after a finite number of false positives.
 
 from typing import Any, Self
 
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 
 

@@ -14,7 +14,7 @@ timeout scales with the health multiplier instead. Negative acknowledgments for 
 aren't implemented.
 """
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.swim import Ack, MemberUpdate, Swim
 

@@ -23,7 +23,7 @@ New members can't join. `members` is a fixed list that every member knows from t
 
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 
 ALIVE, SUSPECT, DEAD = "alive", "suspect", "dead"

@@ -8,7 +8,7 @@
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.protocols.monitoring.alarm import (

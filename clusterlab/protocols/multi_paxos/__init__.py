@@ -30,7 +30,7 @@ ID, because it has forgotten its promises.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.multi_paxos.server import MultiPaxos
 
 if TYPE_CHECKING:

@@ -41,7 +41,7 @@ entries. The safe procedure is to remove the server and add an empty one with a 
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.raft.flow_control import OVERDUE
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,

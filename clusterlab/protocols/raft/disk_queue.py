@@ -11,7 +11,7 @@ write has a unique number here, whereas etcd compares the terms of the server an
 
 from typing import NamedTuple
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Timer, volatile
 from clusterlab.protocols.raft.async_disk import AsyncDisk, DiskDone
 from clusterlab.protocols.raft.messages import Entry

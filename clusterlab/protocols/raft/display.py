@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import is_majority
 from clusterlab.protocols.raft.interface import RaftServer

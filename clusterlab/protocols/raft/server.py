@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply

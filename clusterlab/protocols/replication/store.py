@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.copies import LogGap, Replicate, ReplicateAck, ReplicateDue, Replicator

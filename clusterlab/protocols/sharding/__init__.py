@@ -19,7 +19,7 @@ the new servers. A configuration number fences off outdated controllers.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.sharding.client import SlotClient
 from clusterlab.protocols.sharding.mover import Copied, Mover, StepOverdue
 from clusterlab.protocols.sharding.server import SlotServer

@@ -6,7 +6,7 @@ current move again, so a mover only has to persist the number of completed moves
 
 from typing import Any, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Delay, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.sharding.messages import Freeze, Frozen, Install, Installed, Outdated
 from clusterlab.protocols.sharding.slots import Move

@@ -11,7 +11,7 @@ group.
 
 from typing import Any, ClassVar, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable
 from clusterlab.core.spec import KeyValue, Spec, try_apply
 from clusterlab.protocols.client import Request, reply_with

@@ -16,7 +16,7 @@ reads, whereas this server keeps waiting. Leases assume that all clocks run at t
 
 from typing import Any, Literal, NamedTuple, TypeAlias, get_args
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Get, Put

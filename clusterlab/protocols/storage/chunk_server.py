@@ -9,7 +9,7 @@ that it can't serve, and the client asks the metadata server again after a timeo
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.node import Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.storage.messages import (
     Chunk,

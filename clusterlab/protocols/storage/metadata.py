@@ -21,7 +21,7 @@ from string import ascii_lowercase
 from typing import Any, NamedTuple
 from zlib import crc32
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.storage.chunk_server import ChunkServer, LeaseExpired

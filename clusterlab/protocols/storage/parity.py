@@ -13,7 +13,7 @@ from __future__ import annotations
 from functools import reduce
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.storage.erasure import xor

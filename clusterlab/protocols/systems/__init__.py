@@ -15,7 +15,7 @@ property that holds in the model proves nothing about the product.
 
 from typing import TYPE_CHECKING
 
-from clusterlab.core.lazy import lazy_exports
+from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.core.history import Apply, ForceDelete

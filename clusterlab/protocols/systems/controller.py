@@ -11,8 +11,8 @@ Not modeled: resource versions, which let the API server reject a change based o
 from collections.abc import Collection
 from typing import Any
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 
 

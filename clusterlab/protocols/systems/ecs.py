@@ -16,7 +16,7 @@ has been silent for `gone_ms`, whose default is our own choice.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.history import Administration
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, Unit, as_item

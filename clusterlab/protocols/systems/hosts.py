@@ -8,9 +8,9 @@ Not modeled: resources, images, networking, and containers that crash on their o
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
-from clusterlab.core.aliases import aliases, formerly
+from clusterlab.core.display import draw
 from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 

@@ -18,7 +18,7 @@ limits on eviction.
 
 from typing import Any, NamedTuple
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.history import Apply, ForceDelete
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, as_item

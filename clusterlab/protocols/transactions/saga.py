@@ -14,7 +14,7 @@ a cancellation can overtake its booking. Unlike in the paper, compensations run 
 
 from typing import Any
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable

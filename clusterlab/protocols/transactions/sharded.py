@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 from zlib import crc32
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.core.spec import Txn

@@ -14,7 +14,7 @@ never times out.
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, NamedTuple, Self
 
-from clusterlab.core import draw
+from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.spec import Txn

@@ -10,11 +10,11 @@ import time
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
+from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Returned
-from clusterlab.core.names import check_name
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.tables import Table
 from clusterlab.real.callers import Caller, Session
 from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_well
 from clusterlab.real.kubernetes.clients import KubernetesClient, KubernetesSession, Pods

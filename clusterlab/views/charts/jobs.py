@@ -9,7 +9,7 @@ while, so a run in progress reports the current time as `now_ms` in its trace's 
 import math
 from typing import NamedTuple
 
-from clusterlab.core.aliases import aliases
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import count_of

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from textwrap import wrap
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from clusterlab.core.aliases import aliases
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.views.intervals import strips

@@ -5,9 +5,9 @@ from itertools import takewhile
 from math import log10
 from typing import NamedTuple
 
+from clusterlab.core.display.tables import Table, as_text
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.names import check_name
-from clusterlab.core.tables import Table, as_text
+from clusterlab.core.naming.lookup import check_name
 from clusterlab.views.charts.parts import DECADES, Chart, figure_of, plain
 
 # Okabe and Ito's colors (2008). Bars in one panel also differ in fill pattern.

@@ -29,10 +29,10 @@ from clusterlab.classroom.grading.cage import (
 )
 from clusterlab.classroom.grading.projects import modules
 from clusterlab.classroom.grading.projects.codec import SCALARS, Codec, ProposeCall, loaded_class
-from clusterlab.core.components import classes_in
 from clusterlab.core.effects import Env, Note, Save
 from clusterlab.core.errors import BadValue, ClusterlabError, where_raised
 from clusterlab.core.node import Message, Node, NodeId, react
+from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import showing
 from clusterlab.core.values import change
 from clusterlab.core.values.classes import TraceClasses

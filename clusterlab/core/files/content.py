@@ -30,7 +30,7 @@ from typing import (
 )
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.texts import read_text
+from clusterlab.core.files.text import read_text
 
 Code = NewType("Code", str)
 """A string whose whitespace matters."""

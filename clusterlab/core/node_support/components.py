@@ -16,10 +16,10 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache, partial, wraps
 from typing import Any, Literal, ParamSpec, TypeVar, cast
 
-from clusterlab.core.aliases import aliases_of, class_names
 from clusterlab.core.effects import Asked, CancelTimer, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
+from clusterlab.core.naming.aliases import aliases_of, class_names
 from clusterlab.core.values.frozen import assigned
 
 N = TypeVar("N")

@@ -10,11 +10,11 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 
-from clusterlab.core.autoreload import support_autoreload
-from clusterlab.core.components import Component, Proxy, component, declare_components
 from clusterlab.core.errors import BadValue, DeclarationError
-from clusterlab.core.initial_values import check_default, factory_of
 from clusterlab.core.message import Message, Timer, message_handlers, snake_case
+from clusterlab.core.node_support.autoreload import support_autoreload
+from clusterlab.core.node_support.components import Component, Proxy, component, declare_components
+from clusterlab.core.node_support.initial_values import check_default, factory_of
 
 T = TypeVar("T")
 CONTAINERS = (dict, list, set, frozenset, tuple, deque)

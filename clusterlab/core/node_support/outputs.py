@@ -6,9 +6,9 @@ from typing import Any, ClassVar, TypeVar, cast
 from clusterlab.core.delays import Delay, can_take
 from clusterlab.core.effects import Asked, CancelTimer, Env, Note, Send, SetTimer
 from clusterlab.core.errors import BadValue
-from clusterlab.core.fields import Declared, instead
-from clusterlab.core.held_timers import timer_for_engine
 from clusterlab.core.message import Message, NodeId, Timer
+from clusterlab.core.node_support.fields import Declared, instead
+from clusterlab.core.node_support.held_timers import timer_for_engine
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import has_immutable_parts

@@ -1,0 +1,1 @@
+"""Drawings, plots and tables as plain data. `clusterlab.views` renders them."""

@@ -1,0 +1,1 @@
+"""The implementation of `Node`: its fields, components, output methods and reloading."""
