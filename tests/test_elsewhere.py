@@ -73,7 +73,7 @@ for name in ("raft", "paxos"):
             """
 from clusterlab.check.explore import explore
 from clusterlab.check.properties import always
-from tests.check.test_hygiene import *
+from tests.check.test_determinism import *
 from tests.check.toys import Bump, relays
 low = always("Low", lambda world: all(node.best < 3 for node in world.nodes))
 bounds = {"network": "multiset", "timers": 2, "invoke": [("a", Bump())]}
@@ -81,7 +81,7 @@ found = explore(relays(), **bounds)
 print(found.states, found.transitions, found.depth)
 print(*explore(relays(), properties=low, **bounds).path)
 for kind in (SetOrder, SetPop, Orderly):
-    print(*check_hygiene(kind, POKE * 2))
+    print(*check_determinism(kind, POKE * 2))
 """,
             id="checker",
         ),

@@ -19,8 +19,8 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from clusterlab._authoring.mutation import mutants
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always
-from clusterlab.check.world import World
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.fuzz.scenario import play_scenario, scenario_text
 from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, Bug, bugs, server_lines, syntax_tree
@@ -130,7 +130,7 @@ def example_outcomes(protocol: Protocol) -> set[str] | None:
     """The progress made in the example run, or None if the run violates the guarantee."""
     seen: set[str] = set()
 
-    def holds(world: World) -> bool:
+    def holds(world: GlobalState) -> bool:
         seen.update(protocol.outcomes(world))
         return protocol.guarantee(world)
 
@@ -158,11 +158,11 @@ def _states(buggy: Protocol, model: dict[str, Any], steps: int) -> frozenset[Has
     """The states within some steps, or None if a handler fails before the guarantee does."""
     seen: set[Hashable] = set()
 
-    def record(world: World) -> bool:
+    def record(world: GlobalState) -> bool:
         seen.add(tuple(node.frozen_key() for node in world.nodes))
         return True
 
-    def is_violated(world: World) -> bool:
+    def is_violated(world: GlobalState) -> bool:
         return not buggy.guarantee(world)
 
     near = search(buggy.server, record, model, depth_max=steps)

@@ -49,7 +49,7 @@ OLD_CONSTANTS: dict[str, dict[str, str | float]] = {
         "LAB": "MIT 6.5840 (Spring 2025), lab 5: Sharded Key/Value Service"
     },
     "fuzz.report": {"LINE_EVERY_S": 10.0, "PROGRESS_EVERY_S": 1.0},
-    "fuzz.spread": {"GOODBYE_S": 5.0},
+    "fuzz.parallel": {"GOODBYE_S": 5.0},
     "histories.recorded.jepsen": {
         "HOLDER": "holder",
         "NS_PER_MS": 1000000.0,

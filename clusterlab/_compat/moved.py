@@ -12,6 +12,18 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "check.world": "check.global_state",
+    "check.hygiene": "check.determinism",
+    "check.orders": "check.iteration_order",
+    "check.search.judge": "check.search.evaluator",
+    "fuzz.unrun": "fuzz.line_coverage",
+    "fuzz.spread": "fuzz.parallel",
+    "fuzz.aimed_faults": "fuzz.targeted_faults",
+    "fuzz.monitored": "fuzz.monitor",
+    "fuzz.shrink": "fuzz.shrinker.delta_debugging",
+    "fuzz.minimize": "fuzz.shrinker.pipeline",
+    "fuzz.reduction": "fuzz.shrinker.passes",
+    "fuzz.rerun": "fuzz.shrinker.step_replay",
     "core.aliases": "core.naming.aliases",
     "core.names": "core.naming.lookup",
     "core.lazy": "core.naming.lazy",
@@ -284,6 +296,13 @@ DISSOLVED_PACKAGES = {"lessons"}
 
 # Classes and constants that were renamed in place: module -> old name -> new name
 RENAMED = {
+    "check": {"World": "GlobalState", "check_hygiene": "check_determinism"},
+    "check.determinism": {
+        "check_hygiene": "check_determinism",
+        "quick_hygiene": "quick_determinism_check",
+    },
+    "check.global_state": {"World": "GlobalState", "world_of": "global_state_of"},
+    "check.iteration_order": {"order_hygiene": "check_iteration_order"},
     "experiments.detection.membership": {"SlowAccuser": "SlowDetector"},
     "experiments.detection.patience": {
         "PatienceCurve": "TimeoutTradeoff",
@@ -295,7 +314,14 @@ RENAMED = {
         "LearntPatience": "AdaptiveTimeout",
     },
     "experiments.raft.failover": {"STORM_MS": "FAULT_PHASE_MS"},
-    "fuzz.aimed_faults": {"Mutiny": "LeaderIsolation", "LateMail": "DelayedMessages"},
+    "fuzz": {"Minimal": "Counterexample"},
+    "fuzz.fuzzer": {"HYGIENE_STEPS": "DETERMINISM_STEPS"},
+    "fuzz.monitor": {"Watch": "PropertyMonitor", "BrokenError": "ViolationError"},
+    "fuzz.report": {"Gathering": "ReportBuilder"},
+    "fuzz.shrinker.passes": {"Rehearsed": "ReplayResult"},
+    "fuzz.shrinker.pipeline": {"Minimal": "Counterexample"},
+    "fuzz.shrinker.step_replay": {"Rehearsal": "StepReplayer"},
+    "fuzz.targeted_faults": {"Mutiny": "LeaderIsolation", "LateMail": "DelayedMessages"},
     "fuzz.nemesis": {
         "MISFORTUNES": "FAULT_TYPES",
         "ALL_MISFORTUNES": "ALL_FAULT_TYPES",

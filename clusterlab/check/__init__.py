@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.check.hygiene import check_hygiene
+    from clusterlab.check.determinism import check_determinism
+    from clusterlab.check.global_state import Envelope, GlobalState, NodeView
     from clusterlab.check.properties import (
         Ghost,
         Property,
@@ -20,20 +21,21 @@ if TYPE_CHECKING:
         sometimes,
     )
     from clusterlab.check.search.report import Report
-    from clusterlab.check.world import Envelope, NodeView, World
 else:
-    __getattr__ = lazy_exports(__name__, "properties", "world", "search.report", "hygiene")
+    __getattr__ = lazy_exports(
+        __name__, "properties", "global_state", "search.report", "determinism"
+    )
 
 __all__ = [
     "Envelope",
     "Ghost",
+    "GlobalState",
     "NodeView",
     "Property",
     "Report",
-    "World",
     "always",
     "always_step",
-    "check_hygiene",
+    "check_determinism",
     "eventually",
     "sometimes",
 ]

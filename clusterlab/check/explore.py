@@ -56,16 +56,17 @@ from itertools import chain, combinations
 from typing import Literal, TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.hygiene import quick_hygiene
+from clusterlab.check.determinism import quick_determinism_check
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants import named
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.check.orders import order_hygiene
+from clusterlab.check.iteration_order import check_iteration_order
 from clusterlab.check.properties import Answer, Property, always, check_properties
 from clusterlab.check.search.breadth_first import Limits, Search
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
+from clusterlab.check.search.evaluator import PropertyEvaluator
 from clusterlab.check.search.graph import GRAPH_MAX, graph_of
 from clusterlab.check.search.inboxes import DISCIPLINES
-from clusterlab.check.search.judge import Judge
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import Clock, StepTable
 from clusterlab.check.search.reductions import local_tables, reductions_of
@@ -78,10 +79,10 @@ from clusterlab.check.vacuity import (
     refuse_inapplicable,
     unchecked,
 )
-from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 
@@ -89,11 +90,12 @@ STATES_MAX = 5_000_000
 PARTED_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
-Promise: TypeAlias = Property | str | Callable[[World], Answer]
+Promise: TypeAlias = Property | str | Callable[[GlobalState], Answer]
 NetworkName: TypeAlias = Literal["set", "multiset", "fifo"]
 
 
 @skipping_breakpoints()
+@aliases(hygiene="check_determinism")
 def explore(
     nodes: Iterable[Node],
     *,
@@ -110,8 +112,8 @@ def explore(
     ticks: int | None = None,
     tick_ms: int = 50,
     bound: Callable[[NodeView], bool] | None = None,
-    prune: Callable[[World], bool] | None = None,
-    goal: Callable[[World], bool] | None = None,
+    prune: Callable[[GlobalState], bool] | None = None,
+    goal: Callable[[GlobalState], bool] | None = None,
     after: Report | Iterable[Move | str] = (),
     symmetry: Groups = (),
     partial_order: bool = False,
@@ -121,7 +123,7 @@ def explore(
     depth_max: int | None = None,
     seconds_max: float | None = None,
     progress: ProgressHook = None,
-    hygiene: bool = True,
+    check_determinism: bool = True,
     keep_graph: bool = False,
     allow_vacuous: bool = False,
 ) -> Report:
@@ -133,10 +135,10 @@ def explore(
 
     Args:
         nodes: The nodes to check, including any clients.
-        properties: The properties to check. Each is a `Property`, a function that takes a `World`,
-            or the name of a built-in invariant such as "ElectionSafety" (see `check/invariants/`).
-            An exception in a handler always counts as a violation. If the nodes implement
-            `replica_state`, the invariants of a replicated log are added.
+        properties: The properties to check. Each is a `Property`, a function that takes a
+            `GlobalState`, or the name of a built-in invariant such as "ElectionSafety" (see
+            `check/invariants/`). An exception in a handler always counts as a violation. If the
+            nodes implement `replica_state`, the invariants of a replicated log are added.
         network: The network model. With "set", a message can arrive any number of times or never.
             With "multiset", it arrives at most once, in any order. With "fifo", each link delivers
             its messages in order.
@@ -157,10 +159,10 @@ def explore(
         bound: A function that takes a node. If the function returns False for the node after a
             step, the search skips that step. Use this to keep terms and ballots finite:
             `lambda node: node.current_term <= 2`.
-        prune: A function that takes a `World`. If it returns True, the search checks that state but
-            doesn't explore its successors.
-        goal: A function that takes a `World`. If it returns True, the search stops and reports the
-            path to that state.
+        prune: A function that takes a `GlobalState`. If it returns True, the search checks that
+            state but doesn't explore its successors.
+        goal: A function that takes a `GlobalState`. If it returns True, the search stops and
+            reports the path to that state.
         after: Moves to run before the search starts. They don't count against any budget. Pass an
             earlier report, or a list of `Move` objects or their printed forms.
         symmetry: A group of interchangeable nodes, such as ("a1", "a2", "a3"), or several groups.
@@ -178,7 +180,8 @@ def explore(
         seconds_max: Stop after this many seconds.
         progress: A function to call with a `Progress` about once per second. True prints progress
             to stderr and False prints nothing. By default, progress is printed after 5 seconds.
-        hygiene: Whether to also check that the handlers are deterministic (see `check_hygiene`).
+        check_determinism: Whether to also check that the handlers are deterministic (see
+            `check_determinism`).
         keep_graph: Whether to store the state graph in `report.graph` so that it can be drawn. This
             works only for models with at most 600 states.
         allow_vacuous: Whether to accept properties that never apply to any node.
@@ -211,7 +214,7 @@ def explore(
     clock = Clock(ticks, tick_ms)
     locals_, ghosts = local_tables(nodes, rules, clock, bound, found, symmetry)
     tables = Tables(locals_, rules, budgets, ghosts)
-    judge = Judge(tables, found, prune, goal)
+    judge = PropertyEvaluator(tables, found, prune, goal)
     reductions = reductions_of(tables, judge, partial_order)
     states_max = min(states_max, GRAPH_MAX) if keep_graph else states_max
     limits_ = Limits(states_max, depth_max, seconds_max)
@@ -224,8 +227,10 @@ def explore(
         report.unchecked = tuple(unchecked(must_apply, unmet))
     elif report.verdict == "not finished" and not report.interrupted:
         refuse_inapplicable(must_apply, nodes, _unmet_needs(must_apply, locals_))
-    if hygiene:
-        report.hygiene = quick_hygiene(nodes, invoke) or order_hygiene(locals_.taken())
+    if check_determinism:
+        report.determinism_problems = quick_determinism_check(
+            nodes, invoke
+        ) or check_iteration_order(locals_.taken())
     if keep_graph:
         report.graph = graph_of(search, report.path)
     report.was_to_be_shared = address is not None or (workers or 1) > 1

@@ -27,8 +27,8 @@ from dataclasses import dataclass, fields, replace
 from pkgutil import resolve_name
 from typing import Any, Literal, TypeAlias
 
-from clusterlab.check.needs import Need
-from clusterlab.check.world import NodeView, NoteTaker, World
+from clusterlab.check.global_state import GlobalState, NodeView, NoteTaker
+from clusterlab.check.preconditions import Need
 from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import Node, NodeId
@@ -108,8 +108,8 @@ class Property:
 
 def always(
     name: str,
-    predicate: Callable[[World], Answer] = _nothing_yet,
-    explain: Callable[[World], str] | None = None,
+    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
+    explain: Callable[[GlobalState], str] | None = None,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
     messages: Iterable[str] | None = None,
@@ -122,10 +122,11 @@ def always(
 
     Args:
         name: The name that reports show.
-        predicate: A function that takes a `World`. It returns True if the invariant holds.
+        predicate: A function that takes a `GlobalState`. It returns True if the invariant holds.
             Otherwise, it returns False or a string that explains the violation.
-        explain: A function that takes the `World` and explains the violation when the predicate
-            returns False. By default, the report lists the values that the predicate read.
+        explain: A function that takes the `GlobalState` and explains the violation when the
+            predicate returns False. By default, the report lists the values that the predicate
+            read.
         ghost: A ghost variable that records past events. The predicate reads it as `world.ghost`.
         reads: The node attributes that the predicate reads. Declaring them speeds up the check,
             because the predicate then runs only once per combination of their values. Reading any
@@ -182,7 +183,7 @@ def always_step(
 
 def sometimes(
     name: str,
-    predicate: Callable[[World], Answer] = _nothing_yet,
+    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
     messages: Iterable[str] | None = None,
@@ -203,7 +204,7 @@ FAULTS_STOPPED = "faults stopped"
 
 def eventually(
     name: str,
-    predicate: Callable[[World], Answer] = _nothing_yet,
+    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
     within_ms: float = 10_000,
     ghost: Ghost | None = None,
     *,
@@ -217,8 +218,8 @@ def eventually(
 
     Args:
         name: The name that reports show.
-        predicate: A function that takes a `World` and returns True once the condition holds. Until
-            then it returns False or a string that explains what is missing.
+        predicate: A function that takes a `GlobalState` and returns True once the condition holds.
+            Until then it returns False or a string that explains what is missing.
         within_ms: The deadline, in milliseconds after the faults stop.
         ghost: See `always`.
         stays: Whether the condition must also hold at the end of the run.
@@ -302,7 +303,7 @@ def said(name: str, answer: Any) -> bool:
     )
 
 
-def why(one: Property, answer: Answer, world: World, nodes: Mapping[NodeId, Node]) -> str:
+def why(one: Property, answer: Answer, world: GlobalState, nodes: Mapping[NodeId, Node]) -> str:
     """Explain a violation. The default explanation lists the values that the predicate read."""
     if isinstance(answer, str):
         return answer
@@ -310,7 +311,7 @@ def why(one: Property, answer: Answer, world: World, nodes: Mapping[NodeId, Node
         return str(call(one.name, one.explain, world))
     taken: dict[tuple[NodeId, str], Any] = {}
     views = {name: NoteTaker(node, taken) for name, node in nodes.items()}
-    call(one.name, one.predicate, World(views, world.up, lambda: world.messages, world.ghost))
+    call(one.name, one.predicate, GlobalState(views, world.up, lambda: world.messages, world.ghost))
     if one.ghost is not None:
         taken["world", "ghost"] = world.ghost
     return shown(taken.items())

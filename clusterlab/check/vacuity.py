@@ -10,9 +10,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
-from clusterlab.check.needs import Need
+from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.preconditions import Need
 from clusterlab.check.properties import Property
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 
@@ -162,7 +162,7 @@ class _ProbedNode(NodeView):
         return super().__getattr__(name)
 
 
-class _ProbedWorld(World):
+class _ProbedWorld(GlobalState):
     __slots__ = ("_probe",)
 
     def __init__(self, views: dict[str, _ProbedNode], probe: _Probe) -> None:

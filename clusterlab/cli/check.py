@@ -120,7 +120,7 @@ def _add_output_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Fuzz the protocol and print the report."""
-    from clusterlab.fuzz import spread, targets
+    from clusterlab.fuzz import parallel, targets
 
     require_positive("--seeds", options.seeds)
     require_positive("--runs", options.runs)
@@ -142,7 +142,7 @@ def run(options: argparse.Namespace) -> int:
             saved = report.run.trace.save(options.save / f"{_file_name(options, report.run)}.jsonl")
             console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
         if options.shrink:
-            _shrink(options, spread.trial_of(trials, report.run.seed), report.run, console)
+            _shrink(options, parallel.trial_of(trials, report.run.seed), report.run, console)
         else:
             words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
             console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
@@ -202,7 +202,7 @@ def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:
 def _shrink(options: argparse.Namespace, trial: Trial, failure: SeedRun, console: Console) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
     from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk
-    from clusterlab.fuzz.minimize import shortest
+    from clusterlab.fuzz.shrinker.pipeline import shortest
 
     def show(text: str) -> None:
         console.print(text, soft_wrap=True, markup=False)

@@ -43,15 +43,15 @@ def target_arguments(options: argparse.Namespace) -> list[str]:
 def run(options: argparse.Namespace) -> int:
     """Rerun and shrink the seed, and then print the report or start the debugger."""
     from clusterlab._runtime.debugging import skipped_breakpoints, skipping_breakpoints
-    from clusterlab.fuzz import spread, targets
+    from clusterlab.fuzz import parallel, targets
     from clusterlab.fuzz.diagnosis import command_for, diagnose
-    from clusterlab.fuzz.minimize import STEPS_MAX
+    from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
     from clusterlab.replay.breakpoints import stop_at_breakpoints
     from clusterlab.replay.story import trigger
 
     require_positive("--step", options.step)
     require_positive("--shrink-steps", options.shrink_steps)
-    trial = spread.trial_of(targets.find(options.what, options.like, options.nodes), options.seed)
+    trial = parallel.trial_of(targets.find(options.what, options.like, options.nodes), options.seed)
     rerun, skipped = partial(trial.run, options.seed), skipped_breakpoints()
     with skipping_breakpoints():
         failure = rerun()

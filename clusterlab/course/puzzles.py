@@ -13,7 +13,7 @@ True
 
 from collections.abc import Callable, Iterable
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
@@ -57,7 +57,7 @@ def _puzzle(
         current[:] = [sim]
         setup(sim)
 
-    def goal(world: World) -> bool:
+    def goal(world: GlobalState) -> bool:
         # A goal that reads the messages is checked after every step, even if no field has changed.
         _ = world.messages
         return is_solved(current[0])

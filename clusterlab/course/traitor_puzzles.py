@@ -12,13 +12,13 @@ True
 
 from typing import Literal
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.byzantine import (
     GENERALS,
     HONEST_REPLICAS_AGREE,
     NO_FORGED_REQUESTS,
 )
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put
 from clusterlab.notebook.traitor_game import TraitorGame, be_the_traitor
@@ -41,7 +41,7 @@ __all__ = ["generals", "pbft", "raft", "signed_generals"]
 SPLIT_THE_GENERALS = "Make the loyal generals disagree."
 
 
-def _have_same_state(world: World) -> Answer:
+def _have_same_state(world: GlobalState) -> Answer:
     """Servers that have applied the same number of entries have the same state."""
     first: dict[int, NodeView] = {}
     for server in world.having("machine", "last_applied"):

@@ -25,7 +25,7 @@ STANDARD_MODULES = frozenset((
     "warnings", "zlib",
 ))  # fmt: skip
 """The standard library modules that the sandbox loads if an answer needs them."""
-KIT_MODULES = ("clusterlab.core", "clusterlab.protocols", "clusterlab.check.world")
+KIT_MODULES = ("clusterlab.core", "clusterlab.protocols", "clusterlab.check.global_state")
 """The parts of clusterlab that an answer may use.
 
 The other parts start clusters or contain solutions.

@@ -12,7 +12,7 @@ from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, Finding, Look, Say
 from clusterlab.fuzz.fuzzer import fuzz_trial
-from clusterlab.fuzz.minimize import minimize
+from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.trial import Trial
 
 STATES_MAX = 300_000
@@ -66,7 +66,7 @@ class EverySchedule:
     def __call__(self, answer: Answer, say: Say) -> Finding:
         """Explore the model with the learner's class, and return the result."""
         says, world = self.says, self.world
-        limits = {"states_max": STATES_MAX, "hygiene": False}
+        limits = {"states_max": STATES_MAX, "check_determinism": False}
         members = list(self.nodes(answer))
 
         def report_progress(now: Progress) -> None:
@@ -116,7 +116,7 @@ class Storms:
             self.seeds,
             until_violation=True,
             progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.of:,}"),
-            hygiene=False,
+            check_determinism=False,
         )
         run = report.run
         if run is None:

@@ -88,7 +88,7 @@ class SmallWorld:
         whole = deep = None
         more = 1
         while (left := end - time.monotonic()) > 0 and self._larger(more) != self.bounds:
-            bounds = {**self._larger(more), "seconds_max": left, "hygiene": False}
+            bounds = {**self._larger(more), "seconds_max": left, "check_determinism": False}
             report = explore(self.nodes(node or self.node), **bounds)
             if report.interrupted:
                 raise KeyboardInterrupt

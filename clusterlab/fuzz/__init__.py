@@ -13,19 +13,26 @@ if TYPE_CHECKING:
     from clusterlab.fuzz.combined import check_trial
     from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
     from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial, run_seed
-    from clusterlab.fuzz.minimize import Minimal, shortest
     from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.scenario import Scenario, play_scenario
+    from clusterlab.fuzz.shrinker.pipeline import Counterexample, shortest
     from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 else:
     __getattr__ = lazy_exports(
-        __name__, "trial", "report", "fuzzer", "scenario", "minimize", "diagnosis", "combined"
+        __name__,
+        "trial",
+        "report",
+        "fuzzer",
+        "scenario",
+        "shrinker.pipeline",
+        "diagnosis",
+        "combined",
     )
 
 __all__ = [
+    "Counterexample",
     "Diagnosis",
     "FuzzReport",
-    "Minimal",
     "Scenario",
     "SeedRun",
     "SeedVerdict",

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.properties import Property
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.faults import Kill
 from clusterlab.core.node import Node
@@ -108,7 +108,7 @@ def _explore(
         prune=None if trial.down_max is None else _too_many_down(trial, servers),
         states_max=states_max,
         progress=False,
-        hygiene=False,
+        check_determinism=False,
         allow_vacuous=True,
         **options,
     )
@@ -141,8 +141,8 @@ def _call_limit(calls: int) -> Callable[[NodeView], bool]:
     return count
 
 
-def _too_many_down(trial: Trial, servers: Sequence[str]) -> Callable[[World], bool]:
-    def prune(world: World) -> bool:
+def _too_many_down(trial: Trial, servers: Sequence[str]) -> Callable[[GlobalState], bool]:
+    def prune(world: GlobalState) -> bool:
         down = [name not in world.up or trial.is_recovering(world[name]._node) for name in servers]
         return sum(down) > (trial.down_max or 0)
 

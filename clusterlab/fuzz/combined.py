@@ -4,11 +4,12 @@ from collections.abc import Sequence
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
-from clusterlab.fuzz.report import FuzzReport, Gathering, ProgressHook
-from clusterlab.fuzz.spread import AHEAD
+from clusterlab.fuzz.parallel import AHEAD
+from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
 from clusterlab.fuzz.trial import Trial
 
 RUNS = 200
@@ -22,6 +23,7 @@ WORKERS_MAX = (LAG - 1) // AHEAD
 
 
 @skipping_breakpoints()
+@aliases(hygiene="check_determinism")
 def check_trial(
     trials: Trial | Sequence[Trial],
     runs: int | None = None,
@@ -31,7 +33,7 @@ def check_trial(
     model_check: bool = True,
     workers: int = 1,
     progress: ProgressHook = None,
-    hygiene: bool = True,
+    check_determinism: bool = True,
 ) -> FuzzReport:
     """Search for a violation with every available method, and stop at the first one.
 
@@ -49,7 +51,7 @@ def check_trial(
         workers: The number of worker processes, of which at most 7 are used. It doesn't affect the
             result.
         progress: See `fuzz`.
-        hygiene: Whether to check at the end that the handlers are deterministic.
+        check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
         A `FuzzReport`, which is truthy if the check passed. It says how thorough the search was.
@@ -79,11 +81,11 @@ def check_trial(
     report = run_seeds(
         trials,
         seeds,
-        Gathering(runs, fuzzing_s, trials, progress),
+        ReportBuilder(runs, fuzzing_s, trials, progress),
         learn=seeds.learn,
         until_violation=True,
         workers=min(workers, WORKERS_MAX),
-        hygiene=hygiene,
+        check_determinism=check_determinism,
     )
     if model_check and not (report.broken or report.interrupted):
         states = min(STATES_MAX, STATES_PER_RUN * report.seeds)

@@ -16,9 +16,9 @@ from clusterlab.core.faults import MessageFault, Schedule
 from clusterlab.core.history import History
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
-from clusterlab.fuzz.minimize import STEPS_MAX, FewestFaults, Minimal, shortest
-from clusterlab.fuzz.reduction import Say
-from clusterlab.fuzz.rerun import retold
+from clusterlab.fuzz.shrinker.passes import Say
+from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, FewestFaults, shortest
+from clusterlab.fuzz.shrinker.step_replay import retold
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import count_of
@@ -68,7 +68,7 @@ def diagnose(
 
 
 def diagnose_shrunk(
-    trial: Trial, run: SeedRun, small: Minimal | FewestFaults, command: str = ""
+    trial: Trial, run: SeedRun, small: Counterexample | FewestFaults, command: str = ""
 ) -> Diagnosis:
     """Like `diagnose`, for a run that `shortest` has already shrunk."""
     nodes = list(chain(*trial.cluster(run.seed)))
@@ -89,7 +89,7 @@ def diagnose_shrunk(
 
 
 def diagnose_minimal(
-    small: Minimal, nodes: Sequence[Node], spec: Spec | None, seed: int
+    small: Counterexample, nodes: Sequence[Node], spec: Spec | None, seed: int
 ) -> Diagnosis:
     """Explain a shrunk safety violation, which need not come from a `Trial`."""
     explanation, wrong_return = small.explanation, None

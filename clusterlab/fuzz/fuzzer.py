@@ -28,7 +28,7 @@ from itertools import chain
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.hygiene import check_hygiene
+from clusterlab.check.determinism import check_determinism
 from clusterlab.check.properties import Property, check_properties
 from clusterlab.check.vacuity import refuse_if_none_applies
 from clusterlab.core.errors import NodeError, ScenarioError
@@ -38,11 +38,11 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.nemesis import fault_name
-from clusterlab.fuzz.report import FuzzReport, Gathering, ProgressHook, pairs_of
-from clusterlab.fuzz.spread import by_processes, by_ray, one_by_one, trial_of
+from clusterlab.fuzz.parallel import by_processes, by_ray, one_by_one, trial_of
+from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
 from clusterlab.fuzz.trial import FAULT_PHASE_MS, Clients, Nodes, SeedRun, SeedVerdict, Trial
 
-HYGIENE_STEPS = 100
+DETERMINISM_STEPS = 100
 CANDIDATES = 4
 """The number of candidate seeds to consider for each run."""
 
@@ -127,6 +127,7 @@ def run_seed(nodes: Nodes, *, seed: int, schedule: Schedule | None = None, **wor
     return Trial(nodes, **world).run(seed, schedule)
 
 
+@aliases(hygiene="check_determinism")
 def fuzz_trial(
     trials: Trial | Sequence[Trial],
     seeds: Iterable[int] | None = None,
@@ -139,7 +140,7 @@ def fuzz_trial(
     address: str | None = None,
     progress: ProgressHook = None,
     say: Callable[[str], None] = lambda _: None,
-    hygiene: bool = True,
+    check_determinism: bool = True,
 ) -> FuzzReport:
     """Fuzz one or more trials, either for the given seeds or for a fixed time.
 
@@ -156,7 +157,7 @@ def fuzz_trial(
         address: See `fuzz`.
         progress: See `fuzz`.
         say: A function that receives status messages about slow setup, such as starting Ray.
-        hygiene: Whether to check at the end that the handlers are deterministic.
+        check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
         A `FuzzReport`, which is truthy if the check passed.
@@ -171,19 +172,19 @@ def fuzz_trial(
     assert wanted is not None
     if not wanted:
         raise ScenarioError("There are no seeds to run. Pass some, such as range(100).")
-    gathering = Gathering(
+    builder = ReportBuilder(
         len(wanted) if isinstance(wanted, list) else None, seconds, trials, progress
     )
     return run_seeds(
         trials,
         wanted,
-        gathering,
+        builder,
         learn=steered.learn if steered is not None else lambda _: None,
         until_violation=until_violation,
         workers=workers,
         address=address,
         say=say,
-        hygiene=hygiene,
+        check_determinism=check_determinism,
     )
 
 
@@ -191,14 +192,14 @@ def fuzz_trial(
 def run_seeds(
     trials: Sequence[Trial],
     wanted: Iterable[int],
-    gathering: Gathering,
+    builder: ReportBuilder,
     *,
     learn: Callable[[SeedVerdict], None],
     until_violation: bool,
     workers: int,
     address: str | None = None,
     say: Callable[[str], None] = lambda _: None,
-    hygiene: bool = True,
+    check_determinism: bool = True,
 ) -> FuzzReport:
     """Run the seeds, pass each result to `learn`, and build the report. See `fuzz_trial`."""
     if workers < 1:
@@ -216,27 +217,27 @@ def run_seeds(
     try:
         with closing(verdicts):
             for verdict in verdicts:
-                gathering.add(verdict)
+                builder.add(verdict)
                 learn(verdict)
                 if until_violation and verdict.violations:
                     break
     except KeyboardInterrupt:
-        gathering.interrupted = True
-    hygiene_problems = _hygiene(trials[0]) if hygiene else []
-    report = gathering.report(time.perf_counter() - begun, hygiene_problems)
+        builder.interrupted = True
+    determinism_problems = _determinism_problems(trials[0]) if check_determinism else []
+    report = builder.report(time.perf_counter() - begun, determinism_problems)
     if report.seed is not None:
         with suppress(KeyboardInterrupt):
             report.run = trial_of(trials, report.seed).run(report.seed)
     return report
 
 
-def _hygiene(trial: Trial) -> list[str]:
+def _determinism_problems(trial: Trial) -> list[str]:
     try:
-        found = check_hygiene(
+        found = check_determinism(
             chain(*trial.cluster(0)),
             operations=trial.invoke,
-            steps_max=HYGIENE_STEPS,
-            ignore=trial.hygiene_ignore,
+            steps_max=DETERMINISM_STEPS,
+            ignore=trial.determinism_ignore,
         )
     except NodeError:
         return []  # the runs themselves report a handler that raises

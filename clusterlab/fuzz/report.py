@@ -16,12 +16,13 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from clusterlab.check.search.report import ProgressTeller, Report
 from clusterlab.check.vacuity import refuse_inapplicable, unchecked
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
 from clusterlab.fuzz.effort import Effort
-from clusterlab.fuzz.minimize import STEPS_MAX
+from clusterlab.fuzz.line_coverage import Line, told
+from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
-from clusterlab.fuzz.unrun import Line, told
 from clusterlab.histories.verdict import count_of
 from clusterlab.replay.diagnosis import Diagnosis
 
@@ -65,6 +66,7 @@ class Broken(NamedTuple):
     explanation: str
 
 
+@aliases(hygiene="determinism_problems")
 @dataclass
 class FuzzReport:
     """The result of fuzzing. Print it for a summary. It is truthy if the check passed."""
@@ -93,8 +95,8 @@ class FuzzReport:
     """For each pair of `names`, the number of seeds in which both occurred."""
     unrun: tuple[str, ...] = ()
     """Protocol source lines that no sampled seed executed, such as "raft/log.py 88-90"."""
-    hygiene: tuple[str, ...] = ()
-    """Problems found by the hygiene check, such as nondeterministic handlers."""
+    determinism_problems: tuple[str, ...] = ()
+    """Problems found by the determinism check, such as nondeterministic handlers."""
     work_s: float = 0.0
     """The total CPU time of all seeds, in seconds."""
     places: dict[str, int] = field(default_factory=dict)
@@ -120,7 +122,13 @@ class FuzzReport:
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
         """Whether every seed ran and passed, and the check was not vacuous."""
-        wrong = self.broken or self.never or self.unchecked or self.undecided or self.hygiene
+        wrong = (
+            self.broken
+            or self.never
+            or self.unchecked
+            or self.undecided
+            or self.determinism_problems
+        )
         return not (wrong or self.interrupted) and self.counterexample is None
 
     @builtins.property
@@ -199,7 +207,7 @@ class FuzzReport:
         for violation in self.broken:
             seeds = f"{violation.seeds:,} of {self.seeds:,} seeds, first at seed {violation.first}"
             lines.append(f"  {violation.property} ({seeds}): {_short(violation.explanation)}")
-        lines += [f"Hygiene problem: {sentence}" for sentence in self.hygiene]
+        lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
         if self.undecided:
             lines.append(
                 f"Seeds whose histories were too complex to check: {_some(self.undecided)}."
@@ -285,10 +293,8 @@ class FuzzReport:
                 f"{self.seeds:,} seeds: {', '.join(self.never)}. Give the clients more work, or "
                 f"run more seeds.{suffix}"
             )
-        if self.hygiene:
-            return (
-                f"UNRELIABLE: nothing was violated, but the nodes failed the hygiene check.{suffix}"
-            )
+        if self.determinism_problems:
+            return f"UNRELIABLE: nothing was violated, but the determinism check failed.{suffix}"
         if self.undecided:
             return (
                 "INCONCLUSIVE: nothing was violated, but the histories of "
@@ -328,7 +334,7 @@ def _short(sentence: str) -> str:
     return sentence if len(sentence) <= LETTERS_MAX else f"{sentence[:LETTERS_MAX]} ..."
 
 
-class Gathering:
+class ReportBuilder:
     """Collects the results of individual seeds and builds the report."""
 
     def __init__(
@@ -384,7 +390,7 @@ class Gathering:
             names=tuple(sorted(names)),
             met=dict(sorted(met.items())),
             unrun=told(ran),
-            hygiene=tuple(hygiene),
+            determinism_problems=tuple(hygiene),
             work_s=sum(verdict.work_s for verdict in self._verdicts),
             places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),
             effort=Effort.of(self._verdicts),

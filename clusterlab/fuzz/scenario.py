@@ -41,8 +41,8 @@ from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.naming.lookup import LISTED, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitored import Violation
-from clusterlab.fuzz.rerun import Letter, Rehearsal, Step, guarded, retold
+from clusterlab.fuzz.monitor import Violation
+from clusterlab.fuzz.shrinker.step_replay import Letter, Step, StepReplayer, guarded, retold
 from clusterlab.histories.verdict import count_of
 
 INPUTS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")
@@ -154,7 +154,7 @@ class _Player:
         self.clock_ms = 0
         self.crash_after: dict[NodeId, int] = {}
 
-    def begin(self, at: int, words: Sequence[str]) -> Rehearsal:
+    def begin(self, at: int, words: Sequence[str]) -> StepReplayer:
         """Create the cluster from the first line, which lists the nodes."""
         if words[:1] != ["nodes"] or len(words) < 2:
             raise self._error(at, "a scenario must begin with a line such as `nodes n1 n2`")
@@ -163,7 +163,7 @@ class _Player:
         for name in names:
             check_name(name, given)
         self.nodes = [given[name] for name in names]
-        self.sim = Rehearsal(self.nodes)
+        self.sim = StepReplayer(self.nodes)
         return self.sim
 
     def run_line(self, at: int, words: Sequence[str]) -> None:
@@ -317,7 +317,7 @@ class _UsedUpError(Exception):
 
 
 def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int]) -> Iterator[str]:
-    sim = Rehearsal(nodes)
+    sim = StepReplayer(nodes)
     now = 0
     for at, move in enumerate(moves):
         if move.kind not in INPUTS:
@@ -338,7 +338,7 @@ def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int
             )
 
 
-def _lines(sim: Rehearsal, move: Move, letter: Letter | None) -> Iterator[str]:
+def _lines(sim: StepReplayer, move: Move, letter: Letter | None) -> Iterator[str]:
     if any(move.choices):
         yield f"choose {' '.join(str(option + 1) for option in move.choices)}"
     if move.effects is not None:
@@ -362,7 +362,7 @@ def _lines(sim: Rehearsal, move: Move, letter: Letter | None) -> Iterator[str]:
             yield f"kill {move.node}"
 
 
-def _letter(sim: Rehearsal, move: Move, earlier: Sequence[Move]) -> Letter:
+def _letter(sim: StepReplayer, move: Move, earlier: Sequence[Move]) -> Letter:
     """Return the oldest message in flight that matches the move."""
     kind = type(move.msg).__name__
     for letter in sim.on_the_way(move.src, move.node, kind):

@@ -31,11 +31,11 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
-from clusterlab.fuzz.aimed_faults import LOOK_MS, DelayedMessages, LeaderIsolation
 from clusterlab.fuzz.guided.adversary import Adversary, Limits
 from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import root_of
-from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Violation, Watch
+from clusterlab.fuzz.line_coverage import Line
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, Violation, ViolationError
 from clusterlab.fuzz.nemesis import (
     Swarm,
     draw_damage,
@@ -46,7 +46,7 @@ from clusterlab.fuzz.nemesis import (
     fault_name,
     heal_all,
 )
-from clusterlab.fuzz.unrun import Line
+from clusterlab.fuzz.targeted_faults import LOOK_MS, DelayedMessages, LeaderIsolation
 from clusterlab.histories.linearizability import check_linearizability
 
 FAULT_PHASE_MS = 3_000.0
@@ -122,7 +122,12 @@ class SeedRun(SeedVerdict):
         return SeedVerdict(**{name: getattr(self, name) for name in names})
 
 
-@aliases(storm_ms="fault_phase_ms", mortal="crashable", meant="hygiene_ignore")
+@aliases(
+    storm_ms="fault_phase_ms",
+    mortal="crashable",
+    meant="determinism_ignore",
+    hygiene_ignore="determinism_ignore",
+)
 @dataclass(frozen=True)
 class Trial:
     """The setup for fuzzing a protocol: its cluster, workload, properties and fault model.
@@ -163,8 +168,8 @@ class Trial:
             property also counts as a feature.
         for_leaders: Whether to send about half of the `invoke` operations in the fault phase to the
             current leader instead of the listed node.
-        hygiene_ignore: Hygiene problems that are intentional, such as "restart" for a node that
-            counts its restarts. See `check_hygiene`.
+        determinism_ignore: Determinism problems that are intentional, such as "restart" for a node
+            that counts its restarts. See `check_determinism`.
         down_max: The maximum number of servers that are down or still recovering at the same time,
             or None for no limit. Use it for protocols that keep their state in memory. A crash that
             would exceed the limit is skipped.
@@ -200,7 +205,7 @@ class Trial:
     lost: int = 0
     features: tuple[tuple[str, str], ...] = ()
     for_leaders: bool = False
-    hygiene_ignore: tuple[str, ...] = ()
+    determinism_ignore: tuple[str, ...] = ()
     down_max: int | None = field(default=None, kw_only=True)
     recovering: Callable[[Any], bool] | None = field(default=None, kw_only=True)
 
@@ -325,7 +330,7 @@ class Trial:
 
     def _may_lose_leaders(self, servers: Sequence[NodeId]) -> bool:
         """Whether `LeaderIsolation` may be used on these servers."""
-        return len(servers) > 2 and self.allows(*MUTINOUS) and not self.lost
+        return len(servers) > 2 and self.allows(*LEADER_FAULTS) and not self.lost
 
     def run(self, seed: int, schedule: Schedule | None = None) -> SeedRun:
         """Run one seed. If you pass a `schedule`, it replaces the seed's random faults.
@@ -340,7 +345,7 @@ BREAKING = (Kill, Restart, *(one for one in LinkFault.__subclasses__() if one is
 """Faults that lose messages. `Link` is excluded, because it can be limited to delays."""
 DELAYING = (HoldMessage, ReleaseMessage, DuplicateMessage)
 """The faults with which `LeaderIsolation` and `DelayedMessages` delay a single message."""
-MUTINOUS = (Kill, Restart, Link, Heal, *DELAYING)
+LEADER_FAULTS = (Kill, Restart, Link, Heal, *DELAYING)
 """The faults that `LeaderIsolation` injects."""
 
 
@@ -367,7 +372,7 @@ class _Run:
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
         """The faults injected so far, as a schedule that reproduces them."""
-        self.watch: Watch | None = None
+        self.watch: PropertyMonitor | None = None
         self.sim: MonitoredSimulation | None = None
 
     def run(self) -> SeedRun:
@@ -385,7 +390,7 @@ class _Run:
                 undecided = verdict.valid is None
                 if verdict.valid is False:
                     violations.append(Violation(LINEARIZABLE, verdict.explain(), sim.now_ms))
-        except BrokenError as broken:
+        except ViolationError as broken:
             violations = broken.violations
         except NodeError as error:
             violations = [Violation(HANDLERS, str(error), self.sim.now_ms if self.sim else 0.0)]
@@ -411,7 +416,7 @@ class _Run:
             elif swarm.isolates_leaders:
                 crashable = self.trial.mortals(self.seed, sim.servers)
                 self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), sim, crashable)
-        self.watch = sim.watch = Watch(sim, self.trial.properties)
+        self.watch = sim.watch = PropertyMonitor(sim, self.trial.properties)
         return sim
 
     def _start_guided_run(self, sim: MonitoredSimulation) -> None:
@@ -492,16 +497,16 @@ class _Run:
             sim.run(RECOVERY_PHASE_MS / 2)
             if any(_is_success(event) for event in sim.trace.events[first:]):
                 return []
-        self.watch.hope()
-        while (pending := self.watch.hopes()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
+        self.watch.start_liveness_checks()
+        while (pending := self.watch.pending_liveness()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
             passed = sim.now_ms - begin
             if any(passed >= (prop.within_ms or 0.0) for prop in pending):
-                return self.watch.disappointments(begin)
+                return self.watch.liveness_violations(begin)
             sim.run(SLICE_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
             if any(sim.health(node) == "dead" for node in sim.servers if node not in dead):
                 heal_all(sim, except_for=dead, set_clocks=set_clocks)
-        return self.watch.relapses()
+        return self.watch.stability_violations()
 
     def _verdict(self, violations: list[Violation], undecided: bool) -> SeedRun:
         trace = self.sim.trace if self.sim is not None else Trace()

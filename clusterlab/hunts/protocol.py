@@ -5,10 +5,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, always
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import World
 from clusterlab.core.node import Node
 from clusterlab.fuzz.scenario import Scenario, play_scenario
 
@@ -41,13 +41,19 @@ def cluster(server: type[Any]) -> list[Node]:
 
 def search(
     server: type[Node],
-    holds: Callable[[World], Answer],
+    holds: Callable[[GlobalState], Answer],
     model: Mapping[str, Any],
     name: str = GUARANTEE,
     **options: Any,
 ) -> Report:
     """Check an invariant in every state of a bounded model."""
-    options = {"states_max": STATES_MAX, "hygiene": False, "progress": False, **model, **options}
+    options = {
+        "states_max": STATES_MAX,
+        "check_determinism": False,
+        "progress": False,
+        **model,
+        **options,
+    }
     report = explore(cluster(server), properties=always(name, holds), **options)
     if report.interrupted:
         raise KeyboardInterrupt
@@ -68,8 +74,8 @@ class Protocol:
         self.server: type[Node] = names["Server"]
         self.models: list[dict[str, Any]] = names["MODELS"]
         self.example: str = f"nodes {' '.join(NODES)}{names['EXAMPLE']}"
-        self.guarantee: Callable[[World], bool] = names["guarantee"]
-        self.outcomes: Callable[[World], set[str]] = names["outcomes"]
+        self.guarantee: Callable[[GlobalState], bool] = names["guarantee"]
+        self.outcomes: Callable[[GlobalState], set[str]] = names["outcomes"]
         checks = (one for one in tree.body if isinstance(one, ast.FunctionDef))
         read = {n.attr for one in checks for n in ast.walk(one) if isinstance(n, ast.Attribute)}
         initial = cluster(self.server)[0].state()

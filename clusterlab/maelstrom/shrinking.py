@@ -22,7 +22,7 @@ from typing import TypeVar
 from clusterlab._runtime.waiting import Line
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
-from clusterlab.fuzz.shrink import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom import simplify
 from clusterlab.maelstrom import store as files

@@ -5,15 +5,15 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from typing import Any, Generic, TypeAlias, TypeVar
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import named
 from clusterlab.check.properties import Property, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitored import MonitoredSimulation, Violation
+from clusterlab.fuzz.monitor import MonitoredSimulation, Violation
 
-Goal: TypeAlias = Callable[[World], object] | Property | str
+Goal: TypeAlias = Callable[[GlobalState], object] | Property | str
 M = TypeVar("M")
 
 

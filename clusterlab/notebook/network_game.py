@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Message, Node, NodeId
-from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Watch
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
@@ -220,9 +220,9 @@ class NetworkGame(Game[Move]):
             self._setup(sim)
         if self._goal is not None:
             try:
-                sim.watch = Watch(sim, [self._goal])
-                sim.watch.hope()
-            except BrokenError as broken:
+                sim.watch = PropertyMonitor(sim, [self._goal])
+                sim.watch.start_liveness_checks()
+            except ViolationError as broken:
                 self.violation, sim.watch = broken.violations[0], None
         self._check_goal()
         for move in moves:
@@ -233,8 +233,9 @@ class NetworkGame(Game[Move]):
         try:
             self._sim.make(move)
             if self._sim.watch is not None and move.action in ("drop", "duplicate"):
-                self._sim.watch.hope()  # no node took a step, but the goal may depend on messages
-        except BrokenError as broken:
+                # No node took a step, but the goal may depend on messages.
+                self._sim.watch.start_liveness_checks()
+        except ViolationError as broken:
             self.violation, self._sim.watch = broken.violations[0], None
         except NodeError as error:  # the node has crashed, and the learner can undo that
             outcome = str(error)
@@ -309,9 +310,9 @@ def be_the_network(
 
     Args:
         nodes: Nodes of any class, such as `Raft.group(3)`.
-        goal: A function that takes the cluster's state (a `World`) and returns true when the goal
-            is reached. You can also pass an invariant or the name of a built-in invariant. The goal
-            is then to violate that invariant.
+        goal: A function that takes the cluster's state (a `GlobalState`) and returns true when the
+            goal is reached. You can also pass an invariant or the name of a built-in invariant. The
+            goal is then to violate that invariant.
         description: A description of the goal, which is shown above the cluster.
         setup: A function that takes the simulation and prepares the starting position, for example
             by electing a leader or submitting a request. The function runs again on every undo.

@@ -18,7 +18,7 @@ from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, s
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import equal
 from clusterlab.core.values.frozen import immutable
-from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Violation, Watch
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, Violation, ViolationError
 from clusterlab.notebook import message_forms
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
 from clusterlab.protocols.byzantine.faulty import Defect, Tell, Traitor
@@ -91,7 +91,7 @@ class _TurnSimulation(MonitoredSimulation):
         """Take a step. The game goes on after a violation, and after a lie has crashed a node."""
         try:
             super()._run(host, src, m, cause)
-        except BrokenError as broken:
+        except ViolationError as broken:
             self.violation, self.watch = broken.violations[0], None
         except NodeError:
             if m is None:
@@ -275,8 +275,8 @@ class TraitorGame(Game[Lie | Wait]):
                 sim.hand_over(WORLD, name, Defect(), None)
         sim.settle()
         try:
-            sim.watch = Watch(sim, self._goals)
-        except BrokenError as broken:
+            sim.watch = PropertyMonitor(sim, self._goals)
+        except ViolationError as broken:
             sim.violation = broken.violations[0]
         self._check_goal()
         for move in moves:
@@ -379,8 +379,9 @@ def be_the_traitor(
         nodes: Nodes of any class, such as `Raft.group(3)`, and any clients.
         traitors: The node that you control, or several nodes.
         goal: An invariant to violate, its name, or a function that takes the cluster's state (a
-            `World`) and returns true when the goal is reached. If you pass several goals, any one
-            of them will do. The traitors have none of the protocol's fields, so use `world.having`.
+            `GlobalState`) and returns true when the goal is reached. If you pass several goals, any
+            one of them will do. The traitors have none of the protocol's fields, so use
+            `world.having`.
         description: A description of the goal, which is shown above the cluster.
         setup: A function that takes the simulation and prepares the starting position. The traitors
             follow the protocol until it returns. The function runs again on every undo.

@@ -6,17 +6,17 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from clusterlab.check.hygiene import check_hygiene
+from clusterlab.check.determinism import check_determinism
 from clusterlab.core.errors import PROTOCOLS, NodeError
 from clusterlab.core.node import Node
-from clusterlab.fuzz.monitored import BrokenError
+from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.project.provided import ProvidedRaft
 from clusterlab.project.results import Borrowed
 from clusterlab.project.run import ExpectationError, Run
 from clusterlab.project.systems import CLIENTS, System
 
 PROBE_MS = 450
-HYGIENE_STEPS = 40
+DETERMINISM_STEPS = 40
 UTILITIES = (str(Path(PROTOCOLS, "calls.py")),)
 """The files in `clusterlab.protocols` that are tools rather than solutions."""
 
@@ -38,7 +38,7 @@ def borrowed_code(system: System) -> Borrowed:
     before = sys.gettrace()
     sys.settrace(watch)
     try:
-        with suppress(NodeError, BrokenError, ExpectationError):  # the test itself reports these
+        with suppress(NodeError, ViolationError, ExpectationError):  # the test itself reports these
             run = Run(system, 0)
             run.start_load()
             run.sleep(PROBE_MS)
@@ -51,10 +51,10 @@ def nondeterminism(system: System) -> str:
     """Describe a handler that would make the tests flaky. Return "" if none was found."""
     operations = [(CLIENTS[0], operation) for operation in system.final_operations[:2]]
     try:
-        findings = check_hygiene(
+        findings = check_determinism(
             [*system.servers, *system.clients()],
             operations=operations,
-            steps_max=HYGIENE_STEPS,
+            steps_max=DETERMINISM_STEPS,
             ignore=("dict order", "restart"),  # both are the same on every machine
         )
     except NodeError:

@@ -12,7 +12,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.replica import ReplicaState
 from clusterlab.core.trace import TraceEvent
-from clusterlab.fuzz.monitored import MonitoredSimulation, Watch
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
 from clusterlab.histories.verdict import count_of
 from clusterlab.project.sizes import size_of
 from clusterlab.project.systems import System
@@ -81,7 +81,7 @@ class Run:
         self._operations: Iterator[Message] = (
             system.workload(Random(f"workload {seed}")) if system.workload else iter(())
         )
-        self.sim.watch = Watch(self.sim, self.properties)
+        self.sim.watch = PropertyMonitor(self.sim, self.properties)
 
     # --- Expectations ---
 

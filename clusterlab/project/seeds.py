@@ -7,17 +7,17 @@ from functools import partial
 from random import Random
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import ONE_LEADER_PER_EPOCH
 from clusterlab.check.properties import Answer, eventually, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.fuzz.diagnosis import diagnose, diagnose_minimal
 from clusterlab.fuzz.guided.search import GuidedSeeds
-from clusterlab.fuzz.minimize import minimize_trace
-from clusterlab.fuzz.monitored import BrokenError
+from clusterlab.fuzz.monitor import ViolationError
+from clusterlab.fuzz.shrinker.pipeline import minimize_trace
 from clusterlab.fuzz.trial import FAULT_PHASE_MS, Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
@@ -84,7 +84,7 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
     unmet = None
     try:
         test.script(run)
-    except BrokenError as broken:
+    except ViolationError as broken:
         name, explanation, _ = broken.violations[0]
         return Outcome(_first_sentence(name, explanation), partial(_shrink, run, name))
     except NodeError as error:
@@ -137,7 +137,7 @@ def _describe(run: Run, error: ExpectationError) -> Diagnosis:
 
 
 @eventually("EveryOperationFinishes", within_ms=OPERATION_MS)
-def _ALL_FINISH(world: World) -> Answer:  # noqa: N802 - a property is a constant
+def _ALL_FINISH(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
     for client in world.having("operations_due"):
         if client.operation is not None:
             return f"{client.id} is still waiting for the result of {client.operation!r}"
@@ -147,7 +147,7 @@ def _ALL_FINISH(world: World) -> Answer:  # noqa: N802 - a property is a constan
 
 
 @eventually("OneLeaderEventually", within_ms=OPERATION_MS)
-def _ONE_LEADER(world: World) -> Answer:  # noqa: N802 - a property is a constant
+def _ONE_LEADER(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
     up = [node for node in world.nodes if node.id in world.up]
     leaders = [node.id for node in up if node.replica_state().role == "leader"]
     return len(leaders) == 1 or f"the leaders are {leaders}, but there should be exactly one"
@@ -214,7 +214,7 @@ def _check_model(test: ModelTest, system: System, states_max: int) -> Outcome:
         ticks=0,
         states_max=states_max,
         progress=False,
-        hygiene=False,
+        check_determinism=False,
         allow_vacuous=True,
         **test.bounds,
     )

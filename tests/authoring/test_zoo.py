@@ -97,7 +97,7 @@ def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
     [
         (Counts, {"after": [fires("a", ElectionTimeout())]}, "Move 1 .*a fires ElectionTime"),
         (Counts, {"timers": 0}, "it ticks never happened, so this hunt proves nothing"),
-        (Forbidden, {}, r"does not replay .* Use `check.hygiene`"),
+        (Forbidden, {}, r"does not replay .* Use `check_determinism`"),
     ],
     ids=["a prefix that cannot be", "nothing happens", "it does not replay"],
 )

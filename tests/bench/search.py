@@ -21,17 +21,15 @@ def measure(plan: Plan) -> Section:
     for number in range(1, rounds + 1):
         plan.say(f"search beside a naive one, round {number} of {rounds}")
         naive, naive_s = timed(lambda: Naive(roles(2, 2, learners), "multiset", **world))
-        for rates, hygiene in ((ours_per_s, True), (bare_per_s, False)):
-            options: dict[str, Any] = {**world, "network": "multiset", "hygiene": hygiene}
+        for rates, checked in ((ours_per_s, True), (bare_per_s, False)):
+            options: dict[str, Any] = {**world, "network": "multiset", "check_determinism": checked}
             ours, ours_s = timed(lambda o=options: explore(roles(2, 2, learners), **o))
             assert (ours.states, ours.transitions) == (naive.states, naive.transitions)
             rates.append(ours.transitions / ours_s)
         naive_per_s.append(naive.transitions / naive_s)
         states = naive.states
     name = f"naive search, {states:,} states"
-    section.add(
-        "with a look at the hygiene of nodes", "transitions/s", ours_per_s, name, naive_per_s
-    )
+    section.add("with the determinism check", "transitions/s", ours_per_s, name, naive_per_s)
     section.add("the search alone", "transitions/s", bare_per_s, name, naive_per_s)
     section.notes.append(
         "The naive search (tests/check/naive.py) counts the same states and transitions. It does "

@@ -3,10 +3,10 @@
 import pytest
 
 from clusterlab import Message, Node, durable, explore
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always
 from clusterlab.check.search import graph as graphs
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.paxos import Propose, roles
 
@@ -17,7 +17,7 @@ def paxos(**options: object) -> Report:
     return explore(nodes, invoke=wishes, timers=0, keep_graph=True, **options)  # type: ignore[arg-type]
 
 
-def nothing_is_chosen(world: World) -> bool:
+def nothing_is_chosen(world: GlobalState) -> bool:
     return all(node.chosen is None for node in world.having("chosen"))
 
 

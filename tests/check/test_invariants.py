@@ -6,10 +6,10 @@ from typing import Any
 import pytest
 
 from clusterlab import Node, Put, explore
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants import paxos, primary_backup, raft
 from clusterlab.check.invariants.primary_backup import Lease
 from clusterlab.check.properties import Property
-from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.protocols.paxos import (
     Accept,
     Accepted,
@@ -26,28 +26,28 @@ B1, B2 = Ballot(1, "p1"), Ballot(2, "p2")
 OLD, NEW = Entry(1), Entry(2)
 
 
-def servers(*fields: dict[str, Any], letters: tuple[Envelope, ...] = ()) -> World:
+def servers(*fields: dict[str, Any], letters: tuple[Envelope, ...] = ()) -> GlobalState:
     """The state of a Raft cluster with these fields at its servers, and messages on their way."""
     nodes = Raft.group(len(fields))
     for node, values in zip(nodes, fields, strict=True):
         for name, value in values.items():
             setattr(node, name, value)
     views = {node.id: NodeView(node) for node in nodes}
-    return World(views, frozenset(views), lambda: letters)
+    return GlobalState(views, frozenset(views), lambda: letters)
 
 
-def paxos_world(letters: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -> World:
+def paxos_world(letters: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -> GlobalState:
     """The state of two proposers and three acceptors with these fields."""
     nodes: dict[str, Node] = {node.id: node for node in roles(2, 3, 0)}
     for name, values in fields.items():
         for field, value in values.items():
             setattr(nodes[name], field, value)
     views = {name: NodeView(node) for name, node in nodes.items()}
-    return World(views, frozenset(nodes), lambda: letters, frozenset({"x", "y"}))
+    return GlobalState(views, frozenset(nodes), lambda: letters, frozenset({"x", "y"}))
 
 
 NOTHING: dict[str, Any] = {}
-RAFT: list[tuple[Property, World, str]] = [
+RAFT: list[tuple[Property, GlobalState, str]] = [
     (raft.MORE_THAN_ONE_LEADER, servers(*[{"role": "leader", "current_term": 3}] * 2),
      "n1 and n2 are both leader of term 3"),
     (primary_backup.ONE_PRIMARY, servers(*[{"role": "leader"}] * 2),
@@ -80,7 +80,7 @@ RAFT: list[tuple[Property, World, str]] = [
      "for n2: match_index is 0, next_index is 0"),
 ]  # fmt: skip
 ACCEPTED_X = {"promised": B1, "accepted": Proposal(B1, "x")}
-PAXOS: list[tuple[Property, World, str]] = [
+PAXOS: list[tuple[Property, GlobalState, str]] = [
     (paxos.AGREEMENT,
      paxos_world(p1={"chosen": Proposal(B1, "x")}, p2={"chosen": Proposal(B2, "y")}),
      "p1 learned 'x', but p2 learned 'y'"),
@@ -116,7 +116,9 @@ PAXOS: list[tuple[Property, World, str]] = [
 @pytest.mark.parametrize(
     ("broken", "world", "sentence"), RAFT + PAXOS, ids=lambda value: getattr(value, "name", "")
 )
-def test_a_violating_state_is_explained(broken: Property, world: World, sentence: str) -> None:
+def test_a_violating_state_is_explained(
+    broken: Property, world: GlobalState, sentence: str
+) -> None:
     answer = broken.predicate(world)
     assert isinstance(answer, str)
     assert sentence in answer
@@ -234,5 +236,5 @@ def test_volatile_fields_of_crashed_nodes_are_not_checked() -> None:
     server.log, server.last_applied = (OLD,), 1
     views = {server.id: NodeView(server)}
     for up, fine in ((frozenset[str](), True), (frozenset({server.id}), False)):
-        world = World(views, up, lambda: (), None)
+        world = GlobalState(views, up, lambda: (), None)
         assert (raft.INDICES_IN_ORDER.predicate(world) is True) is fine

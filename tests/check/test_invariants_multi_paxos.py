@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
+from clusterlab.check.global_state import GlobalState, NodeView, global_state_of
 from clusterlab.check.invariants import multi_paxos as promises
 from clusterlab.check.properties import Property
-from clusterlab.check.world import NodeView, World, world_of
 from clusterlab.core.message import pack
 from clusterlab.core.quorum import Flexible
 from clusterlab.core.spec import Put
@@ -22,16 +22,16 @@ DONE["sessions"] = {"c-x": (1, None)}
 EMPTY: dict[str, Any] = {"machine": {}}
 
 
-def replicas(*fields: dict[str, Any], **options: Any) -> World:
+def replicas(*fields: dict[str, Any], **options: Any) -> GlobalState:
     """The state of a cluster with these fields at its replicas."""
     nodes = MultiPaxos.group(len(fields), **options)
     for node, values in zip(nodes, fields, strict=True):
         for name, value in {**EMPTY, **values}.items():
             setattr(node, name, value)
-    return world_of({node.id: node for node in nodes})
+    return global_state_of({node.id: node for node in nodes})
 
 
-BROKEN: list[tuple[Property, World, str]] = [
+BROKEN: list[tuple[Property, GlobalState, str]] = [
     (promises.AGREEMENT, replicas(DONE, {**DONE, "log": (Proposal(B2, Y),)}, {}),
      "disagree on slot 1"),
     (promises.AGREEMENT, replicas(DONE, {"learned": {1: Y}}, {}), "disagree on slot 1"),
@@ -49,7 +49,7 @@ BROKEN: list[tuple[Property, World, str]] = [
     (promises.EXECUTED_IN_ORDER, replicas({**DONE, "machine": {"x": "y"}}),
      "but it has {'x': 'y'}"),
 ]  # fmt: skip
-KEPT: list[tuple[Property, World]] = [
+KEPT: list[tuple[Property, GlobalState]] = [
     *((one, replicas(DONE, DONE, {})) for one in promises.SAFETY if one.kind == "always"),
     # A server also holds the slots that its snapshot covers.
     (promises.CHOSEN_IS_KEPT, replicas(DONE, {"snapshot": Snapshot(3, pack({}), pack({}))}, {})),
@@ -61,7 +61,9 @@ KEPT: list[tuple[Property, World]] = [
 
 
 @pytest.mark.parametrize(("one", "world", "told"), BROKEN)
-def test_a_violation_is_explained_with_its_values(one: Property, world: World, told: str) -> None:
+def test_a_violation_is_explained_with_its_values(
+    one: Property, world: GlobalState, told: str
+) -> None:
     answer = one.predicate(world)
 
     assert isinstance(answer, str)
@@ -69,7 +71,7 @@ def test_a_violation_is_explained_with_its_values(one: Property, world: World, t
 
 
 @pytest.mark.parametrize(("one", "world"), KEPT)
-def test_valid_states_satisfy_the_invariants(one: Property, world: World) -> None:
+def test_valid_states_satisfy_the_invariants(one: Property, world: GlobalState) -> None:
     assert one.predicate(world) is True
 
 

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from clusterlab import Client, explore
+from clusterlab.check.global_state import GlobalState, NodeView, global_state_of
 from clusterlab.check.invariants import crdt, membership, primary_backup, quorums
 from clusterlab.check.properties import Property
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import NodeView, World, world_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import (
     Deliver,
@@ -66,22 +66,22 @@ def test_quorums_that_do_not_overlap() -> None:
 def test_a_later_read_that_returns_an_older_value() -> None:
     told = (("c1", "invoke", Put("x", 1)), *(2 * (("c2", "invoke", Get("x")),)))
     told = (*told[:2], ("c2", "return", ("ok", 1)), told[2], ("c2", "return", ("ok", None)))
-    world = World({}, frozenset(), tuple, told)
+    world = GlobalState({}, frozenset(), tuple, told)
     assert quorums.REGULARITY.predicate(world) is True
     assert quorums.ATOMICITY.predicate(world) is not True
 
 
 def test_replicas_that_differ_in_the_end() -> None:
     nodes = {node.id: node for node in AtomicStore.group(2)}
-    assert quorums.REPLICAS_CONVERGE.predicate(world_of(nodes)) is True
+    assert quorums.REPLICAS_CONVERGE.predicate(global_state_of(nodes)) is True
     nodes["n1"].keep("x", (Version(1, (1, "c1", 1)),))
     assert "replicas of 'x' differ: n1 has" in str(
-        quorums.REPLICAS_CONVERGE.predicate(world_of(nodes))
+        quorums.REPLICAS_CONVERGE.predicate(global_state_of(nodes))
     )
     for node, client in (("n1", "c1"), ("n2", "c2")):
         nodes[node].keep("y", (Version(client, (1, client, 1), (("n1", 1),)),))
     words = "'c1' and 'c2' of 'y' have the same version vector"
-    assert words in str(quorums.VECTORS_DIFFER.predicate(world_of(nodes)))
+    assert words in str(quorums.VECTORS_DIFFER.predicate(global_state_of(nodes)))
 
 
 # ---- CRDTs ---------------------------------------------------------------------------------------
@@ -136,9 +136,9 @@ def test_the_laws_of_merge_do_not_apply_to_an_operation_based_type() -> None:
 
 def test_replicas_that_never_converge() -> None:
     nodes = {node.id: node for node in Counter.group(2)}
-    assert crdt.EVENTUAL_CONVERGENCE.predicate(world_of(nodes)) is True
+    assert crdt.EVENTUAL_CONVERGENCE.predicate(global_state_of(nodes)) is True
     nodes["n2"].ups = {"n1": 0, "n2": 1}
-    assert "but n2 has" in str(crdt.EVENTUAL_CONVERGENCE.predicate(world_of(nodes)))
+    assert "but n2 has" in str(crdt.EVENTUAL_CONVERGENCE.predicate(global_state_of(nodes)))
 
 
 # ---- members that watch each other ---------------------------------------------------------------
@@ -186,7 +186,7 @@ def test_stale_membership_updates(one: Property, first: Ping, then: Ping, words:
 @pytest.mark.parametrize("kind", [Swim, HeartbeatDetector])
 def test_detector_accuracy_and_completeness(kind: type[Swim | HeartbeatDetector]) -> None:
     nodes: dict[NodeId, Any] = {node.id: step(node, Start()).node for node in kind.group(2)}
-    both, alone = world_of(nodes), world_of(nodes, frozenset({"n1"}))
+    both, alone = global_state_of(nodes), global_state_of(nodes, frozenset({"n1"}))
     assert membership.ACCURACY.predicate(both) is True
     assert membership.COMPLETENESS.predicate(both) is True
     assert membership.COMPLETENESS.predicate(alone) == "n1 has not detected that n2 crashed"

@@ -10,7 +10,7 @@ import pytest
 
 from clusterlab import Cluster, Message, Node, cli, durable, explore
 from clusterlab._runtime.debugging import unobserved
-from clusterlab.check import always, check_hygiene
+from clusterlab.check import always, check_determinism
 from clusterlab.core.errors import NodeError
 from clusterlab.fuzz import Trial, fuzz
 
@@ -102,10 +102,10 @@ def results(kind):
     fuzzed = fuzz(lambda: pair(kind), seeds=range(3), progress=lambda _: None)
     failed = fuzz(lambda: pair(kind), seeds=[0], properties=never_pinged, progress=lambda _: None)
     return (
-        (searched.ok, searched.states, searched.hygiene),
-        (fuzzed.ok, fuzzed.hygiene),
+        (searched.ok, searched.states, searched.determinism_problems),
+        (fuzzed.ok, fuzzed.determinism_problems),
         len(failed.diagnose().steps),
-        check_hygiene(pair(kind)),
+        check_determinism(pair(kind)),
     )
 
 
@@ -117,7 +117,7 @@ def test_logging_changes_no_result(log_file):
 
 @pytest.mark.usefixtures("log_file")
 def test_reading_the_clock_for_a_log_message_is_reported_with_its_line():
-    (finding,) = check_hygiene(pair(LogsTheTime))
+    (finding,) = check_determinism(pair(LogsTheTime))
     line = LogsTheTime.debug.__code__.co_firstlineno + 1
     assert "reads the wall clock with time.time()" in str(finding)
     assert f'in debug, line {line}: `LOG.debug("the time' in str(finding)
@@ -129,7 +129,7 @@ def test_a_logger_in_a_field_gets_advice_that_works():
             self.log = LOG
 
     with pytest.raises(NodeError, match="in the class or the module"):
-        check_hygiene(Stores)
+        check_determinism(Stores)
 
 
 def test_a_search_skips_breakpoints(stops):

@@ -110,7 +110,7 @@ def scripted(*scripts):
 @pytest.mark.parametrize("case", CASES)
 def test_both_checkers_apply_the_invariants_without_being_asked(case):
     violated, *scripts = CASES[case]
-    assert explore(scripted(*scripts), hygiene=False).property == violated
+    assert explore(scripted(*scripts), check_determinism=False).property == violated
     run = Trial(lambda: scripted(*scripts), fault_phase_ms=0).run(0, schedule=[])
     assert [violation.property for violation in run.violations] == ([violated] if violated else [])
 
@@ -137,7 +137,7 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
 
 def test_correct_raft_raises_no_alarm():
     trial = replace(targets.TARGETS["raft"].trials(Exposed)[0], fault_phase_ms=1000)
-    assert not fuzz_trial(trial, range(3), hygiene=False).broken
+    assert not fuzz_trial(trial, range(3), check_determinism=False).broken
 
 
 def test_the_leader_is_known_even_if_status_has_no_role():

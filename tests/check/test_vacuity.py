@@ -155,5 +155,5 @@ def test_a_spec_that_checked_no_operation_does_not_hold(clients):
 def test_a_busy_trial_does_not_cover_for_an_idle_one():
     busy = Trial(Raft.group, store_clients, spec=KeyValue(), fault_phase_ms=0)
     idle = Trial(Raft.group, spec=KeyValue(), fault_phase_ms=0)
-    assert fuzz_trial(busy, range(1), hygiene=False).ok
-    assert not fuzz_trial((busy, idle), range(2), hygiene=False).ok
+    assert fuzz_trial(busy, range(1), check_determinism=False).ok
+    assert not fuzz_trial((busy, idle), range(2), check_determinism=False).ok

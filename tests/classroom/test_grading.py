@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from clusterlab.check.world import Envelope, NodeView, World
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading import landlock
 from clusterlab.classroom.grading.cells import attempts_in
 from clusterlab.classroom.grading.conversation import Learner
@@ -188,7 +188,7 @@ def test_a_property_is_asked_in_its_own_process():
         ):
             first.role = role
             views = {one.id: NodeView(one) for one in (first, second)}
-            assert quiet(World(views, frozenset(views), lambda: letters)) is holds  # noqa: B023
+            assert quiet(GlobalState(views, frozenset(views), lambda: letters)) is holds  # noqa: B023
         assert not asked.again()
 
 

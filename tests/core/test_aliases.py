@@ -15,8 +15,8 @@ from clusterlab.core.naming.aliases import aliases, aliases_of, formerly
 from clusterlab.core.node import Deliver, Message, Node, Timer, restart, step, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.fork import fork
-from clusterlab.fuzz.minimize import minimize_trace
 from clusterlab.fuzz.scenario import play_scenario
+from clusterlab.fuzz.shrinker.pipeline import minimize_trace
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 

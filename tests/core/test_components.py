@@ -28,7 +28,7 @@ from clusterlab import (
     step,
     volatile,
 )
-from clusterlab.check import check_hygiene
+from clusterlab.check import check_determinism
 from clusterlab.core.node import Save, Start
 from clusterlab.core.node_support.components import ToComponent
 from clusterlab.replay.replay import replay
@@ -195,7 +195,7 @@ def test_the_purity_check_looks_inside_components():
     class Outer(Node):
         inner: Impure = component(Impure)
 
-    assert {finding.cause for finding in check_hygiene(Outer)} == {"clock", "globals"}
+    assert {finding.cause for finding in check_determinism(Outer)} == {"clock", "globals"}
 
 
 def test_mistakes_with_components_are_explained():

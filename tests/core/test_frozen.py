@@ -22,7 +22,7 @@ from clusterlab import (
     explore,
     step,
 )
-from clusterlab.check import check_hygiene
+from clusterlab.check import check_determinism
 from clusterlab.core.node import Start
 from clusterlab.replay.replay import replay
 
@@ -75,7 +75,7 @@ def test_neither_the_sender_nor_the_receiver_changes_a_message(tmp_path):
 
 
 def test_the_checkers_accept_containers_in_messages():
-    assert check_hygiene(NODES, ignore=["restart"]) == []
+    assert check_determinism(NODES, ignore=["restart"]) == []
     report = explore(NODES, properties=[always("own", lambda w: 2 not in w["b"].data["x"])])
     assert report.ok, report
 

@@ -9,8 +9,8 @@ import pytest
 
 from clusterlab import explore
 from clusterlab._authoring import zoo
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import linearizable
-from clusterlab.check.world import World
 from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.experiments.raft.reads import ReadsLocally
@@ -83,7 +83,7 @@ def test_the_right_class_is_silent_in_the_same_whole_world(name: str) -> None:
 def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
     """It holds the write, and does not know yet that it is committed (R43)."""
 
-    def too_early_or_two_leaders(world: World) -> bool:
+    def too_early_or_two_leaders(world: GlobalState) -> bool:
         leaders = [node for node in world.having("role") if node.role == "leader"]
         return len(leaders) > 1 or asks_too_early(world)
 

@@ -77,7 +77,7 @@ class Run:
 
         def search(*properties, **faults):
             nodes = self.nodes(STEPS)
-            options = {"network": "multiset", "timers": STEPS, "hygiene": False}
+            options = {"network": "multiset", "timers": STEPS, "check_determinism": False}
             report = explore(nodes, properties=properties, **options, **faults)
             assert report.ok, str(report)[:2000]
 

@@ -22,7 +22,7 @@ from clusterlab import (
     procedure,
     volatile,
 )
-from clusterlab.check import check_hygiene
+from clusterlab.check import check_determinism
 from clusterlab.core.node_support.components import component
 from clusterlab.replay.replay import replay
 
@@ -68,7 +68,7 @@ def refusal(mistake, engine):
 
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_the_simulator_and_the_model_checker_refuse_a_value_alike(mistake):
-    report = explore([Mistaken("a", mistake=mistake)], hygiene=False)
+    report = explore([Mistaken("a", mistake=mistake)], check_determinism=False)
     assert refusal(mistake, "sim") in str(report).replace("\n", " ")
 
 
@@ -112,7 +112,7 @@ def test_volatile_fields_keep_their_references_in_the_simulator_and_the_model_ch
         return (world["a"].inner if prefix else world["a"]).ring[1:] == [1]
 
     assert explore([kind("a")], goal=is_done, network="multiset").path
-    assert check_hygiene([kind("a")]) == []
+    assert check_determinism([kind("a")]) == []
 
 
 class Job:
@@ -200,7 +200,7 @@ def test_a_logger_can_be_a_setting_or_a_field():
             self.kept.debug("started")
 
     assert explore([Talker("a")], goal=lambda w: w["a"].kept is Talker.logger).ok
-    assert check_hygiene([Talker("a")]) == []
+    assert check_determinism([Talker("a")]) == []
 
 
 LOADER = """

@@ -18,7 +18,7 @@ from clusterlab.core.faults import Kill, Partition, Restart, Skew, check_fault
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial, run_seed
 from clusterlab.fuzz.nemesis import Swarm, heal_all
-from clusterlab.fuzz.spread import pack, unpack
+from clusterlab.fuzz.parallel import pack, unpack
 from clusterlab.fuzz.targets import SUBJECTS
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.workloads import store_clients
@@ -114,7 +114,7 @@ def test_parallel_workers_give_the_same_report_as_one_process():
 
 DIES = """
 import itertools, os, signal
-from clusterlab.fuzz.spread import by_processes
+from clusterlab.fuzz.parallel import by_processes
 from clusterlab.fuzz.targets import SUBJECTS
 for _ in by_processes(SUBJECTS["bully"].trials(), itertools.count(), 2):
     os.kill(os.getpid(), signal.SIGKILL)
@@ -297,7 +297,7 @@ def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
     )
 
 
-def test_hygiene_problems_are_in_the_report():
+def test_determinism_problems_are_in_the_report():
     class Hasty(Heart):
         friends: set[str] = volatile({"b", "c", "d"})
 
@@ -307,7 +307,7 @@ def test_hygiene_problems_are_in_the_report():
 
     report = fuzz(lambda: [Hasty("a", friend="b"), Heart("b", friend="a")], seeds=(1,))
     assert not report.ok
-    assert "Hasty.on_tick depends on the iteration order of a set" in report.hygiene[0]
+    assert "Hasty.on_tick depends on the iteration order of a set" in report.determinism_problems[0]
 
 
 @pytest.mark.parametrize(

@@ -102,7 +102,7 @@ def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
 
 
 def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
-    first, second = (check_trial(FORGETFUL, runs=60, hygiene=False) for _ in range(2))
+    first, second = (check_trial(FORGETFUL, runs=60, check_determinism=False) for _ in range(2))
     assert first.property == "OneLeaderPerEpoch"
     assert (first.seed, first.seeds) == (second.seed, second.seeds)
     assert not FORGETFUL.run(first.seed).ok
@@ -110,7 +110,7 @@ def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
 
 def test_a_passing_report_says_how_hard_it_tried():
     report = check_trial(
-        Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, hygiene=False
+        Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, check_determinism=False
     )
     assert report.ok
     assert report.effort.guided == 4
@@ -204,7 +204,7 @@ RECOVERS = Trial(
     properties=(TWO_READY,),
     fault_phase_ms=1000,
     spare=1,
-    hygiene_ignore=("restart",),
+    determinism_ignore=("restart",),
 )
 
 

@@ -15,16 +15,16 @@ from clusterlab.core.faults import Heal, Kill, Restart, Schedule
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments.raft.failover import RaftFailover
-from clusterlab.fuzz.minimize import (
+from clusterlab.fuzz.scenario import play_scenario
+from clusterlab.fuzz.shrinker.passes import by_node
+from clusterlab.fuzz.shrinker.pipeline import (
+    Counterexample,
     FewestFaults,
-    Minimal,
     minimize,
     minimize_schedule,
     minimize_trace,
     shortest,
 )
-from clusterlab.fuzz.reduction import by_node
-from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
@@ -39,7 +39,7 @@ FAILOVER_SEED = 7
 
 
 @cache
-def vote_given_twice() -> Minimal:
+def vote_given_twice() -> Counterexample:
     """The shortest run in which a server votes twice, from a run of raft-failover."""
     experiment = RaftFailover(ForgetsItsVote)
     trace = experiment.run(seed=FAILOVER_SEED).trace

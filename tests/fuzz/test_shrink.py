@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.fuzz.shrink import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import shrink
 
 
 @given(st.sets(st.integers(0, 60), max_size=6), st.integers(61, 90))

@@ -14,7 +14,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
 from clusterlab.fuzz.fuzzer import fuzz_trial
-from clusterlab.fuzz.spread import pack, unpack
+from clusterlab.fuzz.parallel import pack, unpack
 from clusterlab.fuzz.targets import SUBJECTS, TARGETS, find
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import target
@@ -92,9 +92,9 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
 ) -> None:
     trials = SUBJECTS[like].trials(wrong)
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
-    report = fuzz_trial(trials, seeds, until_violation=True, hygiene=False)
+    report = fuzz_trial(trials, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    right = fuzz_trial(SUBJECTS[like].trials(), report.failed, hygiene=False)
+    right = fuzz_trial(SUBJECTS[like].trials(), report.failed, check_determinism=False)
     assert not right.broken, str(right)
 
 
@@ -102,7 +102,9 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
 def test_leadership_is_transferred_during_leases() -> None:
     """A TimeoutNow that is late is met in the first storms, and breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):
-        report = fuzz_trial(leases(kind, None), range(3), until_violation=True, hygiene=False)
+        report = fuzz_trial(
+            leases(kind, None), range(3), until_violation=True, check_determinism=False
+        )
         assert report.property == broken
 
 

@@ -29,7 +29,7 @@ from clusterlab import (
     step,
     volatile,
 )
-from clusterlab.check import check_hygiene
+from clusterlab.check import check_determinism
 from clusterlab.check.invariants import named
 from clusterlab.core.node import Start
 from clusterlab.protocols.client import Reply, Request
@@ -97,7 +97,7 @@ def test_a_call_is_retried_and_each_action_happens_once(tmp_path):
     assert cluster.state("a") == {"procedures": {}, "started": 1, "results": [2, 4]}
     assert len(cluster.trace.notes("done")) == 1
     assert not replay(Trace.load(cluster.trace.save(tmp_path / "t.jsonl")), nodes).disagreements
-    assert check_hygiene(nodes) == []
+    assert check_determinism(nodes) == []
 
 
 def test_the_checker_finds_a_stale_reply_only_if_replies_are_not_matched():

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from clusterlab import Put, explore
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
 from clusterlab.check.search.moves import arrives, asked
-from clusterlab.check.world import NodeView
 from clusterlab.course.planted_bugs.multi_paxos import elect
 from clusterlab.experiments.raft.worlds import firing
 from clusterlab.fuzz.targets import SUBJECTS

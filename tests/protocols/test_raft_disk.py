@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.raft_logs import stands_for
-from clusterlab.check.world import NodeView
 from clusterlab.core.faults import Damaged
 from clusterlab.protocols.client import Reply, Request
 from clusterlab.protocols.raft import (

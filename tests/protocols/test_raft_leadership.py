@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from clusterlab import WORLD, Get, Invoke, Invoked, Put, Returned, explore
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.properties import Property, sometimes
-from clusterlab.check.world import NodeView
 from clusterlab.core.errors import OperationFailed
 from clusterlab.core.faults import Link
 from clusterlab.protocols.client import Client, NotLeader, Request

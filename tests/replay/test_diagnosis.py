@@ -54,7 +54,7 @@ def shows_the_mistake(suspect):
 
 @cache
 def fuzzed():
-    return fuzz_trial(log.OLD_VOTES, range(100), until_violation=True, hygiene=False)
+    return fuzz_trial(log.OLD_VOTES, range(100), until_violation=True, check_determinism=False)
 
 
 @pytest.mark.parametrize("kind", SCRIPTS, ids=lambda kind: kind.__name__)

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from clusterlab.check.explore import explore
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.errors import ScenarioError, TraceError, UnknownName
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Invoke, Invoked, Returned
@@ -147,15 +147,15 @@ def test_model_checker_traces_agree() -> None:
         assert picture(State.of(report.trace)).startswith("<svg")
 
 
-def chosen(world: World) -> bool:
+def chosen(world: GlobalState) -> bool:
     return sum(acceptor.accepted is not None for acceptor in world.having("promised")) >= 2
 
 
-def read_late(world: World) -> bool:
+def read_late(world: GlobalState) -> bool:
     return bool(world["r"].read_at == 100)
 
 
-def came_back(world: World) -> bool:
+def came_back(world: GlobalState) -> bool:
     """A goal for a search: `a` made two choices, and then lost its disk."""
     return bool(world["a"].best == 0 and world["b"].best == 2 and world["a"].tries == 0)
 

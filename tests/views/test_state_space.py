@@ -6,10 +6,10 @@ import networkx as nx
 import pytest
 
 from clusterlab import Invoke, Message, Node, durable, explore
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always
 from clusterlab.check.search.report import Report
 from clusterlab.check.search.state_graph import GraphEdge, GraphState, StateGraph
-from clusterlab.check.world import World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.views.state_space import LINES_MAX, layers, state_graph, state_space
 
@@ -28,7 +28,7 @@ class Lamp(Node):
 
 
 def lamps(*colours: str, forbidden: str = "") -> Report:
-    def allowed(world: World) -> bool:
+    def allowed(world: GlobalState) -> bool:
         return all(node.colour != forbidden for node in world.nodes)
 
     wishes = [(name, Turn(colour)) for colour in colours for name in ("a", "b")]

@@ -11,7 +11,12 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
 
-from clusterlab.check.needs import A_READING_TRANSACTION, A_WRITING_TRANSACTION, AN_OPERATION
+from clusterlab.check.global_state import GlobalState
+from clusterlab.check.preconditions import (
+    A_READING_TRANSACTION,
+    A_WRITING_TRANSACTION,
+    AN_OPERATION,
+)
 from clusterlab.check.properties import (
     FAULTS_STOPPED,
     Answer,
@@ -21,7 +26,6 @@ from clusterlab.check.properties import (
     eventually,
     sometimes,
 )
-from clusterlab.check.world import World
 from clusterlab.core.history import RETURNING, History, Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
@@ -59,7 +63,7 @@ def history(told: tuple[Any, ...]) -> History:
 def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
     """Return an invariant that the history so far is linearizable with respect to `spec`."""
 
-    def is_linearizable(world: World) -> Answer:
+    def is_linearizable(world: GlobalState) -> Answer:
         verdict = check_linearizability(history(world.ghost), spec)
         return verdict.valid is True or verdict.sentence
 
@@ -77,7 +81,7 @@ def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
     return always(name, predicate, ghost=HISTORY, reads=(), needs=needs)
 
 
-def _is_isolated(level: str, initial: Any, world: World) -> Answer:
+def _is_isolated(level: str, initial: Any, world: GlobalState) -> Answer:
     verdict = check_isolation(history(world.ghost), level, initial=initial)
     return verdict.valid is not False or verdict.explain()
 
@@ -104,7 +108,7 @@ def _track_waiting(ghost: Any, node: NodeId, name: str, data: Any) -> Any:
     return (busy, frozenset(busy)) if name == FAULTS_STOPPED else ghost
 
 
-def _is_everyone_answered(world: World) -> Answer:
+def _is_everyone_answered(world: GlobalState) -> Answer:
     waiting = ", ".join(sorted(world.ghost[1]))
     return f"these clients are still waiting for a reply: {waiting}" if waiting else True
 
@@ -134,14 +138,14 @@ EVERY_CLIENT_IS_ANSWERED = answered()
 # write overwrites it. We check this using real-time order: at least one stored value must come from
 # a write that had not already completed when the acknowledged write began.
 
-Kept = Callable[[World], Collection[Mapping[Any, Collection[Any]]]]
+Kept = Callable[[GlobalState], Collection[Mapping[Any, Collection[Any]]]]
 """A function that returns the locations (replicas or read quorums) that must hold the data.
 
 Each location is a dict that maps a key to its stored values. Missing keys are not checked.
 """
 
 
-def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: World) -> str:
+def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: GlobalState) -> str:
     """Describe an acknowledged Put that some location lacks. Return "" if no Put is missing."""
     if not places:
         return ""
@@ -166,12 +170,12 @@ def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: World) 
     return ""
 
 
-def none_lost(kept: Kept) -> Callable[[World], Answer]:
+def none_lost(kept: Kept) -> Callable[[GlobalState], Answer]:
     """Return a predicate that every location in `kept(world)` has every acknowledged Put."""
     return partial(_is_kept, kept)
 
 
-def _is_kept(kept: Kept, world: World) -> Answer:
+def _is_kept(kept: Kept, world: GlobalState) -> Answer:
     return lost_write(kept(world), world) or True
 
 
@@ -200,7 +204,7 @@ def deleted_stays(kept: Kept) -> Property:
     )
 
 
-def _is_gone(kept: Kept, world: World) -> Answer:
+def _is_gone(kept: Kept, world: GlobalState) -> Answer:
     places = kept(world)
     if not places:
         return True

@@ -16,9 +16,9 @@ from collections.abc import Callable
 from itertools import combinations, product
 from typing import Any
 
-from clusterlab.check.needs import NeedsNode
+from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.preconditions import NeedsNode
 from clusterlab.check.properties import Answer, Property, always, always_step, eventually
-from clusterlab.check.world import NodeView, World
 
 STATES = ("payload", "merge", "shares", "copy")
 
@@ -50,12 +50,12 @@ def _join_of(replica: NodeView) -> Callable[[Any, Any], Any]:
     return join
 
 
-def _merging(world: World) -> list[NodeView]:
+def _merging(world: GlobalState) -> list[NodeView]:
     """Return the state-based replicas. Operation-based replicas have no `merge`."""
     return [replica for replica in world.having("payload", "merge") if replica.merge is not None]
 
 
-def _states(world: World) -> tuple[Any, list[Any]]:
+def _states(world: GlobalState) -> tuple[Any, list[Any]]:
     """Return the merge function and the distinct states of the replicas."""
     replicas = _merging(world)
     states: list[Any] = []
@@ -66,7 +66,7 @@ def _states(world: World) -> tuple[Any, list[Any]]:
 
 
 @always("MergeIdempotent", reads=STATES, needs=(A_MERGE,))
-def MERGE_IDEMPOTENT(world: World) -> Answer:
+def MERGE_IDEMPOTENT(world: GlobalState) -> Answer:
     """merge(s, s) = s, so receiving a state twice has no effect."""
     merge, states = _states(world)
     for s in states:
@@ -76,7 +76,7 @@ def MERGE_IDEMPOTENT(world: World) -> Answer:
 
 
 @always("MergeCommutative", reads=STATES, needs=(A_MERGE,))
-def MERGE_COMMUTATIVE(world: World) -> Answer:
+def MERGE_COMMUTATIVE(world: GlobalState) -> Answer:
     """merge(s, t) = merge(t, s), so the direction of a merge doesn't matter."""
     merge, states = _states(world)
     for s, t in combinations(states, 2):
@@ -89,7 +89,7 @@ def MERGE_COMMUTATIVE(world: World) -> Answer:
 
 
 @always("MergeAssociative", reads=STATES, needs=(A_MERGE,))
-def MERGE_ASSOCIATIVE(world: World) -> Answer:
+def MERGE_ASSOCIATIVE(world: GlobalState) -> Answer:
     """merge(merge(s, t), u) = merge(s, merge(t, u)), so the grouping of merges doesn't matter."""
     merge, states = _states(world)
     for s, t, u in product(states, repeat=3):
@@ -119,7 +119,7 @@ def INFLATES(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("StrongConvergence", reads=(*STATES, "seen"), needs=(A_MERGE, WHOLE_STATES))
-def STRONG_CONVERGENCE(world: World) -> Answer:
+def STRONG_CONVERGENCE(world: GlobalState) -> Answer:
     """Replicas that have delivered the same updates, in any order, have equal states."""
     replicas = [replica for replica in _merging(world) if not getattr(replica, "send_deltas", True)]
     for a, b in combinations(replicas, 2):
@@ -132,7 +132,7 @@ def STRONG_CONVERGENCE(world: World) -> Answer:
 
 
 @eventually("EventualConvergence")
-def EVENTUAL_CONVERGENCE(world: World) -> Answer:
+def EVENTUAL_CONVERGENCE(world: GlobalState) -> Answer:
     """After updates and faults stop, all replicas converge to the same state."""
     replicas = world.having("payload")
     for replica in replicas[1:]:

@@ -13,8 +13,8 @@ The properties read these fields:
 For Raft's membership changes, see `raft_membership`.
 """
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import Answer, Property, always, always_step, eventually
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import NodeId
 
 ALIVE, DEAD = "alive", "dead"
@@ -48,7 +48,7 @@ def DEAD_UNTIL_NEWER(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("OnlyItsOwnIncarnation", reads=("known", "incarnation"))
-def ONLY_ITS_OWN(world: World) -> Answer:
+def ONLY_ITS_OWN(world: GlobalState) -> Answer:
     """Section 4.2: only the member itself can increase its incarnation number."""
     members = world.having("known", "incarnation")
     for node in members:
@@ -63,7 +63,7 @@ def ONLY_ITS_OWN(world: World) -> Answer:
     return True
 
 
-def _suspicions(world: World) -> list[tuple[NodeView, set[NodeId], set[NodeId]]]:
+def _suspicions(world: GlobalState) -> list[tuple[NodeView, set[NodeId], set[NodeId]]]:
     """Return (detector, monitored nodes, suspected nodes) for each detector that is up."""
     found = []
     gossiping = world.having("known", "incarnation")
@@ -79,7 +79,7 @@ def _suspicions(world: World) -> list[tuple[NodeView, set[NodeId], set[NodeId]]]
 
 
 @eventually("Accuracy", within_ms=AGREES_MS)
-def ACCURACY(world: World) -> Answer:
+def ACCURACY(world: GlobalState) -> Answer:
     """Once the network is timely again, there is a moment when no healthy node is suspected."""
     for node, _, suspected in _suspicions(world):
         for member in sorted(suspected & world.up):
@@ -88,7 +88,7 @@ def ACCURACY(world: World) -> Answer:
 
 
 @eventually("Completeness", within_ms=AGREES_MS)
-def COMPLETENESS(world: World) -> Answer:
+def COMPLETENESS(world: GlobalState) -> Answer:
     """Section 2: every healthy node eventually detects every crash."""
     for node, members, suspected in _suspicions(world):
         for member in sorted(members - world.up - suspected):

@@ -20,8 +20,8 @@ from collections.abc import Iterator
 from itertools import combinations
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import Answer, Property, always, always_step, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.message import unpack
 from clusterlab.core.quorum import Majority, Quorums
 from clusterlab.core.spec import try_apply
@@ -30,7 +30,7 @@ LEADER = "leader"
 SLOTS = ("promised", "log", "snapshot")
 
 
-def replicas(world: World) -> tuple[NodeView, ...]:
+def replicas(world: GlobalState) -> tuple[NodeView, ...]:
     """The nodes that are Multi-Paxos replicas."""
     return world.having(*SLOTS)
 
@@ -64,7 +64,7 @@ def phase_1(replica: NodeView) -> Quorums:
 
 
 @always("SlotAgreement", reads=("promised", "log", "snapshot", "executed", "learned"))
-def AGREEMENT(world: World) -> Answer:
+def AGREEMENT(world: GlobalState) -> Answer:
     """Lamport §2.1, for each slot: "only a single value is chosen".
 
     Compacted slots are compared through their snapshots, which all replicas take at the same slots.
@@ -85,7 +85,7 @@ def AGREEMENT(world: World) -> Answer:
 
 
 @always("OneValuePerSlotAndBallot", reads=SLOTS)
-def ONE_VALUE_PER_BALLOT(world: World) -> Answer:
+def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
     """In each slot, a ballot has at most one value."""
     values: dict[tuple[int, Any], Any] = {}
     for replica in replicas(world):
@@ -101,7 +101,7 @@ def ONE_VALUE_PER_BALLOT(world: World) -> Answer:
 
 
 @always("ChosenIsKept", reads=("promised", "log", "snapshot", "executed", "learned"))
-def CHOSEN_IS_KEPT(world: World) -> Answer:
+def CHOSEN_IS_KEPT(world: GlobalState) -> Answer:
     """For each chosen value, every phase 1 quorum includes a replica that stores the value.
 
     The value may be in the replica's log or in its snapshot.
@@ -132,7 +132,7 @@ def _holds(held: tuple[int, dict[int, Any]], slot: int, command: Any) -> bool:
 
 
 @always("PromisedCoversSlots", reads=SLOTS)
-def PROMISED_COVERS_ACCEPTED(world: World) -> Answer:
+def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> Answer:
     """An accepted ballot never exceeds the promised ballot.
 
     Proposals whose value is known to be chosen are exempt.
@@ -180,7 +180,7 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("ExecutedWithoutHoles", reads=(*SLOTS, "executed"))
-def NO_HOLES(world: World) -> Answer:
+def NO_HOLES(world: GlobalState) -> Answer:
     """§3: "it can't execute commands 138-140, which it also knows, because commands 136 and 137
     have yet to be chosen"."""
     for replica in replicas(world):
@@ -195,7 +195,7 @@ def NO_HOLES(world: World) -> Answer:
 
 
 @always("ExecutedInOrderOnce", reads=(*SLOTS, "executed", "machine", "sessions"))
-def EXECUTED_IN_ORDER(world: World) -> Answer:
+def EXECUTED_IN_ORDER(world: GlobalState) -> Answer:
     """The state machine equals the snapshot plus the later slots, applied in order.
 
     A command is applied only once, even if it was chosen in two slots.

@@ -12,18 +12,18 @@ from collections.abc import Iterable
 from itertools import combinations
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import Answer, Ghost, Property, always, always_step, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
 
-def _learned(world: World) -> Iterable[tuple[NodeId, Any]]:
+def _learned(world: GlobalState) -> Iterable[tuple[NodeId, Any]]:
     return ((n.id, n.chosen) for n in world.having("chosen") if n.chosen is not None)
 
 
 @always("Agreement", reads=("chosen",))
-def AGREEMENT(world: World) -> Answer:
+def AGREEMENT(world: GlobalState) -> Answer:
     """§2.1: "only a single value is chosen". This checks the values that learners have learned."""
     for (a, one), (b, other) in combinations(_learned(world), 2):
         if one.value != other.value:
@@ -46,7 +46,7 @@ class Proposed(NamedTuple):
     value: Any
 
 
-def _votes(world: World) -> set[Vote]:
+def _votes(world: GlobalState) -> set[Vote]:
     """Return every acceptance that is recorded on an acceptor or in a message in flight."""
     acceptors = world.having("promised", "accepted")
     seen = {
@@ -58,7 +58,7 @@ def _votes(world: World) -> set[Vote]:
     return seen
 
 
-def chosen(world: World) -> set[Proposed]:
+def chosen(world: GlobalState) -> set[Proposed]:
     """Return every proposal that a majority of acceptors has accepted.
 
     A set network keeps every `Accepted` message, so the result is complete. In other networks, an
@@ -74,7 +74,7 @@ def chosen(world: World) -> set[Proposed]:
 
 
 @always("ChosenAgreement", reads=("promised", "accepted"), messages=("Accepted",))
-def CHOSEN_AGREEMENT(world: World) -> Answer:
+def CHOSEN_AGREEMENT(world: GlobalState) -> Answer:
     """At most one value is chosen, whether or not a learner has learned it."""
     found = chosen(world)
     if len({value for _, value in found}) <= 1:
@@ -84,7 +84,7 @@ def CHOSEN_AGREEMENT(world: World) -> Answer:
 
 
 @always("LearnedWasChosen", reads=("promised", "accepted", "chosen"), messages=("Accepted",))
-def LEARNED_WAS_CHOSEN(world: World) -> Answer:
+def LEARNED_WAS_CHOSEN(world: GlobalState) -> Answer:
     """§2.1: "a process never learns that a value has been chosen unless it actually has been"."""
     values = {proposal.value for proposal in chosen(world)}
     for name, proposal in _learned(world):
@@ -104,7 +104,7 @@ WISHES = Ghost(frozenset(), _record_proposed)
 
 
 @always("Validity", ghost=WISHES, reads=("chosen",))
-def VALIDITY(world: World) -> Answer:
+def VALIDITY(world: GlobalState) -> Answer:
     """§2.1: "only a value that has been proposed may be chosen"."""
     for name, proposal in _learned(world):
         if proposal.value not in world.ghost:
@@ -112,7 +112,7 @@ def VALIDITY(world: World) -> Answer:
     return True
 
 
-def _proposals(world: World) -> set[tuple[Any, Any]]:
+def _proposals(world: GlobalState) -> set[tuple[Any, Any]]:
     """Return every (ballot, value) pair on a proposer, on an acceptor or in flight."""
     found = {(vote.ballot, vote.value) for vote in _votes(world)}
     for proposer in world.having("ballot", "proposed"):
@@ -129,7 +129,7 @@ def _proposals(world: World) -> set[tuple[Any, Any]]:
     reads=("promised", "accepted", "ballot", "proposed"),
     messages=("Accept", "Accepted"),
 )
-def ONE_VALUE_PER_BALLOT(world: World) -> Answer:
+def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
     """Each ballot has at most one value, because a ballot number identifies one proposal."""
     values: dict[Any, Any] = {}
     for ballot, value in sorted(_proposals(world), key=repr):
@@ -141,7 +141,7 @@ def ONE_VALUE_PER_BALLOT(world: World) -> Answer:
 @always(
     "P2c", reads=("promised", "accepted", "ballot", "proposed"), messages=("Accept", "Accepted")
 )
-def P2C(world: World) -> Answer:
+def P2C(world: GlobalState) -> Answer:
     """§2.2: "For any v and n, if a proposal with value v and number n is issued, then there is a
     set S consisting of a majority of acceptors such that either (a) no acceptor in S has accepted
     any proposal numbered less than n, or (b) v is the value of the highest-numbered proposal among
@@ -192,7 +192,7 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("PromisedCoversAccepted", reads=("promised", "accepted"))
-def PROMISED_COVERS_ACCEPTED(world: World) -> Answer:
+def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> Answer:
     """An acceptor's accepted ballot is never higher than its promised ballot."""
     for n in world.having("promised", "accepted"):
         if n.accepted is not None and n.accepted.ballot > n.promised:

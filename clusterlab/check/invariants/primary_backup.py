@@ -21,9 +21,9 @@ The invariants read these fields and notes:
 from itertools import combinations, pairwise
 from typing import Any, NamedTuple
 
-from clusterlab.check.needs import A_LEADER, A_LEADER_NOTE, AN_OPERATION, NeedsNote
+from clusterlab.check.global_state import GlobalState
+from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE, AN_OPERATION, NeedsNote
 from clusterlab.check.properties import Answer, Ghost, Property, always
-from clusterlab.check.world import World
 from clusterlab.core.history import Administration
 from clusterlab.core.node import NodeId
 
@@ -37,7 +37,7 @@ A_LEASE = NeedsNote("a call of `self.note('lease', (start_ms, until_ms))`", "lea
 
 
 @always("OnePrimary", reads=("role",), needs=(A_LEADER,))
-def ONE_PRIMARY(world: World) -> Answer:
+def ONE_PRIMARY(world: GlobalState) -> Answer:
     """Property Pb1: "at any time, there is at most one server whose state satisfies Prmy".
 
     A violation is called split brain.
@@ -55,7 +55,7 @@ TERMS_OF_OFFICE = Ghost((), _begun)
 
 
 @always("OneWriterPerEpoch", ghost=TERMS_OF_OFFICE, reads=(), needs=(A_LEADER_NOTE,))
-def ONE_WRITER_PER_EPOCH(world: World) -> Answer:
+def ONE_WRITER_PER_EPOCH(world: GlobalState) -> Answer:
     """Each epoch has at most one primary, so the epoch identifies the author of a write."""
     for (a, one), (b, other) in combinations(world.ghost, 2):
         if a == b and one != other:
@@ -64,7 +64,7 @@ def ONE_WRITER_PER_EPOCH(world: World) -> Answer:
 
 
 @always("EpochsGrow", ghost=TERMS_OF_OFFICE, reads=(), needs=(A_LEADER_NOTE,))
-def EPOCHS_GROW(world: World) -> Answer:
+def EPOCHS_GROW(world: GlobalState) -> Answer:
     """A new primary has a higher epoch than all earlier primaries."""
     for (a, one), (b, other) in pairwise(world.ghost):
         if b < a or (b == a and one != other):
@@ -110,7 +110,7 @@ ACKNOWLEDGED = Ghost(Told(), _listen)
     reads=("role", "epoch", "log"),
     needs=(A_LEADER, AN_OPERATION),
 )
-def ACKED_IS_KEPT(world: World) -> Answer:
+def ACKED_IS_KEPT(world: GlobalState) -> Answer:
     """Durability: every acknowledged operation is in the log of every later primary.
 
     This assumes that the faults stay within what the protocol tolerates, and that logs are not
@@ -152,7 +152,7 @@ def _apply(ghost: Applied, node: NodeId, name: str, data: Any) -> Applied:
 
 
 @always("Fencing", ghost=Ghost(Applied(), _apply), reads=(), needs=(A_WRITE,))
-def FENCING(world: World) -> Answer:
+def FENCING(world: GlobalState) -> Answer:
     """A resource never accepts a lower token after a higher token, so stale holders can't write."""
     if world.ghost.late is None:
         return True
@@ -165,7 +165,7 @@ def _granted(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[A
 
 
 @always("GrantsGrow", ghost=Ghost((), _granted), reads=(), needs=(A_GRANT,))
-def GRANTS_GROW(world: World) -> Answer:
+def GRANTS_GROW(world: GlobalState) -> Answer:
     """Each lock grant has a higher fencing token than all earlier grants."""
     for (one, before), (other, token) in pairwise(world.ghost):
         if token <= before:
@@ -188,7 +188,7 @@ def _grant(ghost: frozenset[Any], node: NodeId, name: str, data: Any) -> frozens
 
 
 @always("LeasesDisjoint", ghost=Ghost(frozenset(), _grant), reads=(), needs=(A_LEASE,))
-def LEASES_DISJOINT(world: World) -> Answer:
+def LEASES_DISJOINT(world: GlobalState) -> Answer:
     """No two leases overlap, given the model's bound on clock error."""
     for (a, *one), (b, *other) in combinations(sorted(world.ghost), 2):
         if a != b and max(one[0], other[0]) < min(one[1], other[1]):

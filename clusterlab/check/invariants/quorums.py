@@ -19,10 +19,10 @@ from collections.abc import Iterable
 from itertools import combinations, pairwise
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history, linearizable, none_lost
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, Property, always, eventually
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
@@ -30,7 +30,7 @@ STORE = ("versions", "homes", "survivors")
 
 
 @always("Regularity", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def REGULARITY(world: World) -> Answer:
+def REGULARITY(world: GlobalState) -> Answer:
     """A read that starts after a write was acknowledged returns that value or a newer value."""
     verdict = check_staleness(history(world.ghost))
     return verdict.valid is not False or verdict.sentence
@@ -47,7 +47,7 @@ returns.
 
 
 @always("QuorumsIntersect", reads=())
-def QUORUMS_INTERSECT(world: World) -> Answer:
+def QUORUMS_INTERSECT(world: GlobalState) -> Answer:
     """R + W > N, so every read quorum overlaps every write quorum."""
     for node in world.having("n", "r", "w"):
         if node.r + node.w <= node.n:
@@ -66,7 +66,7 @@ def values_of(server: NodeView, kept: Iterable[tuple[Any, ...]]) -> list[Any]:
     ]
 
 
-def in_read_quorums(world: World) -> list[dict[str, list[Any]]]:
+def in_read_quorums(world: GlobalState) -> list[dict[str, list[Any]]]:
     """For each read quorum of each key, the values that a read would return."""
     servers = {server.id: server for server in world.having("versions", "homes")}
     if not servers:
@@ -94,7 +94,7 @@ This doesn't hold if wall-clock timestamps decide which write is newer.
 
 
 @always("AVectorNamesOneWrite", reads=("written", "versions", "payload"))
-def VECTORS_DIFFER(world: World) -> Answer:
+def VECTORS_DIFFER(world: GlobalState) -> Answer:
     """No two writes have the same version vector ("Dynamo", 2007, section 4.4)."""
     named: dict[tuple[str, Any], Any] = {}
     for node in world.having("written"):
@@ -112,7 +112,7 @@ def VECTORS_DIFFER(world: World) -> Answer:
 
 
 @eventually("ReplicasConverge")
-def REPLICAS_CONVERGE(world: World) -> Answer:
+def REPLICAS_CONVERGE(world: GlobalState) -> Answer:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
     servers = world.having("versions", "homes")
     for key in sorted({key for server in servers for key in server.versions}):

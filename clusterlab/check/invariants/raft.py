@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterator
 from itertools import combinations
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import (
     LOG,
     commit_index,
@@ -33,9 +34,8 @@ from clusterlab.check.invariants.raft_logs import (
     told,
     told_committed,
 )
-from clusterlab.check.needs import A_LEADER, A_LEADER_NOTE, NeedsNode
+from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE, NeedsNode
 from clusterlab.check.properties import Answer, Ghost, Property, always, always_step, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
@@ -63,7 +63,7 @@ LEADERS = Ghost(frozenset(), _remember_leaders)
 
 
 @always("ElectionSafety", ghost=LEADERS, reads=(), needs=(A_LEADER_NOTE,))
-def ELECTION_SAFETY(world: World) -> Answer:
+def ELECTION_SAFETY(world: GlobalState) -> Answer:
     """Figure 3: "at most one leader can be elected in a given term"."""
     ever: frozenset[Leadership] = world.ghost
     if len({one.term for one in ever}) == len(ever):
@@ -73,7 +73,7 @@ def ELECTION_SAFETY(world: World) -> Answer:
 
 
 @always("MoreThanOneLeaderInv", reads=("role", "current_term", "log"), needs=(A_LEADER,))
-def MORE_THAN_ONE_LEADER(world: World) -> Answer:
+def MORE_THAN_ONE_LEADER(world: GlobalState) -> Answer:
     """No two servers are leader of the same term at once. ElectionSafety is stronger."""
     leaders = [s for s in servers(world) if s.role == LEADER]
     for a, b in combinations(leaders, 2):
@@ -83,7 +83,7 @@ def MORE_THAN_ONE_LEADER(world: World) -> Answer:
 
 
 @always("ElectionSafetyInv", reads=(*LOG, "role"), needs=(A_LEADER,))
-def ELECTION_SAFETY_INV(world: World) -> Answer:
+def ELECTION_SAFETY_INV(world: GlobalState) -> Answer:
     """No server has more entries from a term than that term's leader has.
 
     This holds because only the leader creates entries in its term.
@@ -121,7 +121,7 @@ RAFT_MESSAGES = NeedsNode(
     messages=("RequestVote", "VoteReply", "AppendEntries", "AppendReply"),
     needs=(RAFT_MESSAGES,),
 )
-def MESSAGE_TERMS(world: World) -> Answer:
+def MESSAGE_TERMS(world: GlobalState) -> Answer:
     """No message has a higher term than its sender's current term, even after a crash."""
     terms = {server.id: server.current_term for server in servers(world)}
     for src, dst, msg in world.messages:
@@ -134,7 +134,7 @@ def MESSAGE_TERMS(world: World) -> Answer:
 
 
 @always("LogMatching", reads=LOG)
-def LOG_MATCHING(world: World) -> Answer:
+def LOG_MATCHING(world: GlobalState) -> Answer:
     """Figure 3: "if two logs contain an entry with the same index and term, then the logs are
     identical in all entries up through the given index"."""
     logs = [(server, log_of(server)) for server in servers(world)]
@@ -154,7 +154,7 @@ def LOG_MATCHING(world: World) -> Answer:
 
 
 @always("LeaderCompleteness", reads=(*LOG, "commit_index", "role"), needs=(A_LEADER,))
-def LEADER_COMPLETENESS(world: World) -> Answer:
+def LEADER_COMPLETENESS(world: GlobalState) -> Answer:
     """Figure 3: "if a log entry is committed in a given term, then that entry will be present in
     the logs of the leaders for all higher-numbered terms"."""
     everyone = servers(world)
@@ -176,7 +176,7 @@ def LEADER_COMPLETENESS(world: World) -> Answer:
 
 
 def _disagreeing(
-    world: World, through: Callable[[NodeView], int]
+    world: GlobalState, through: Callable[[NodeView], int]
 ) -> Iterator[tuple[NodeView, NodeView, int]]:
     """Yield (a, b, index) for each pair of servers whose logs differ.
 
@@ -190,7 +190,7 @@ def _disagreeing(
 
 
 @always("StateMachineSafety", reads=(*LOG, "last_applied"))
-def STATE_MACHINE_SAFETY(world: World) -> Answer:
+def STATE_MACHINE_SAFETY(world: GlobalState) -> Answer:
     """Figure 3: "if a server has applied a log entry at a given index to its state machine, no
     other server will ever apply a different log entry for the same index"."""
     for a, b, at in _disagreeing(world, lambda server: int(server.last_applied)):
@@ -200,7 +200,7 @@ def STATE_MACHINE_SAFETY(world: World) -> Answer:
 
 
 @always("LogInv", reads=(*LOG, "commit_index"))
-def LOG_INV(world: World) -> Answer:
+def LOG_INV(world: GlobalState) -> Answer:
     """Any two servers have the same entries up to the lower of their commit indices."""
     for a, b, at in _disagreeing(world, commit_index):
         one, other = (entries(s)[at - offset(s) - 1] for s in (a, b))
@@ -209,7 +209,7 @@ def LOG_INV(world: World) -> Answer:
 
 
 @always("QuorumLogInv", reads=(*LOG, "commit_index"))
-def QUORUM_LOG_INV(world: World) -> Answer:
+def QUORUM_LOG_INV(world: GlobalState) -> Answer:
     """Every quorum includes a server that has all committed entries on disk.
 
     If a server has lost entries but still votes as if it had them, it counts as having them.
@@ -233,7 +233,7 @@ def QUORUM_LOG_INV(world: World) -> Answer:
 
 
 @always("CommittedIsDurable", reads=(*LOG, "commit_index"))
-def COMMITTED_IS_DURABLE(world: World) -> Answer:
+def COMMITTED_IS_DURABLE(world: GlobalState) -> Answer:
     """A server's commit index never exceeds the length of its on-disk log after a step."""
     for server in servers(world):
         held = offset(server) + len(server.log)
@@ -246,7 +246,7 @@ def COMMITTED_IS_DURABLE(world: World) -> Answer:
 
 
 @always("MoreUpToDateCorrect", reads=(*LOG, "commit_index"))
-def MORE_UP_TO_DATE_CORRECT(world: World) -> Answer:
+def MORE_UP_TO_DATE_CORRECT(world: GlobalState) -> Answer:
     """§5.4.1: if log A is at least as up-to-date as log B, A has all of B's committed entries."""
     everyone = [
         (s, log_of(s), (last_term(s), last_index(s)), commit_index(s)) for s in servers(world)
@@ -262,7 +262,7 @@ def MORE_UP_TO_DATE_CORRECT(world: World) -> Answer:
 
 
 @always("IndicesInOrder", reads=(*LOG, "commit_index", "last_applied", "match_index", "next_index"))
-def INDICES_IN_ORDER(world: World) -> Answer:
+def INDICES_IN_ORDER(world: GlobalState) -> Answer:
     """A server's indexes are consistent, and the terms in its log never decrease.
 
     Specifically, last_applied <= commit_index <= last index. For each peer, match_index <= last

@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from clusterlab.check.world import NodeView, World, read
+from clusterlab.check.global_state import GlobalState, NodeView, read
 
 
-def servers(world: World) -> tuple[NodeView, ...]:
+def servers(world: GlobalState) -> tuple[NodeView, ...]:
     """The nodes that are Raft servers."""
     return world.having("current_term", "log")
 

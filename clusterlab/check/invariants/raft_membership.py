@@ -12,6 +12,7 @@ Raft's other invariants still apply, except for QuorumLogInv, which assumes a fi
 
 from collections.abc import Iterator
 
+from clusterlab.check.global_state import GlobalState, NodeView, with_clock
 from clusterlab.check.invariants import raft
 from clusterlab.check.invariants.raft import LEADERS, Leadership
 from clusterlab.check.invariants.raft_logs import (
@@ -25,9 +26,8 @@ from clusterlab.check.invariants.raft_logs import (
     stands_for,
     told_committed,
 )
-from clusterlab.check.needs import A_LEADER, A_LEADER_NOTE
+from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE
 from clusterlab.check.properties import Answer, Property, always, sometimes
-from clusterlab.check.world import NodeView, World, with_clock
 
 CONFIGURED = ("configurations", "config")
 LEASE = ("leased", "lease_began_ms", "released_term", "role", "current_term")
@@ -39,7 +39,7 @@ LEASE = ("leased", "lease_began_ms", "released_term", "role", "current_term")
     reads=(*LOG, "commit_index", *CONFIGURED),
     needs=(A_LEADER_NOTE,),
 )
-def COMMITTED_HELD_BY_QUORUM(world: World) -> Answer:
+def COMMITTED_HELD_BY_QUORUM(world: GlobalState) -> Answer:
     """§4.1, §4.2.2, §4.3: a leader commits only entries that a quorum has on disk.
 
     Only members of the leader's configuration count, so a removed leader doesn't count itself. A
@@ -80,7 +80,7 @@ def _holds(server: NodeView, other: NodeView) -> bool:
 
 
 @always("GoesByTheNewestConfiguration", reads=(*LOG, "config"))
-def GOES_BY_THE_NEWEST(world: World) -> Answer:
+def GOES_BY_THE_NEWEST(world: GlobalState) -> Answer:
     """§4.1: a server uses the newest configuration in its log, even an uncommitted one."""
     for server in world.having("current_term", "log", "config"):
         if server.id not in world.up or misses_entries(server):
@@ -99,7 +99,7 @@ def GOES_BY_THE_NEWEST(world: World) -> Answer:
     return True
 
 
-def _with_lease(world: World) -> Iterator[NodeView]:
+def _with_lease(world: GlobalState) -> Iterator[NodeView]:
     """Yield the leaders that hold a lease, and so would serve reads locally."""
     for server in world.having("leased", "released_term"):
         # If the replies arrive after the lease has expired, `leased` is set without a start time.
@@ -112,7 +112,7 @@ def _with_lease(world: World) -> Iterator[NodeView]:
 
 
 @always("LeasedAlone", reads=LEASE, needs=(A_LEADER,))
-def LEASED_ALONE(world: World) -> Answer:
+def LEASED_ALONE(world: GlobalState) -> Answer:
     """§6.4.1: while a leader holds a lease, there is no leader in a later term.
 
     This ignores paused leaders, which check their clock before replying and then find that the
@@ -129,7 +129,7 @@ def LEASED_ALONE(world: World) -> Answer:
 
 
 @always("LeaseIsPromised", reads=(*LEASE, "read_replies", "voted_for"), needs=(A_LEADER,))
-def LEASE_IS_PROMISED(world: World) -> Answer:
+def LEASE_IS_PROMISED(world: GlobalState) -> Answer:
     """§6.4.1: a server that granted a lease doesn't vote in a later term before the lease expires.
 
     This detects the bug before a second leader is elected. Like LeasedAlone, it ignores paused

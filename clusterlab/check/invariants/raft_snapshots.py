@@ -9,9 +9,9 @@ In addition to the fields listed in `raft_logs`, the invariants read `last_appli
 
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import LOG, commit_index, entries, offset, servers
 from clusterlab.check.properties import Answer, Property, always, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.spec import Rejection, invalid_in_every_state, try_apply
 
 
@@ -36,7 +36,7 @@ def _reached(server: NodeView, up: bool) -> list[Reached]:
 
 
 @always("StateIsFoldOfLog", reads=(*LOG, "commit_index", "last_applied", "machine", "sessions"))
-def STATE_IS_FOLD(world: World) -> Answer:
+def STATE_IS_FOLD(world: GlobalState) -> Answer:
     """Each state machine and snapshot equals the result of applying the log.
 
     Each command must be applied only once.
@@ -89,7 +89,7 @@ def _apply(spec: Any, machine: Any, sessions: dict[Any, Any], command: Any) -> t
 
 
 @always("LogIsBounded", reads=(*LOG, "last_applied"))
-def LOG_IS_BOUNDED(world: World) -> Answer:
+def LOG_IS_BOUNDED(world: GlobalState) -> Answer:
     """A server never keeps more applied entries than its `snapshot_entries`."""
     for s in servers(world):
         applied = s.last_applied - offset(s)

@@ -8,10 +8,10 @@ first node involved has since crashed or compacted its log.
 from collections.abc import Callable, Iterable
 from typing import Any, TypeAlias
 
-from clusterlab.check.needs import NeedsNode
+from clusterlab.check.global_state import GlobalState
+from clusterlab.check.preconditions import NeedsNode
 from clusterlab.check.properties import Answer, Ghost, Property, always
 from clusterlab.check.replica_notes import COMMITS, LEADS, LOSES, STORES, has_replica_state
-from clusterlab.check.world import World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import freeze
 from clusterlab.replay.changes import in_short
@@ -63,7 +63,7 @@ _LOST = Ghost(None, lambda lost, node, name, data: (node, data) if name == LOSES
 
 
 @always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), needs=(A_REPLICA,))
-def ONE_LEADER_PER_EPOCH(world: World) -> Answer:
+def ONE_LEADER_PER_EPOCH(world: GlobalState) -> Answer:
     """At most one node is ever the leader of an epoch."""
     if world.ghost[1] is None:
         return True
@@ -75,7 +75,7 @@ def ONE_LEADER_PER_EPOCH(world: World) -> Answer:
 
 
 @always("LogsMatch", ghost=_ENTRIES, reads=(), needs=(A_REPLICA,))
-def LOGS_MATCH(world: World) -> Answer:
+def LOGS_MATCH(world: GlobalState) -> Answer:
     """Entries with the same index and epoch have the same command.
 
     Raft also guarantees that all earlier entries match. Multi-Paxos doesn't, so that isn't checked.
@@ -91,7 +91,7 @@ def LOGS_MATCH(world: World) -> Answer:
 
 
 @always("CommittedEntriesStay", ghost=_LOST, reads=(), needs=(A_REPLICA,))
-def COMMITTED_ENTRIES_STAY(world: World) -> Answer:
+def COMMITTED_ENTRIES_STAY(world: GlobalState) -> Answer:
     """A running node never changes or removes a committed entry, except by compacting its log."""
     if world.ghost is None:
         return True
@@ -103,7 +103,7 @@ def COMMITTED_ENTRIES_STAY(world: World) -> Answer:
 
 
 @always("ReplicasAgree", ghost=_COMMITTED, reads=(), needs=(A_REPLICA,))
-def REPLICAS_AGREE(world: World) -> Answer:
+def REPLICAS_AGREE(world: GlobalState) -> Answer:
     """All replicas commit, and therefore apply, the same command at each index."""
     if world.ghost[1] is None:
         return True

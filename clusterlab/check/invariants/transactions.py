@@ -7,12 +7,12 @@ Each participant has two fields: `kept` holds its prepared transactions, and `bo
 committed transactions.
 """
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import World
 
 
 @always("AllOrNone", reads=("kept", "booked"))
-def ALL_OR_NONE(world: World) -> Answer:
+def ALL_OR_NONE(world: GlobalState) -> Answer:
     """No transaction is committed at one node and aborted at another."""
     participants = world.having("kept", "booked")
     for node in participants:
@@ -26,7 +26,7 @@ def ALL_OR_NONE(world: World) -> Answer:
 
 
 @always("SagaIsAtomic", reads=("sagas", "taken", "booked"))
-def SAGA_IS_ATOMIC(world: World) -> Answer:
+def SAGA_IS_ATOMIC(world: GlobalState) -> Answer:
     """Once a saga has ended, its trip is booked with all services or with none."""
     for orchestrator in world.having("sagas"):
         for trip, state in orchestrator.sagas.items():
@@ -38,7 +38,7 @@ def SAGA_IS_ATOMIC(world: World) -> Answer:
 
 
 @always("PlacesAddUp", reads=("taken", "booked"))
-def PLACES_ADD_UP(world: World) -> Answer:
+def PLACES_ADD_UP(world: GlobalState) -> Answer:
     """Each service has sold exactly as many places as it has bookings."""
     for service in world.having("taken", "booked"):
         if service.taken != len(service.booked):

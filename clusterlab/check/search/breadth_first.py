@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Sequence
 from operator import getitem
 from typing import NamedTuple, TypeAlias
 
-from clusterlab.check.search.counterexample import Teller
-from clusterlab.check.search.judge import Judge, Violation
+from clusterlab.check.search.counterexample import ScriptedSimulation
+from clusterlab.check.search.evaluator import PropertyEvaluator, Violation
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressTeller, Report, VerdictName
@@ -49,7 +49,7 @@ class Search:
         self,
         nodes: Sequence[Node],
         tables: Tables,
-        judge: Judge,
+        judge: PropertyEvaluator,
         limits: Limits,
         progress: ProgressTeller,
         reductions: Reductions,
@@ -388,7 +388,9 @@ class Search:
             name,
             explanation,
             () if run is None else run[1],
-            None if run is None else Teller(self.nodes, clock, property=name).tell(*run),
+            None
+            if run is None
+            else ScriptedSimulation(self.nodes, clock, property=name).tell(*run),
             states=len(self.seen),
             transitions=self.transitions,
             depth=self.depth,

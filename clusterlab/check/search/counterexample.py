@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
+from clusterlab.check.global_state import Envelope
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import CheckerEnv, Clock
-from clusterlab.check.world import Envelope
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart
 from clusterlab.core.history import Invoke
@@ -25,7 +25,7 @@ MOVE_MS = 20.0
 """The time between moves. This spaces out the events in diagrams, and doesn't model latency."""
 
 
-def befall(sim: Simulation, host: Host, move: Move) -> None:
+def apply_move(sim: Simulation, host: Host, move: Move) -> None:
     """Apply a move other than a message delivery: a fault, a timer or a client operation."""
     match move.kind:
         case "kill":
@@ -40,7 +40,7 @@ def befall(sim: Simulation, host: Host, move: Move) -> None:
             sim._arrive(host, Line(WORLD, host), Invoke(move.msg), None)
 
 
-class Teller(Simulation):
+class ScriptedSimulation(Simulation):
     """A simulation that runs only the moves that it is given."""
 
     def __init__(self, nodes: Iterable[Node], clock: Clock, **meta: Any) -> None:
@@ -100,7 +100,7 @@ class Teller(Simulation):
         if move.kind == "start":
             self._start(host, None)
         elif move.kind not in ("deliver", "drop"):
-            befall(self, host, move)
+            apply_move(self, host, move)
         elif msg is not None and move.src is not None:
             cause = self._arrival(Envelope(move.src, host.id, msg), move)
             if move.kind == "drop":

@@ -9,10 +9,10 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
+from clusterlab.check.global_state import Envelope, NodeView, NoteTaker
 from clusterlab.check.properties import Property, call, changed, said
 from clusterlab.check.replica_notes import has_replica_state, notes_between, replica_of
 from clusterlab.check.search.moves import Move
-from clusterlab.check.world import Envelope, NodeView, NoteTaker
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
 from clusterlab.core.history import RETURNING, Invoke, Invoked, Returned
 from clusterlab.core.node import (

@@ -30,7 +30,7 @@ every change is visible. The reduction is also skipped in states where the clock
 partition can still start or heal, because those moves rarely commute with other moves.
 """
 
-from clusterlab.check.search.judge import Judge
+from clusterlab.check.search.evaluator import PropertyEvaluator
 from clusterlab.check.search.rows import Possible
 from clusterlab.check.search.tables import Tables
 
@@ -41,7 +41,7 @@ CELLS_MAX = 500
 class Postponing:
     """Decides which moves to explore now and which to postpone."""
 
-    def __init__(self, tables: Tables, judge: Judge) -> None:
+    def __init__(self, tables: Tables, judge: PropertyEvaluator) -> None:
         self._tables = tables
         self._quick = judge.quick
         self._silent: dict[tuple[int, int, int], bool] = {}

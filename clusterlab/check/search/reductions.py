@@ -5,14 +5,14 @@ from functools import partial
 from operator import getitem
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.properties import Ghost, Property
-from clusterlab.check.search.judge import Judge
+from clusterlab.check.search.evaluator import PropertyEvaluator
 from clusterlab.check.search.node_steps import Clock, StepTable
 from clusterlab.check.search.partial_order import Postponing
 from clusterlab.check.search.rows import Cell, Differences, Fields, LazyTable
 from clusterlab.check.search.symmetry import AlikeLocals, Groups, Renaming, renamed
 from clusterlab.check.search.tables import Rules, Tables
-from clusterlab.check.world import NodeView
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 
@@ -171,7 +171,7 @@ def local_tables(
     return alike, [renaming.checked(ghost, prop.name) for prop, ghost in with_ghost]
 
 
-def reductions_of(tables: Tables, judge: Judge, partial_order: bool) -> Reductions:
+def reductions_of(tables: Tables, judge: PropertyEvaluator, partial_order: bool) -> Reductions:
     """Set up the reductions for a search, along with their descriptions for the report."""
     alike = tables.locals if isinstance(tables.locals, AlikeLocals) else None
     orbits = None if alike is None else Orbits(tables, alike)

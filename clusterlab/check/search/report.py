@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.state_graph import StateGraph
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import count_of
@@ -86,6 +87,7 @@ class ProgressTeller:
             sys.stderr.flush()
 
 
+@aliases(hygiene="determinism_problems")
 @dataclass
 class Report:
     """The result of `explore`. Print it for a summary, or use it in an `if` or `assert`.
@@ -129,8 +131,8 @@ class Report:
     reached: dict[str, int] = field(default_factory=dict)
     """The depth at which each `sometimes` condition was first satisfied."""
     interrupted: bool = False
-    hygiene: tuple[str, ...] = ()
-    """Problems found by the hygiene check. If there are any, the search may have missed states."""
+    determinism_problems: tuple[str, ...] = ()
+    """Problems found by the determinism check, which may have made the search miss states."""
     reduced: tuple[str, ...] = ()
     """Descriptions of the state-space reductions that were applied."""
     nodes: tuple[Node, ...] = field(default=(), repr=False)
@@ -164,7 +166,9 @@ class Report:
         """Raise AssertionError with the whole report unless the check passed. Use this in tests."""
         __tracebackhide__ = True  # pytest then points to the caller
         if self.verdict == "violated" and self.trace is not None:
-            problems = (f"Hygiene problem: {sentence}" for sentence in self.hygiene)
+            problems = (
+                f"Determinism problem: {sentence}" for sentence in self.determinism_problems
+            )
             raise AssertionError("\n".join([str(self.diagnose()), *problems]))
         if not self.ok:
             raise AssertionError(str(self))
@@ -172,7 +176,7 @@ class Report:
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:
         """Whether the search finished and found nothing wrong, or reached its goal."""
-        wrong = self.never or self.unchecked or self.hygiene
+        wrong = self.never or self.unchecked or self.determinism_problems
         return (self.verdict == "holds" and not wrong) or self.verdict == "reached"
 
     @builtins.property
@@ -195,7 +199,7 @@ class Report:
 
     def __str__(self) -> str:
         lines = [self._headline()]
-        lines += [f"Hygiene problem: {sentence}" for sentence in self.hygiene]
+        lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
         if self.path:
             title = "path to the goal" if self.verdict == "reached" else "counterexample"
             lines.append(f"Shortest {title} ({count_of(len(self.path), 'move')}):")

@@ -28,10 +28,10 @@ from itertools import permutations, product
 from math import factorial, prod
 from typing import Any, NoReturn, TypeAlias
 
+from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost, Property
 from clusterlab.check.search.node_steps import Local, Outcome, StepTable, Trigger
 from clusterlab.check.search.rows import LazyTable
-from clusterlab.check.world import Envelope
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId, restart, snake_case

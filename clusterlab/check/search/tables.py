@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from functools import partial
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost
 from clusterlab.check.search.budgets import Budgets, Timers, timer_kind
 from clusterlab.check.search.inboxes import EMPTY, Discipline
@@ -30,7 +31,6 @@ from clusterlab.check.search.rows import (
     Row,
     weights_for,
 )
-from clusterlab.check.world import Envelope
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD
 from clusterlab.core.values import freeze

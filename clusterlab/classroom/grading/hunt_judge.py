@@ -11,9 +11,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, said
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import World
 from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.judge import ENGINES
 from clusterlab.classroom.grading.stand_in import function, stand_in
@@ -125,7 +125,7 @@ class _Grader:
                 raise _WrongError(problem)
         return f"catches the bug, and holds in {states:,} states of the correct protocol"
 
-    def _require_catches_bug(self, holds: Callable[[World], bool]) -> None:
+    def _require_catches_bug(self, holds: Callable[[GlobalState], bool]) -> None:
         """Search for a run that violates the guarantee without ever violating the invariant."""
         report = search(
             self._buggy.server,
@@ -165,7 +165,7 @@ class _Grader:
         """Check the guarantee in a model, and return the progress made in all of its runs."""
         seen: set[str] = set()
 
-        def holds(world: World) -> Answer:
+        def holds(world: GlobalState) -> Answer:
             for name, kind in self._correct.observed.items():
                 if any(type(getattr(node, name, None)) is not kind for node in world.nodes):
                     return f"`{name}` must stay a field of type {kind.__name__}."

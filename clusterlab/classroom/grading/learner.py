@@ -24,7 +24,7 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Any, TypeVar
 
-from clusterlab.check.world import Envelope, NodeView, World
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading.cage import (
     announce_ready,
     forbid,
@@ -236,7 +236,7 @@ class Judgements:
             return tuple(Envelope(*read(one, self._known)) for one in letters)
 
         shown = [
-            World({one[0]: self._view(one) for one in nodes}, frozenset(up), messages)
+            GlobalState({one[0]: self._view(one) for one in nodes}, frozenset(up), messages)
             if up is not None
             else self._view(nodes[0])
             for nodes, up in moment

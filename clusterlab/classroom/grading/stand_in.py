@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import make_dataclass
 from typing import Any, NamedTuple, NoReturn
 
-from clusterlab.check.world import NodeView, World
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.classroom.grading.conversation import UNREADABLE, Learner, LeftError
 from clusterlab.classroom.grading.wire import read, vocabulary, write
 from clusterlab.core.errors import NodeError
@@ -125,7 +125,7 @@ def function(asked: Learner) -> Callable[..., Any]:
     """Build a function that forwards each call to the student's process."""
     name = str(asked.described["function"])
 
-    def run(*moment: World | NodeView) -> Any:
+    def run(*moment: GlobalState | NodeView) -> Any:
         shown = [_serialize(one) for one in moment]
         reply = asked.ask(name, shown, None)
         if "wants" in reply:
@@ -139,10 +139,10 @@ def function(asked: Learner) -> Callable[..., Any]:
     return run
 
 
-def _serialize(moment: World | NodeView) -> list[Any]:
+def _serialize(moment: GlobalState | NodeView) -> list[Any]:
     """Serialize each node's name, class, configuration and fields, and which nodes are up."""
     views, up = (
-        (moment.nodes, sorted(moment.up)) if isinstance(moment, World) else ((moment,), None)
+        (moment.nodes, sorted(moment.up)) if isinstance(moment, GlobalState) else ((moment,), None)
     )
     nodes = []
     for node in (view._node for view in views):

@@ -20,8 +20,8 @@ from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise, Say
 from clusterlab.exercises.limits import watch_for_endless_handlers
 from clusterlab.fuzz.fuzzer import fuzz_trial
-from clusterlab.fuzz.minimize import minimize
 from clusterlab.fuzz.report import FuzzReport
+from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.targets import TARGETS, FuzzTarget
 from clusterlab.fuzz.trial import Trial
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.primary_backup import (
     FENCING,
     ONE_WRITER_PER_EPOCH,
@@ -11,7 +12,6 @@ from clusterlab.check.invariants.primary_backup import (
 )
 from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
@@ -112,11 +112,11 @@ FENCE = Exercise(
 # --- the witness ---------------------------------------------------------------------------------
 
 
-def _servers(world: World) -> list[NodeView]:
+def _servers(world: GlobalState) -> list[NodeView]:
     return [node for node in world.nodes if hasattr(node, "vouched")]
 
 
-def _complete(world: World) -> PropertyResult:
+def _complete(world: GlobalState) -> PropertyResult:
     for later in _servers(world):
         for earlier in _servers(world):
             if later.role != PRIMARY or later.epoch <= earlier.epoch:

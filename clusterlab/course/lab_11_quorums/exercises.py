@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import combinations, permutations, product
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, HISTORY, history, linearizable
 from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -356,13 +356,13 @@ def one_cart(answer: Answer, *names: NodeId) -> list[Node]:
     return [*answer.group(1, r=1, w=1, read_repair=False), *shoppers]
 
 
-def _carts(world: World) -> tuple[Version, ...]:
+def _carts(world: GlobalState) -> tuple[Version, ...]:
     (server,) = world.having("versions", "jobs")
     versions: tuple[Version, ...] = server.versions.get("cart", ())
     return versions
 
 
-def _kept(world: World) -> PropertyResult:
+def _kept(world: GlobalState) -> PropertyResult:
     items = together(version.value for version in _carts(world))
     for op in history(world.ghost).ok():
         if isinstance(op.call, Put) and op.call.value not in items:
@@ -373,7 +373,7 @@ def _kept(world: World) -> PropertyResult:
     return True
 
 
-def _replaced(world: World) -> PropertyResult:
+def _replaced(world: GlobalState) -> PropertyResult:
     for old, new in product(_carts(world), repeat=2):
         if old.vector != new.vector and _supersedes(new, old):
             carts = [f"the cart with {' and '.join(one.value)}" for one in (old, new)]

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import Answer as PropertyResult
 from clusterlab.check.properties import Ghost, Property, always, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.effects import Deliver, Event, Start
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
@@ -68,7 +68,7 @@ Right: TypeAlias = Callable[[Collection[Update]], Any]
 """A function that computes a replica's expected value from the updates it has received."""
 
 
-def _seen_by(world: World, replica: NodeView) -> list[Update]:
+def _seen_by(world: GlobalState, replica: NodeView) -> list[Update]:
     return [one for one in sorted(world.ghost) if one.number <= replica.seen.get(one.who, 0)]
 
 
@@ -86,7 +86,7 @@ def _in_words(value: Any) -> str:
 def _shows_what_it_saw(right: Right) -> Property:
     """Return the invariant that each replica's value matches the updates it has received."""
 
-    def check(world: World) -> PropertyResult:
+    def check(world: GlobalState) -> PropertyResult:
         for replica in world.nodes:
             seen = _seen_by(world, replica)
             if replica.shown != (wanted := right(seen)):
@@ -104,7 +104,7 @@ def _shows_what_it_saw(right: Right) -> Property:
 
 
 def _all_know_all(count: int) -> Property:
-    def check(world: World) -> bool:
+    def check(world: GlobalState) -> bool:
         return all(sum(replica.seen.values()) == count for replica in world.nodes)
 
     return sometimes("all replicas have seen all updates", check)

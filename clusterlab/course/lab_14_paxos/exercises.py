@@ -6,9 +6,9 @@ from itertools import permutations, product
 from typing import Any
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.paxos import AGREEMENT, PROMISED_COVERS_ACCEPTED
 from clusterlab.check.properties import sometimes
-from clusterlab.check.world import World
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
@@ -44,7 +44,7 @@ ACCEPTORS = FIVE[:3]
 def _can_be_chosen(learner: Any) -> Any:
     """Return the property that, in some run, a majority accepts the same ballot."""
 
-    def chosen(world: World) -> bool:
+    def chosen(world: GlobalState) -> bool:
         voters: dict[Any, set[NodeId]] = {}
         for src, dst, msg in world.messages:
             if dst == learner.id and isinstance(msg, Accepted):
@@ -65,7 +65,7 @@ def every_ballot(says: str, ballots: int, idle: str, **world: Any) -> Look:
         "timers": 0,
         "invoke": wishes(ballots),
         "states_max": STATES_MAX,
-        "hygiene": False,
+        "check_determinism": False,
         **world,
     }
 

@@ -6,6 +6,7 @@ from functools import cached_property
 from itertools import count
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.paxos import CHOSEN_AGREEMENT
 from clusterlab.check.invariants.raft import (
     ELECTION_SAFETY,
@@ -13,7 +14,6 @@ from clusterlab.check.invariants.raft import (
     MORE_THAN_ONE_LEADER,
 )
 from clusterlab.check.properties import Answer, always, always_step
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.quorum import majority
@@ -146,7 +146,7 @@ class Runs(dict[str, Run]):
 # --- writing properties --------------------------------------------------------------------------
 
 
-def _is_on_a_majority(world: World) -> Answer:
+def _is_on_a_majority(world: GlobalState) -> Answer:
     servers = world.having("log", "commit_index")
     for server in servers:
         committed = server.log[: server.commit_index]

@@ -14,9 +14,9 @@ from functools import cache
 from typing import Any, TypeAlias
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import Answer, Property, always, always_step, call, said
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.exercises.exercise import Quiz
@@ -26,7 +26,7 @@ from clusterlab.experiments.small_world import Nodes
 from clusterlab.protocols.raft import Raft
 
 Holds: TypeAlias = Callable[..., Answer]
-Moment: TypeAlias = "tuple[World] | tuple[NodeView, NodeView]"
+Moment: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
 """A property's arguments: either a global state, or one server before and after a step."""
 
 
@@ -45,7 +45,7 @@ class Place:
             self.nodes(server),
             properties=what,
             states_max=self.states_max,
-            hygiene=False,
+            check_determinism=False,
             progress=False,
             allow_vacuous=True,
             **self.bounds,
@@ -75,9 +75,9 @@ class Bug:
 def _of_worlds(holds: Holds) -> Property:
     """Wrap a learner's function as an invariant that sees the servers but not the clients."""
 
-    def ask(world: World) -> Answer:
+    def ask(world: GlobalState) -> Answer:
         servers = {name: node for name, node in world.items() if not hasattr(node, "workload")}
-        return holds(World(servers, world.up, lambda: world.messages))
+        return holds(GlobalState(servers, world.up, lambda: world.messages))
 
     return always(_name(holds), ask)
 
@@ -202,7 +202,7 @@ class PropertyHunt:
         for moment in _moments(self._made, place, server):
             answer = call(name, holds, *moment)
             seen = moment[0]
-            if isinstance(seen, World) and seen.looked_at_messages:
+            if isinstance(seen, GlobalState) and seen.looked_at_messages:
                 # The recording merges states that differ only in their messages, so a property that
                 # reads messages needs a search of its own.
                 seen.looked_at_messages = False

@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterator
 from itertools import chain, combinations
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node
@@ -41,12 +41,12 @@ def _two(answer: Answer) -> list[Node]:
     return [store, answer("k1", api=API), answer("k2", api=API)]
 
 
-def _nothing_else(world: World) -> bool | str:
+def _nothing_else(world: GlobalState) -> bool | str:
     unknown = {*(world[API].pods or ())} - {*_desired(world[API].wanted), *world[API].first}
     return f"The desired state doesn't include {', '.join(sorted(unknown))}" if unknown else True
 
 
-def _ends_none(world: World) -> bool | str:
+def _ends_none(world: GlobalState) -> bool | str:
     ended = {one.msg.pod for one in world.messages if isinstance(one.msg, Delete)}
     wrong = ended & {*_desired(world[API].wanted)}
     return (
@@ -56,7 +56,7 @@ def _ends_none(world: World) -> bool | str:
     )
 
 
-def _rests(world: World) -> bool | str:
+def _rests(world: GlobalState) -> bool | str:
     """Require that the pods match the desired state whenever no pod request is in flight."""
     found, desired = world[API].pods, _desired(world[API].wanted)
     if found == desired or any(type(one.msg).__name__ in SAID for one in world.messages):

@@ -26,7 +26,7 @@ from clusterlab.experiments.raft.worlds import servers as raft_servers
 from clusterlab.experiments.small_world import Nodes, SmallWorld
 from clusterlab.fuzz.fuzzer import fuzz_trial
 from clusterlab.fuzz.report import Progress as SeedProgress
-from clusterlab.fuzz.shrink import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.replay.replay import replay
@@ -256,7 +256,7 @@ def check_replay(trace: Trace, nodes: Iterable[Node]) -> None:
     """Replay a trace node by node, and raise ScenarioError if any node behaves differently."""
     for disagreement in replay(trace, nodes):
         raise ScenarioError(
-            f"The counterexample does not replay ({disagreement}). Use `check.hygiene` to find "
+            f"The counterexample does not replay ({disagreement}). Use `check_determinism` to find "
             "out whether its nodes depend on anything besides their own state."
         )
 

@@ -6,12 +6,12 @@ that protocol.
 
 from typing import Any
 
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.clients import HISTORY, history, linearizable
 from clusterlab.check.invariants.multi_paxos import EXECUTED_IN_ORDER
 from clusterlab.check.invariants.paxos import AGREEMENT
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.moves import Move, arrives, fires
-from clusterlab.check.world import NodeView
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Read, Register, Write

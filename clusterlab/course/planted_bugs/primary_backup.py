@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
 from clusterlab.check.invariants.primary_backup import (
     ACKED_IS_KEPT,
@@ -12,7 +13,6 @@ from clusterlab.check.invariants.primary_backup import (
     ONE_PRIMARY,
 )
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
 from clusterlab.course.planted_bugs.hunts import bug, by_world, searched
@@ -129,7 +129,7 @@ class PicksTheFirst(Controller):
         return next(node for node in self.members if node in self.ends)
 
 
-def _items_stay(world: World) -> Answer:
+def _items_stay(world: GlobalState) -> Answer:
     stored = {item for node in world.having("items") for item in node.items}
     for client, operation in sorted(world.ghost.acked, key=repr):
         if operation.item not in stored:
@@ -172,7 +172,7 @@ def views_up_to(number: int) -> Any:
     return bound
 
 
-def reads_too_early(world: World) -> bool:
+def reads_too_early(world: GlobalState) -> bool:
     """Prune runs in which c1 starts its read before c2's write has completed."""
     writer, reader = world["c2"], world["c1"]
     return bool(reader.reserved and (writer.operation is not None or not writer.reserved))

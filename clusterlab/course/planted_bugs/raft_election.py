@@ -8,6 +8,7 @@ sometimes in only one direction.
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants.raft import (
     ELECTION_SAFETY,
     ENTRY_COMMITTED,
@@ -19,7 +20,6 @@ from clusterlab.check.invariants.raft import (
 from clusterlab.check.invariants.raft_logs import servers as servers_of
 from clusterlab.check.properties import Answer, Ghost, always, always_step
 from clusterlab.check.search.moves import arrives, asked, fires
-from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.faults import Link
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import (
@@ -55,7 +55,7 @@ from clusterlab.protocols.raft.prevote import PreVote
 from clusterlab.protocols.raft.production import ProductionRaft
 
 
-def _vote_is_repeated(world: World) -> Answer:
+def _vote_is_repeated(world: GlobalState) -> Answer:
     messages = world.messages
     asked = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
     for candidate, voter_id, term in sorted(asked):
@@ -249,7 +249,7 @@ def one_client(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
     return [Client("c1", servers=servers, workload=counting_writes(), every_ms=20, **timeouts)]
 
 
-def _terms_stand_still(world: World) -> Answer:
+def _terms_stand_still(world: GlobalState) -> Answer:
     for server in servers_of(world):
         if server.current_term > TERM_MAX:
             return f"{server.id} has reached term {server.current_term}, so leadership isn't stable"
@@ -264,7 +264,7 @@ def _remember_info(ghost: int, _node: NodeId, name: str, data: Any) -> int:
     return ghost + (name == "return" and data[0] == "info")
 
 
-def _nobody_gave_up(world: World) -> Answer:
+def _nobody_gave_up(world: GlobalState) -> Answer:
     if not world.ghost:
         return True
     leaders = [server.id for server in servers_of(world) if server.role == LEADER]

@@ -8,12 +8,12 @@ prefix.
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import Envelope, GlobalState
 from clusterlab.check.invariants.raft import ELECTION_SAFETY, LEADER_COMPLETENESS, LEADER_ELECTED
 from clusterlab.check.invariants.raft_logs import LOG, last_index, last_term
 from clusterlab.check.invariants.raft_membership import COMMITTED_HELD_BY_QUORUM
 from clusterlab.check.properties import Answer, always
 from clusterlab.check.search.moves import Move, arrives, asked, fires
-from clusterlab.check.world import Envelope, World
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import bug, by_world, searched_raft
@@ -40,7 +40,7 @@ from clusterlab.protocols.raft.configuration import Configuration
 from clusterlab.protocols.raft.membership import AddServer, Membership, RemoveServer
 
 
-def _refuses_without_reason(world: World) -> Answer:
+def _refuses_without_reason(world: GlobalState) -> Answer:
     messages = world.messages
     for src, dst, m in messages:
         if not isinstance(m, RequestVote):

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from functools import partial
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.raft import (
     COMMITTED_IS_DURABLE,
     INDICES_IN_ORDER,
@@ -13,7 +14,6 @@ from clusterlab.check.invariants.raft import (
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import World
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import (
@@ -35,7 +35,7 @@ from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
 
 
-def _what_counts_is_committed(world: World) -> Answer:
+def _what_counts_is_committed(world: GlobalState) -> Answer:
     everyone = servers_of(world)
     for leader in everyone:
         if leader.role != LEADER:

@@ -4,10 +4,10 @@ from collections.abc import Iterable
 from typing import Any
 
 from clusterlab.check.explore import explore
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.byzantine import GENERALS, ONE_REQUEST_PER_NUMBER
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.report import Report
-from clusterlab.check.world import NodeView
 from clusterlab.core.display.tables import Figures, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId

@@ -3,10 +3,10 @@
 from itertools import pairwise
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.properties import Answer, always
 from clusterlab.check.search.moves import arrives, asked
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -70,7 +70,7 @@ def no_timers(abandon: int = 0) -> dict[str, int]:
     return {**dict.fromkeys(names, 0), "Abandon": abandon}
 
 
-def one_after_the_other(world: World) -> bool:
+def one_after_the_other(world: GlobalState) -> bool:
     """Prune states in which two reads overlap, or a read starts before the write.
 
     Overlapping reads are allowed to return different values, and a read that finishes before the
@@ -87,13 +87,13 @@ def one_after_the_other(world: World) -> bool:
     )
 
 
-def reads_late(world: World) -> bool:
+def reads_late(world: GlobalState) -> bool:
     """Prune states in which the read starts before the write is acknowledged."""
     writer, reader = world.having("operation", "workload")
     return reader.reserved > 0 and (writer.reserved == 0 or writer.operation is not None)
 
 
-def _settled(world: World) -> Answer:
+def _settled(world: GlobalState) -> Answer:
     stores = world.having("versions", "jobs")
     if any(len(store.versions.get("x", ())) == 0 or store.jobs for store in stores):
         return True
@@ -182,7 +182,7 @@ def two_reads(node: type[AtomicStore], breaks: str | None = None) -> SmallWorld:
     )
 
 
-def overlaps(world: World) -> bool:
+def overlaps(world: GlobalState) -> bool:
     """Prune states in which the two writes overlap, because either order is then valid."""
     first, second = world["c2"], world["c1"]
     return bool(second.reserved and (first.operation is not None or not first.reserved))

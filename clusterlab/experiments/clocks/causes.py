@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeAlias
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, Ghost, Property, always
-from clusterlab.check.world import World
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.clocks import Written
 from clusterlab.protocols.clocks.vector import as_text
@@ -82,14 +82,14 @@ def order_of(past: Past) -> Order:
     return Order(events, tuple(ancestors(at) for at in range(len(events))))
 
 
-def _causes(world: World) -> Iterator[tuple[Happened, Happened]]:
+def _causes(world: GlobalState) -> Iterator[tuple[Happened, Happened]]:
     """Yield every pair of events in which the first happened before the second."""
     events, before = order_of(world.ghost)
     for effect, causes in zip(events, before, strict=True):
         yield from ((events[at], effect) for at in sorted(causes))
 
 
-def _numbers_rise(world: World) -> Answer:
+def _numbers_rise(world: GlobalState) -> Answer:
     for cause, effect in _causes(world):
         if not cause.time < effect.time:
             detail = f"“{cause}” happened before “{effect}”"
@@ -97,7 +97,7 @@ def _numbers_rise(world: World) -> Answer:
     return True
 
 
-def _counts_tell(world: World) -> Answer:
+def _counts_tell(world: GlobalState) -> Answer:
     events, before = order_of(world.ghost)
     for at, one in enumerate(events):
         for place, other in enumerate(events):
@@ -109,7 +109,7 @@ def _counts_tell(world: World) -> Answer:
     return True
 
 
-def _effects_have_more(world: World) -> Answer:
+def _effects_have_more(world: GlobalState) -> Answer:
     """Check that every effect has a higher vector clock than its cause.
 
     The converse isn't checked, because it may not hold after a crash.
@@ -125,7 +125,7 @@ def _is_below(one: Vector, other: Vector) -> bool:
     return descends(other, one) and not descends(one, other)
 
 
-def _keeps_what_nobody_replaced(world: World) -> Answer:
+def _keeps_what_nobody_replaced(world: GlobalState) -> Answer:
     events, before = order_of(world.ghost)
     writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
     for node in world.nodes:
@@ -149,7 +149,7 @@ def _keeps_what_nobody_replaced(world: World) -> Answer:
     return True
 
 
-def _property(name: str, predicate: Callable[[World], Answer], *reads: str) -> Property:
+def _property(name: str, predicate: Callable[[GlobalState], Answer], *reads: str) -> Property:
     return always(name, predicate, ghost=Ghost((), _remember), reads=reads)
 
 

@@ -2,8 +2,8 @@
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.fuzz.trials.computing import RIGHT_SUMS
@@ -27,7 +27,7 @@ def small_ring(member: type[Ring], size: int = 3) -> list[Node]:
     return list(member.group(size, numbers=size, rounds=ROUNDS, timeout_ms=None))
 
 
-def _is_over(world: World) -> bool:
+def _is_over(world: GlobalState) -> bool:
     return all(member.round > ROUNDS for member in world.nodes)
 
 
@@ -47,7 +47,7 @@ def ring(member: type[Ring], *, breaks: str | None = None) -> SmallWorld:
 JOBS = tuple(Job(number, machines=2) for number in (1, 2, 3))
 
 
-def _goes_on(world: World) -> bool | str:
+def _goes_on(world: GlobalState) -> bool | str:
     """Return a description of the deadlock, or True if there is no deadlock."""
     scheduler = world["scheduler"]
     held = {name: world[name] for name in scheduler.machines}

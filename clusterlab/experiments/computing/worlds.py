@@ -2,8 +2,8 @@
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Ghost, always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
@@ -24,7 +24,7 @@ TOLD = Ghost(None, _answer)
 RIGHT = count_words(" ".join(TEXTS))
 
 
-def _counts_once(world: World) -> bool | str:
+def _counts_once(world: GlobalState) -> bool | str:
     if world.ghost in (None, RIGHT):
         return True
     result = dict(world.ghost)
@@ -33,7 +33,7 @@ def _counts_once(world: World) -> bool | str:
     return f"{expected}, but {result.get(wrong, 0)} times in the result"
 
 
-def _goes_on(world: World) -> bool | str:
+def _goes_on(world: GlobalState) -> bool | str:
     """Return an explanation if the job is stuck although every crash has been detected.
 
     Otherwise return True.

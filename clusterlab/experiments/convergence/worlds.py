@@ -2,12 +2,12 @@
 
 from itertools import combinations
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import World
 from clusterlab.core.cluster import BaseCluster
 
 
-def _equal(world: World) -> Answer:
+def _equal(world: GlobalState) -> Answer:
     for one, other in combinations(world.nodes, 2):
         if one.seen == other.seen and one.payload != other.payload:
             for name, mine, theirs in zip(one.shares, one.payload, other.payload, strict=True):

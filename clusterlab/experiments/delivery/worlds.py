@@ -8,8 +8,8 @@ model doesn't need a list of payments.
 from collections.abc import Iterator
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, Ghost, always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.delivery import Bank, Shop
@@ -26,7 +26,7 @@ def _remember(results: Told, node: NodeId, name: str, data: Any) -> Told:
 WHAT_CUSTOMERS_HEARD = Ghost(frozenset(), _remember)
 
 
-def _made(world: World) -> Iterator[tuple[NodeId, int, int]]:
+def _made(world: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
     """For each payment, yield the shop, the amount and how many times the payment was applied."""
     for bank in world.having("taken"):
         for shop, total in sorted(bank.taken.items()):
@@ -35,14 +35,14 @@ def _made(world: World) -> Iterator[tuple[NodeId, int, int]]:
                     yield shop, 10**place, int(digit)
 
 
-def _once(world: World) -> Answer:
+def _once(world: GlobalState) -> Answer:
     for shop, amount, times in _made(world):
         if times > 1:
             return f"a customer of {shop} was charged {times} times for one payment of {amount}"
     return True
 
 
-def _as_told(world: World) -> Answer:
+def _as_told(world: GlobalState) -> Answer:
     made = {(shop, amount) for shop, amount, _ in _made(world)}
     for shop, outcome, amount in sorted(world.ghost):
         if outcome == "ok" and (shop, amount) not in made:

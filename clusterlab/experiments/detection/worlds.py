@@ -1,7 +1,7 @@
 """A bounded model of SWIM's gossip: a healthy member is suspected, and updates are reordered."""
 
+from clusterlab.check.global_state import NodeView
 from clusterlab.check.properties import Answer, always_step, sometimes
-from clusterlab.check.world import NodeView
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.membership.swim import ALIVE, SUSPECT, MemberUpdate, SuspicionOver, Swim

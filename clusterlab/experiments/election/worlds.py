@@ -2,9 +2,9 @@
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY, TERMS_OF_OFFICE
 from clusterlab.check.properties import Answer, always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
@@ -20,7 +20,7 @@ TWO_HAVE_LED = sometimes(
 )
 
 
-def too_early(world: World) -> bool:
+def too_early(world: GlobalState) -> bool:
     """Return whether a server became leader before a higher-ranked server's reply could arrive.
 
     The model checker lets any timer fire at any moment, but the bully algorithm assumes a
@@ -34,7 +34,7 @@ def too_early(world: World) -> bool:
     return False
 
 
-def _highest_leads(world: World) -> Answer:
+def _highest_leads(world: GlobalState) -> Answer:
     up = [node for node in world.nodes if node.id in world.up]
     for node in up[:-1]:
         if node.role == "leader" and not too_early(world):

@@ -3,9 +3,9 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import ACKED_IS_KEPT, ONE_PRIMARY
 from clusterlab.check.properties import Answer, always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.experiments.split_brain import worlds as pairs
@@ -16,7 +16,7 @@ from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replication import Asynchronous, Store
 
 
-def _one_store_serves(world: World) -> Answer:
+def _one_store_serves(world: GlobalState) -> Answer:
     serving = [node.id for node in world.having("role", "standbys") if node.role == PRIMARY]
     return len(serving) <= 1 or f"{' and '.join(serving)} are both acting as primary"
 
@@ -36,7 +36,7 @@ def pair_and_client(store: type[Store]) -> list[Node]:
     return servers_and_client(2, store)
 
 
-def replaced_before_it_answered(world: World) -> bool:
+def replaced_before_it_answered(world: GlobalState) -> bool:
     """Prune states in which the primary is replaced while running, or crashes before replying."""
     client = world["c1"]
     waits = client.reserved == 0 or client.operation is not None
@@ -69,7 +69,7 @@ def death_of_the_leader(
     )
 
 
-def _copies_agree(world: World) -> Answer:
+def _copies_agree(world: GlobalState) -> Answer:
     for leader in world.having("copied", "log"):
         for name, length in leader.copied.items():
             copy = world[name]
@@ -93,7 +93,7 @@ CAUGHT_UP = sometimes(
 )
 
 
-def returned_before_another_served(world: World) -> bool:
+def returned_before_another_served(world: GlobalState) -> bool:
     """Prune states in which the old primary is up while its successor is still taking over."""
     return bool("n1" in world.up and world["m"].epoch > 1 and world["n2"].role != PRIMARY)
 

@@ -9,12 +9,12 @@ diverge without any client requests. Also, a leader can append, send and commit 
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
 from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
 from clusterlab.check.properties import Answer, always, always_step
 from clusterlab.check.search.moves import Move, arrives, asked, fires
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.quorum import majority
@@ -118,7 +118,7 @@ def failover(node: type[raft.Raft]) -> SmallWorld:
     )
 
 
-def _somebody_can_win(world: World) -> Answer:
+def _somebody_can_win(world: GlobalState) -> Answer:
     everyone = world.having("current_term", "voted_for")
     term = max(server.current_term for server in everyone)
     votes = [server.voted_for for server in everyone if server.current_term == term]
@@ -246,7 +246,7 @@ def stays_small(node: NodeView) -> bool:
     return node.server is None or node.server in node.servers
 
 
-def asks_too_early(world: World) -> bool:
+def asks_too_early(world: GlobalState) -> bool:
     """Prune states in which the read or the leader change comes too early.
 
     These are the states in which c2 reads, or n2 is deposed, before c1's write is acknowledged.
@@ -304,7 +304,7 @@ def deaths(disk: str, breaks: str | None = None) -> SmallWorld:
 ACKNOWLEDGED = raft.Entry(1)
 
 
-def _leaders_have_it(world: World) -> Answer:
+def _leaders_have_it(world: GlobalState) -> Answer:
     for server in world.having("role", "log"):
         if server.role == invariants.LEADER and server.log[:1] != (ACKNOWLEDGED,):
             return (

@@ -6,9 +6,9 @@ next read of that string reveals the error.
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.properties import Answer, always
-from clusterlab.check.world import World
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get
 from clusterlab.experiments.cap.worlds import reads_late
@@ -37,7 +37,7 @@ def one_slot(server: Any, *plan: Move) -> list[Node]:
     ]
 
 
-def _is_served(world: World) -> Answer:
+def _is_served(world: GlobalState) -> Answer:
     """Return an explanation if the mover is stuck or done but no server is serving the slot.
 
     Otherwise return True.

@@ -2,9 +2,9 @@
 
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import primary_backup as invariants
 from clusterlab.check.properties import Answer, always, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Put
 from clusterlab.experiments.small_world import SmallWorld
@@ -48,7 +48,7 @@ TWO_GRANTS = sometimes(
 )
 
 
-def _readable(world: World) -> Answer:
+def _readable(world: GlobalState) -> Answer:
     for disk in world.having("blocks"):
         if broken := corrupted(disk.blocks):
             return f"the two halves of record {broken[0]} on {disk.id} come from different writes"
@@ -111,7 +111,7 @@ SWITCHED: dict[str, Any] = {
 }
 
 
-def has_power_or_is_dead(world: World) -> bool:
+def has_power_or_is_dead(world: GlobalState) -> bool:
     """Prune states in which a server is running although its power is off."""
     return any(node in world.up for node in world["pdu"].off)
 
@@ -138,7 +138,7 @@ def three_replicas(controller: type[Controller]) -> list[Node]:
     return in_epoch_1(3, Replica, controller)
 
 
-def replaced_too_early(world: World) -> bool:
+def replaced_too_early(world: GlobalState) -> bool:
     """Prune states in which the leader is replaced before a write is acknowledged."""
     client = world["c1"]
     return world["m"].epoch > 1 and (client.reserved == 0 or client.operation is not None)

@@ -26,7 +26,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.node import NodeId
 from clusterlab.fuzz.guided.observer import Observer, Sent, Step
-from clusterlab.fuzz.monitored import MonitoredSimulation
+from clusterlab.fuzz.monitor import MonitoredSimulation
 
 INSTANT_MS = 0.01
 """The minimum time between two groups of faults. A replay runs no steps within a group."""

@@ -3,8 +3,8 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, always, always_step, eventually
-from clusterlab.check.world import World
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import Trials, target
@@ -24,7 +24,7 @@ ROUNDS = 20
 
 
 @always("RightSums", reads=("sums", "round"))
-def RIGHT_SUMS(world: World) -> Answer:
+def RIGHT_SUMS(world: GlobalState) -> Answer:
     members = world.having("sums", "numbers")
     for member in members:
         times = member.round - 1  # each round adds every member's numbers once more
@@ -40,7 +40,7 @@ def RIGHT_SUMS(world: World) -> Answer:
 
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGES_MS)
-def EVERY_ROUND(world: World) -> Answer:
+def EVERY_ROUND(world: GlobalState) -> Answer:
     rounds = {member.id: member.round for member in world.having("sums", "numbers")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
@@ -74,7 +74,7 @@ SAVED_STAYS = always_step(
 
 
 @eventually("JobsGetOn", within_ms=CONVERGES_MS)
-def JOBS_GET_ON(world: World) -> Answer:
+def JOBS_GET_ON(world: GlobalState) -> Answer:
     return all(job.saved_ms >= CONVERGES_MS / 5 for job in world.having("saved_ms"))
 
 
@@ -97,7 +97,7 @@ JOBS = (
 
 
 @eventually("EveryJobEnds", within_ms=2 * CONVERGES_MS)
-def EVERY_JOB(world: World) -> Answer:
+def EVERY_JOB(world: GlobalState) -> Answer:
     for scheduler in world.having("ended", "runs"):
         left = {job.number for job in JOBS} - scheduler.ended.keys()
         if left:
@@ -106,7 +106,7 @@ def EVERY_JOB(world: World) -> Answer:
 
 
 @always("NoJobAfterItsEnd", reads=("ended", "runs"))
-def NONE_TWICE(world: World) -> Answer:
+def NONE_TWICE(world: GlobalState) -> Answer:
     for scheduler in world.having("ended", "runs"):
         again = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
         if again:

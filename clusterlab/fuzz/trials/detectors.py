@@ -3,9 +3,9 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import membership
 from clusterlab.check.properties import Answer, always, eventually
-from clusterlab.check.world import World
 from clusterlab.core.faults import Pause
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import target
@@ -27,12 +27,12 @@ def watching(node: type[Any], size: int) -> Trial:
         partial(node.group, size),
         properties=(*gossip, membership.ACCURACY, membership.COMPLETENESS),
         spare=1,
-        hygiene_ignore=("restart",),
+        determinism_ignore=("restart",),
     )
 
 
 @eventually("TheHighestLeads", within_ms=CONVERGES_MS)
-def HIGHEST_LEADS(world: World) -> Answer:
+def HIGHEST_LEADS(world: GlobalState) -> Answer:
     """Eventually, all healthy nodes follow the healthy node with the highest ID."""
     servers = [node for node in world.having("role", "leader") if node.id in world.up]
     highest = servers[-1]
@@ -54,12 +54,12 @@ def highest(node: type[Any], size: int) -> Trial:
     return Trial(partial(node.group, size), properties=(HIGHEST_LEADS,), spare=1)
 
 
-def _leaders(world: World) -> list[str]:
+def _leaders(world: GlobalState) -> list[str]:
     return [node.id for node in world.having("role", "deadline_ms") if node.role == LEADER]
 
 
 @always("OneLeads", reads=("role",))
-def ONE_LEADS(world: World) -> Answer:
+def ONE_LEADS(world: GlobalState) -> Answer:
     """No two nodes consider themselves leader at the same time, each by its own clock."""
     leading = [name for name in _leaders(world) if name in world.up]
     return len(leading) <= 1 or f"{' and '.join(leading)} are leader at the same time"

@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import primary_backup as invariants
 from clusterlab.check.properties import Answer, always, sometimes
-from clusterlab.check.world import World
 from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause, Restart
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import KeyValue
@@ -79,7 +79,7 @@ def trio(node: type[Any], _: None) -> Trials:
     return _trial(node.trio), _trial(node.trio, clients=partial(_readers, RoundRobinClient))
 
 
-def _one_serves(field: str, world: World) -> Answer:
+def _one_serves(field: str, world: GlobalState) -> Answer:
     serving = [node.id for node in world.having("role", field) if node.role == invariants.SERVING]
     serving = [name for name in serving if name in world.up]
     return len(serving) <= 1 or f"{' and '.join(serving)} are primary at the same time"
@@ -117,8 +117,8 @@ def views(node: type[Any], size: int) -> Trials:
     """No acknowledged write is lost. Stops if primary and backup both crash."""
     group = partial(node.group, size)
     return (  # without disks, the service tolerates crashes or message loss, but not both
-        _trial(group, properties=LOGS, clock_ratio=1.0, hygiene_ignore=("restart",)),
-        _trial(group, without=(Kill, Restart), hygiene_ignore=("restart",)),
+        _trial(group, properties=LOGS, clock_ratio=1.0, determinism_ignore=("restart",)),
+        _trial(group, without=(Kill, Restart), determinism_ignore=("restart",)),
     )
 
 
@@ -173,7 +173,7 @@ def finding(node: type[Any], size: int) -> Trial:
 
 
 @always("OneHolder", reads=("token", "session"))
-def ONE_HOLDER(world: World) -> Answer:
+def ONE_HOLDER(world: GlobalState) -> Answer:
     """No two nodes consider themselves the lease holder at once, each by its own clock."""
     holding = [n.id for n in world.having("token", "session") if n.token and n.id in world.up]
     return len(holding) <= 1 or f"{' and '.join(holding)} hold the lock at the same time"

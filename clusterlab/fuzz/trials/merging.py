@@ -5,12 +5,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import crdt
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.quorums import in_read_quorums
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, always, eventually
-from clusterlab.check.world import World
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Put, Read
@@ -88,7 +88,7 @@ def _only_adding(draw: int) -> Message:
     return AddItem(f"{ITEMS[draw % len(ITEMS)]} {draw // 10 % 7}")
 
 
-def _items_stay(world: World, *, again: bool) -> Answer:
+def _items_stay(world: GlobalState, *, again: bool) -> Answer:
     operations = history(world.ghost)
     removes = [op for op in operations if isinstance(op.call, RemoveItem)]
     for add in operations.ok():
@@ -166,7 +166,7 @@ def _selling(draw: int) -> Message:
 
 
 @eventually("EverythingCountsOnce", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def COUNTS(world: World) -> Answer:
+def COUNTS(world: GlobalState) -> Answer:
     """Eventually, each replica counts every acknowledged increment exactly once."""
     adds = [op for op in history(world.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
     least = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
@@ -214,7 +214,7 @@ def stock(node: type[Any], size: int) -> Trial:
 
 
 @always("ClockCondition")
-def CLOCK_CONDITION(world: World) -> Answer:
+def CLOCK_CONDITION(world: GlobalState) -> Answer:
     """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
     for replica in world.having("kept", "reading", "is_older"):
         for written in (version for versions in replica.kept.values() for version in versions):
@@ -228,7 +228,7 @@ def CLOCK_CONDITION(world: World) -> Answer:
 
 
 @eventually("KeepsTheSame", within_ms=CONVERGES_MS)
-def KEEPS_THE_SAME(world: World) -> Answer:
+def KEEPS_THE_SAME(world: GlobalState) -> Answer:
     kept = [replica.kept for replica in world.having("kept")]
     return all(state == kept[0] for state in kept)
 
@@ -249,7 +249,7 @@ def clocks(node: type[Any], size: int) -> Trial:
 
 
 @always("TrueOrder", ghost=HISTORY, reads=("kept",), needs=(AN_OPERATION,))
-def TRUE_ORDER(world: World) -> Answer:
+def TRUE_ORDER(world: GlobalState) -> Answer:
     """Timestamps respect the real-time order of non-overlapping writes (Corbett et al. 2012)."""
     puts = history(world.ghost).operations
     by_value = {put.call.value: put for put in puts}  # type: ignore[attr-defined]
@@ -279,7 +279,7 @@ def _putting(draw: int) -> Message:
 
 
 @eventually("CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def CARTS_KEEP(world: World) -> Answer:
+def CARTS_KEEP(world: GlobalState) -> Answer:
     for place in in_read_quorums(world):
         held = {item for cart in place.get("cart", ()) for item in cart}
         for put in history(world.ghost).ok():
@@ -297,5 +297,5 @@ def carts(node: type[Any], size: int) -> Trial:
             _pinned_clients, work=_putting, kind=Shopper, give_up_ms=GIVE_UP_MS, each=2
         ),
         properties=(CARTS_KEEP, ANSWERED),
-        hygiene_ignore=("restart",),
+        determinism_ignore=("restart",),
     )

@@ -3,10 +3,10 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, always, eventually
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable
 from clusterlab.fuzz.trial import Trial
@@ -33,7 +33,7 @@ def _balanced(node: type[Any], count: int, **options: Any) -> list[Node]:
 
 
 @always("SessionsLast", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SESSIONS_LAST(world: World) -> Answer:
+def SESSIONS_LAST(world: GlobalState) -> Answer:
     """A visit's count is higher than that of every earlier completed visit by the same user."""
     visits = history(world.ghost).ok()
     for later in visits:
@@ -71,7 +71,7 @@ def sessions(node: type[Any], size: int) -> Trial:
 
 
 @always("EverybodyReadsTheNewFormat", reads=("runs", "errors"))
-def EVERYBODY_READS(world: World) -> Answer:
+def EVERYBODY_READS(world: GlobalState) -> Answer:
     for server in world.having("runs", "errors"):
         if server.errors:
             return f"{server.id} runs {server.runs}, and received a session that it can't read"
@@ -145,7 +145,7 @@ class Machine(Node):
 
 
 @always("RespectsCauses", reads=("merged",))
-def RESPECTS_CAUSES(world: World) -> Answer:
+def RESPECTS_CAUSES(world: GlobalState) -> Answer:
     for collector in world.having("merged"):
         lines: dict[NodeId, int] = {}
         sent: set[int | None] = {None}
@@ -158,7 +158,7 @@ def RESPECTS_CAUSES(world: World) -> Answer:
 
 
 @eventually("EveryLineIsMerged", within_ms=CONVERGES_MS)
-def ALL_MERGED(world: World) -> Answer:
+def ALL_MERGED(world: GlobalState) -> Answer:
     merged = sum(len(collector.merged) for collector in world.having("merged"))
     written = sum(machine.lines for machine in world.having("lines", "members"))
     return merged == written >= LINES or f"only {merged} of {written} lines have been merged"
@@ -180,7 +180,7 @@ def logs(node: type[Any], size: int) -> Trial:
 
 
 @eventually("PodsAsWanted", within_ms=CONVERGES_MS, stays=True)
-def PODS_AS_WANTED(world: World) -> Answer:
+def PODS_AS_WANTED(world: GlobalState) -> Answer:
     (api,) = world.having("pods", "wanted")
     names = tuple(f"web-{number}" for number in range(api.wanted))
     return api.pods == names or f"the pods are {api.pods}, but should be {names}"

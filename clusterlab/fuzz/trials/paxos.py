@@ -3,10 +3,10 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
 from clusterlab.check.properties import Answer, eventually
-from clusterlab.check.world import World
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
@@ -31,7 +31,7 @@ class Decision(Register):
 
 
 @eventually("Decides", within_ms=CONVERGES_MS)
-def DECIDES(world: World) -> Answer:
+def DECIDES(world: GlobalState) -> Answer:
     """Every proposer eventually learns the chosen value.
 
     A server with nothing to propose is exempt. If it misses the decision during a partition, no
@@ -71,7 +71,7 @@ def paxos(node: type[Any], size: int) -> Trial:
 
 
 @eventually("CaughtUp", within_ms=CONVERGES_MS)
-def CAUGHT_UP(world: World) -> Answer:
+def CAUGHT_UP(world: GlobalState) -> Answer:
     """All healthy members agree on a leader and have executed the leader's whole log."""
     replicas = [node for node in slot_invariants.replicas(world) if node.id in world.up]
     leader = only_leader(replicas)

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import crdt
 from clusterlab.check.invariants.clients import HISTORY, Kept, acknowledged_is_kept, deleted_stays
 from clusterlab.check.invariants.quorums import (
@@ -17,9 +18,8 @@ from clusterlab.check.invariants.quorums import (
     in_read_quorums,
     values_of,
 )
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, eventually
-from clusterlab.check.world import World
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -77,11 +77,11 @@ def once_clients(
 def quorum(node: type[Any], size: int) -> Trial:
     """Quorum store: each key is a linearizable register."""
     nodes = partial(node.group, size)
-    return Trial(nodes, clients=once_clients, spec=KeyValue(), hygiene_ignore=("restart",))
+    return Trial(nodes, clients=once_clients, spec=KeyValue(), determinism_ignore=("restart",))
 
 
 @eventually("Regularity", ghost=HISTORY, stays=True, needs=(AN_OPERATION,))
-def READS_ARE_NEW(world: World) -> Answer:
+def READS_ARE_NEW(world: GlobalState) -> Answer:
     """The same as REGULARITY, but checked only at the end because it reads the whole history."""
     return REGULARITY.predicate(world)
 
@@ -95,7 +95,7 @@ def levels(node: type[Any], size: int) -> Trial:
         clients=once_clients,
         properties=(READS_ARE_NEW, acknowledged_is_kept(in_read_quorums), ANSWERED),
         clock_ratio=1.0,
-        hygiene_ignore=("restart",),
+        determinism_ignore=("restart",),
     )
 
 
@@ -106,7 +106,7 @@ GRACE_MS = 2_500
 
 
 @eventually("TombstonesGo", within_ms=6 * GRACE_MS)
-def TOMBSTONES_GO(world: World) -> Answer:
+def TOMBSTONES_GO(world: GlobalState) -> Answer:
     """All tombstones are eventually garbage-collected."""
     for server in world.having("versions", "grace_ms"):
         for key, versions in server.versions.items():
@@ -128,14 +128,14 @@ def deletes(node: type[Any], size: int) -> Trial:
         spec=KeyValue(),
         fault_phase_ms=1_000,
         clock_ratio=1.0,
-        hygiene_ignore=("restart",),
+        determinism_ignore=("restart",),
     )
 
 
 # --- stores that keep siblings -------------------------------------------------------------------
 
 
-def _somewhere(world: World) -> list[dict[str, list[Any]]]:
+def _somewhere(world: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key across all servers, including hints."""
     servers = world.having("versions", "hints")
     keys = {key for server in servers for key in server.versions}
@@ -174,7 +174,7 @@ def siblings(node: type[Any], size: int | None) -> Trials:
             features=(("hinted hand-off", "HandOff"),) if "sloppy" in options else (),
             clock_ratio=1.0 if "synchronize_ms" in options else None,
             lost=int("synchronize_ms" in options),
-            hygiene_ignore=("restart",),
+            determinism_ignore=("restart",),
         )
 
     return (
@@ -184,7 +184,7 @@ def siblings(node: type[Any], size: int | None) -> Trials:
     )
 
 
-def _everywhere(world: World) -> list[dict[str, list[Any]]]:
+def _everywhere(world: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key at each replica."""
     return [
         {key: [version.value for version in versions] for key, versions in replica.payload}

@@ -5,11 +5,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, TypeAlias
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import differ_at, last_index
 from clusterlab.check.properties import Answer, eventually, sometimes
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import Administration
 from clusterlab.core.network import Network
@@ -63,7 +63,7 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> Answer:
 
 
 @eventually("Converges", within_ms=CONVERGES_MS)
-def CONVERGES(world: World) -> Answer:
+def CONVERGES(world: GlobalState) -> Answer:
     """All healthy members agree on a leader and have committed the leader's whole log."""
     servers = [node for node in world.having("current_term", "log") if node.id in world.up]
     leader = only_leader(servers)
@@ -209,7 +209,7 @@ def leases(node: type[Any], size: int | None) -> Trial:
 
 
 @eventually("MembersConverge", within_ms=2 * CONVERGES_MS)
-def MEMBERS_CONVERGE(world: World) -> Answer:
+def MEMBERS_CONVERGE(world: GlobalState) -> Answer:
     """The current members agree on a leader and have committed the leader's whole log."""
     leader = only_leader(world.having("current_term", "config"))
     if isinstance(leader, str):

@@ -8,11 +8,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
-from clusterlab.check.needs import AN_OPERATION
+from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, Ghost, Property, always, eventually
-from clusterlab.check.world import NodeView, World
 from clusterlab.core.faults import Link, MessageFault
 from clusterlab.core.history import Apply
 from clusterlab.core.node import Message, Node, NodeId
@@ -56,7 +56,7 @@ def _slot_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
 
 
 @always("OneServesASlot", reads=("serving",))
-def ONE_SERVES_A_SLOT(world: World) -> Answer:
+def ONE_SERVES_A_SLOT(world: GlobalState) -> Answer:
     served: dict[int, NodeId] = {}
     for server in world.having("serving"):
         for slot in server.serving:
@@ -67,7 +67,7 @@ def ONE_SERVES_A_SLOT(world: World) -> Answer:
 
 
 @eventually("AllSlotsMoved", within_ms=CONVERGES_MS)
-def ALL_MOVED(world: World) -> Answer:
+def ALL_MOVED(world: GlobalState) -> Answer:
     return any(mover.done == len(mover.plan) for mover in world.having("plan", "done"))
 
 
@@ -91,7 +91,7 @@ def slots(node: type[Any], size: int) -> Trial:
 
 
 @eventually("WorksAgain", within_ms=4 * CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def WORKS_AGAIN(world: World) -> Answer:
+def WORKS_AGAIN(world: GlobalState) -> Answer:
     """Requests that are submitted after the faults stop succeed."""
     for user in world.having("by_hand"):
         if user.by_hand:
@@ -106,7 +106,7 @@ TEXTS = ("to be or not to be", "a rose is a rose is a rose", "no news is good ne
 
 
 @always("RightCounts", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def RIGHT_COUNTS(world: World) -> Answer:
+def RIGHT_COUNTS(world: GlobalState) -> Answer:
     """Every word count that a client receives is correct."""
     for op in history(world.ghost).ok():
         if op.value != count_words(op.call.key):  # type: ignore[attr-defined]
@@ -147,7 +147,7 @@ def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max:
 
 
 @eventually("WhoIsWellGetsWork", within_ms=CONVERGES_MS)
-def ALL_GET_WORK(world: World) -> Answer:
+def ALL_GET_WORK(world: GlobalState) -> Answer:
     for balancer in world.having("up", "in_flight"):
         if set(balancer.up) != set(balancer.servers):
             return (
@@ -181,7 +181,7 @@ def balancers(node: type[Any], size: int) -> Trials:
 
 
 @always("AnswersAreWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def ANSWERS_ARE_WHOLE(world: World) -> Answer:
+def ANSWERS_ARE_WHOLE(world: GlobalState) -> Answer:
     """Without a deadline, every reply includes the results from all servers."""
     for op in history(world.ghost).ok():
         came, count = op.value
@@ -212,13 +212,13 @@ def _pays(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any,
 
 
 @always("MadeOnce", ghost=Ghost((), _pays), reads=())
-def MADE_ONCE(world: World) -> Answer:
+def MADE_ONCE(world: GlobalState) -> Answer:
     made = world.ghost
     return len(set(made)) == len(made) or f"{made[-1][0]}'s payment {made[-1][1]} was charged twice"
 
 
 @eventually("AllPaid", within_ms=CONVERGES_MS)
-def ALL_PAID(world: World) -> Answer:
+def ALL_PAID(world: GlobalState) -> Answer:
     for shop in world.having("waiting", "customers"):
         if shop.waiting or shop.customers < shop.sales:
             return f"{shop.id} is still waiting for payments {sorted(shop.waiting)}"
@@ -240,7 +240,7 @@ def payments(node: type[Any], size: int) -> Trial:
 
 
 @always("SnapshotIsWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SNAPSHOT_IS_WHOLE(world: World) -> Answer:
+def SNAPSHOT_IS_WHOLE(world: GlobalState) -> Answer:
     accounts = sum("members" in dir(node) for node in world.nodes)
     for operation in history(world.ghost).ok():
         if operation.value != 100 * accounts:
@@ -249,7 +249,7 @@ def SNAPSHOT_IS_WHOLE(world: World) -> Answer:
 
 
 @eventually("SnapshotIsThere", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def SNAPSHOT_IS_THERE(world: World) -> Answer:
+def SNAPSHOT_IS_THERE(world: GlobalState) -> Answer:
     return history(world.ghost).operations[-1].outcome == "ok"
 
 
@@ -268,7 +268,7 @@ def accounts(node: type[Any], size: int) -> Trial:
 
 
 @eventually("NobodyIsInDoubt", within_ms=CONVERGES_MS)
-def NO_DOUBT(world: World) -> Answer:
+def NO_DOUBT(world: GlobalState) -> Answer:
     for participant in world.having("kept"):
         if participant.kept:
             return f"{participant.id} is in doubt about {', '.join(sorted(participant.kept))}"
@@ -289,7 +289,7 @@ def transactions(node: type[Any], size: int) -> Trial:
 
 
 @always("OneOfAName", reads=("running",))
-def ONE_OF_A_NAME(world: World) -> Answer:
+def ONE_OF_A_NAME(world: GlobalState) -> Answer:
     """A StatefulSet runs at most one pod of each name at a time."""
     runs: dict[str, NodeId] = {}
     for host in world.having("running"):
@@ -300,7 +300,9 @@ def ONE_OF_A_NAME(world: World) -> Answer:
     return True
 
 
-def _as_declared(wishes: Callable[[NodeView], dict[str, tuple[int, int]]], world: World) -> Answer:
+def _as_declared(
+    wishes: Callable[[NodeView], dict[str, tuple[int, int]]], world: GlobalState
+) -> Answer:
     (manager,) = world.having("units", "hosts")
     for name, (count, version) in wishes(manager).items():
         ready = sum(

@@ -3,10 +3,10 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import isolated
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
 from clusterlab.check.properties import Answer, eventually
-from clusterlab.check.world import World
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Txn
 from clusterlab.fuzz.trial import Trial
@@ -73,7 +73,7 @@ def optimistic(node: type[Any], _: None) -> Trials:
 
 
 @eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
-def LOCKS_ARE_RELEASED(world: World) -> Answer:
+def LOCKS_ARE_RELEASED(world: GlobalState) -> Answer:
     """After the faults stop and the clients finish, no shard holds any locks."""
     for node in world.having("operation", "begun"):
         if node.operation or node.begun < TRANSACTIONS:
@@ -120,7 +120,7 @@ def shards(node: type[Any], size: int) -> Trial:
 
 
 @eventually("SagasEnd", within_ms=CONVERGES_MS)
-def SAGAS_END(world: World) -> Answer:
+def SAGAS_END(world: GlobalState) -> Answer:
     """Every saga is eventually completed or compensated."""
     for orchestrator in world.having("sagas"):
         for trip, state in orchestrator.sagas.items():

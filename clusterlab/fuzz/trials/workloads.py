@@ -3,8 +3,8 @@
 from functools import partial
 from typing import Any
 
+from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, eventually
-from clusterlab.check.world import World
 from clusterlab.core.node import Delay, Message, Node, NodeId
 from clusterlab.core.spec import Add, Read
 from clusterlab.protocols.client import Client, Workload, mixed_workload, scramble
@@ -15,7 +15,7 @@ CONVERGES_MS = 5_000
 
 
 @eventually("EveryClientIsAnswered", within_ms=CONVERGES_MS)
-def ANSWERED(world: World) -> Answer:
+def ANSWERED(world: GlobalState) -> Answer:
     """At some point after the faults stop, no client is waiting for a reply."""
     waiting = [node.id for node in world.having("operation", "workload") if node.operation]
     return f"these clients are still waiting for a reply: {', '.join(waiting)}" if waiting else True

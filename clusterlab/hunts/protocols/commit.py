@@ -11,7 +11,7 @@ is "yes".
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 COORDINATOR = "n1"
@@ -117,13 +117,13 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     decisions = {node.decision for node in world.nodes}
     is_unanimous = world["n2"].vote == world["n3"].vote == "yes"
     return "commit" not in decisions or (is_unanimous and "abort" not in decisions)
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     votes = {f"{node.id} votes {node.vote}" for node in world.nodes if node.vote}
     return votes | {
         f"{node.id} decides to {node.decision}"

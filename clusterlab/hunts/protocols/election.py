@@ -9,7 +9,7 @@ Guarantee: servers that have the same `term` and know a `leader` all name the sa
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 CANDIDATES = ("n1", "n2")
@@ -112,12 +112,12 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     known = {(node.term, node.leader) for node in world.nodes if node.leader}
     return len(known) == len(dict(known))
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     return {
         f"{node.id} knows that {node.leader} won election {node.term}"
         for node in world.nodes

@@ -9,7 +9,7 @@ Guarantee: at most one client has the `stage` "holding", and that client is the 
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile  # noqa: F401 - for mutants
 
 MANAGER = "n1"
@@ -107,11 +107,11 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     return all(node.id == world["n1"].holder for node in world.nodes if node.stage == "holding")
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     return {
         f"{node.id} holds the lock for request {node.number}"
         for node in world.nodes

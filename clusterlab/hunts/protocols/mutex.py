@@ -9,7 +9,7 @@ Guarantee: at most one server has the `stage` "holding".
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 USERS = ("n1", "n2")
@@ -93,11 +93,11 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     return [node.stage for node in world.nodes].count("holding") <= 1
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     waiting = {node.id for node in world.nodes if node.stage == "waiting"}
     return {
         f"{node.id} holds the lock" + " while another server waits" * bool(waiting)

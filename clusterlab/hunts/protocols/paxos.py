@@ -8,7 +8,7 @@ Guarantee: all servers that have a `decided` value have the same one, and it is 
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 FIRST_BALLOT = {"n1": 1, "n2": 2}
@@ -117,10 +117,10 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     values = {node.decided for node in world.nodes} - {""}
     return len(values) <= 1 and values <= {"n1", "n2"}
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     return {f"{node.id} decides on {node.decided}" for node in world.nodes if node.decided}

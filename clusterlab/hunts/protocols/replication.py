@@ -10,7 +10,7 @@ in the `log` of at least two servers.
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 TEXT = "ab"
@@ -107,7 +107,7 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     on_majority = sorted(len(node.log) for node in world.nodes)[1]
     return all(
         TEXT.startswith(node.log) and node.committed <= min(len(node.log), on_majority)
@@ -115,7 +115,7 @@ def guarantee(world: World) -> bool:
     )
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     return {
         f"{node.id} commits letter {n + 1}" for node in world.nodes for n in range(node.committed)
     }

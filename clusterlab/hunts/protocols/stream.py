@@ -10,7 +10,7 @@ of n1.
 
 from typing import Any
 
-from clusterlab.check.world import World
+from clusterlab.check.global_state import GlobalState
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 TEXT = "abcd"
@@ -92,11 +92,11 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: World) -> bool:
+def guarantee(world: GlobalState) -> bool:
     output = world["n2"].output
     return TEXT.startswith(output) and len(output) >= world["n1"].base
 
 
-def outcomes(world: World) -> set[str]:
+def outcomes(world: GlobalState) -> set[str]:
     counts = {"n2 delivers": len(world["n2"].output), "n1 learns of": world["n1"].base}
     return {f"{who} letter {n + 1}" for who, count in counts.items() for n in range(count)}

@@ -15,8 +15,8 @@ Shrinking can be limited by CPU time, or by the number of simulated steps. A lim
 the same result on every machine.
 
 An event is an input to a node: a message, a timer, a client operation, a crash or a restart. The
-initial starts don't count. `Minimal.events` counts a crash and its restart as one event, as
-published results do, while `Minimal.path` lists both.
+initial starts don't count. `Counterexample.events` counts a crash and its restart as one event, as
+published results do, while `Counterexample.path` lists both.
 """
 
 import builtins
@@ -40,18 +40,18 @@ from clusterlab.core.files.text import writing
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitored import Violation
-from clusterlab.fuzz.reduction import Reduction, Say
-from clusterlab.fuzz.rerun import MayCrash, retold
+from clusterlab.fuzz.monitor import Violation
 from clusterlab.fuzz.scenario import scenario_text
-from clusterlab.fuzz.shrink import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import shrink
+from clusterlab.fuzz.shrinker.passes import Reduction, Say
+from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
 from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, tell
 
 
 @dataclass
-class Minimal:
+class Counterexample:
     """The shortest counterexample found, and a record of how it was found."""
 
     property: str
@@ -155,7 +155,7 @@ def minimize(
     shrink_s: float = inf,
     steps_max: float = inf,
     say: Say = lambda _: None,
-) -> Minimal:
+) -> Counterexample:
     """Shrink a failing fuzz run to a short counterexample for the same safety property.
 
     Args:
@@ -212,7 +212,7 @@ def shortest(
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
     search_s: float = SEARCH_S,
-) -> Minimal | FewestFaults:
+) -> Counterexample | FewestFaults:
     """Shrink a failing fuzz run, whichever kind of property it violated.
 
     Args:
@@ -294,7 +294,7 @@ def minimize_trace(
     steps_max: float = inf,
     may_crash: MayCrash | None = None,
     say: Say = lambda _: None,
-) -> Minimal:
+) -> Counterexample:
     """Shrink any recorded run to a short counterexample for the same property.
 
     Args:
@@ -332,12 +332,12 @@ def minimize_trace(
     return _result(work, smaller, search_s)
 
 
-def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Minimal:
+def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Counterexample:
     """Search for a shorter run, then verify and return the shortest run found."""
     best = work.best
     assert best.violation is not None
     clock = best.reads_clock
-    found = Minimal(
+    found = Counterexample(
         work.name,
         best.violation.explanation,
         tuple(step.move for step in best.steps),
@@ -352,13 +352,15 @@ def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Minimal:
     if disagreeing:
         raise ScenarioError(
             f"The counterexample does not replay ({disagreeing.disagreements[0]}), so a node "
-            "depends on something outside its state. Run check_hygiene to find the cause."
+            "depends on something outside its state. Run check_determinism to find the cause."
         )
     found.trace.meta.update(property=found.property, explanation=found.explanation)
     return replace(found, how=tuple(work.how))
 
 
-def _searched(work: Reduction, found: Minimal, nodes: Sequence[Node], search_s: float) -> Minimal:
+def _searched(
+    work: Reduction, found: Counterexample, nodes: Sequence[Node], search_s: float
+) -> Counterexample:
     """Model-check with the run's own budgets to find a shorter counterexample.
 
     If there is no shorter counterexample, return `found`.

@@ -35,7 +35,7 @@ Make: TypeAlias = Callable[[type, Iterable[Any]], Any]
 _SCALARS = frozenset((int, str, float, bool, type(None)))
 
 
-def order_hygiene(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...]:
+def check_iteration_order(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...]:
     """Return a message for each handler that depended on set or dict order during a search.
 
     Checking only the first steps would reveal little, because most dicts start out empty. This

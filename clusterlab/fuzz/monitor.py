@@ -13,12 +13,13 @@ after every step.
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.properties import FAULTS_STOPPED, Property, call, changed, said, why
 from clusterlab.check.replica_notes import Replica, has_replica_state, notes_between, replica_of
 from clusterlab.check.vacuity import needs_of
-from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.faults import Fault, Kill
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import FIXED, equal
@@ -37,7 +38,7 @@ class Violation(NamedTuple):
     at_ms: float
 
 
-class BrokenError(Exception):
+class ViolationError(Exception):
     """Stops a run at the first violation. It never propagates out of `run_seed`."""
 
     def __init__(self, violations: list[Violation]) -> None:
@@ -147,7 +148,7 @@ class _Seen:
 class _Monitor:
     """A property, its view of the world, and a flag that marks the property for reevaluation."""
 
-    def __init__(self, about: Property, world: World) -> None:
+    def __init__(self, about: Property, world: GlobalState) -> None:
         self.about = about
         self.world = world
         self.waits = about.kind != "eventually"
@@ -163,7 +164,13 @@ class _Monitor:
         return True if answer is True or said(self.about.name, answer) else answer
 
 
-class Watch:
+@aliases(
+    hope="start_liveness_checks",
+    hopes="pending_liveness",
+    disappointments="liveness_violations",
+    relapses="stability_violations",
+)
+class PropertyMonitor:
     """Evaluates the properties during one run, and records which conditions were reached."""
 
     def __init__(self, sim: Simulation, properties: Iterable[Property]) -> None:
@@ -196,10 +203,10 @@ class Watch:
             self._follow_replica(self._nodes[name])
         self._raise(self._check_state())
 
-    def _world(self, prop: Property) -> World:
+    def _world(self, prop: Property) -> GlobalState:
         views = {name: seen.view(prop) for name, seen in self._nodes.items()}
         ghost = None if prop.ghost is None else prop.ghost.initial
-        return World(views, self._up_nodes(), self._letters(prop.messages), ghost)
+        return GlobalState(views, self._up_nodes(), self._letters(prop.messages), ghost)
 
     def _readers_by_field(self) -> dict[str, list[_Monitor]]:
         """For each field, the properties that read it."""
@@ -258,7 +265,7 @@ class Watch:
             broken = self._check_step(seen, across=died or birth) + broken
         self._raise(broken)
 
-    def hope(self) -> None:
+    def start_liveness_checks(self) -> None:
         """Start evaluating the liveness properties. Each is evaluated until it becomes true."""
         if not self._reads_fields:
             self._reads_fields = True
@@ -272,7 +279,7 @@ class Watch:
                     monitor.world.ghost = call(monitor.about.name, ghost.fold, *note)
         self._raise(self._check_state())
 
-    def hopes(self) -> list[Property]:
+    def pending_liveness(self) -> list[Property]:
         """Return the liveness properties that are not yet satisfied."""
         return [q.about for q in self._monitors if q.about.kind == "eventually" and q.waits]
 
@@ -341,7 +348,7 @@ class Watch:
 
     def _raise(self, broken: list[Violation]) -> None:
         if broken:
-            raise BrokenError(broken)
+            raise ViolationError(broken)
 
     def _violation(self, prop: Property, explanation: str) -> Violation:
         return Violation(prop.name, explanation, self._sim.now_ms)
@@ -352,12 +359,12 @@ class Watch:
         nodes = {name: seen.node for name, seen in self._nodes.items()}
         return why(monitor.about, answer, monitor.world, nodes)
 
-    def relapses(self) -> list[Violation]:
+    def stability_violations(self) -> list[Violation]:
         """Return violations for the `stays` properties that no longer hold."""
         asked = ((q, q.ask()) for q in self._monitors if q.about.stays)
         return [self._violation(q.about, self._why(q, a)) for q, a in asked if a is not True]
 
-    def disappointments(self, since_ms: float) -> list[Violation]:
+    def liveness_violations(self, since_ms: float) -> list[Violation]:
         """Return violations for the liveness properties that are still not satisfied."""
         waited = self._sim.now_ms - since_ms
         return [
@@ -396,7 +403,7 @@ def _note(event: TraceEvent) -> tuple[str, Any]:
 class MonitoredSimulation(Simulation):
     """A simulation that evaluates properties after every step."""
 
-    watch: Watch | None = None
+    watch: PropertyMonitor | None = None
 
     def node(self, name: NodeId) -> Node:
         """Return a node itself, not a copy. A crashed node is as it was just before the crash."""

@@ -16,10 +16,10 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitored import Violation
-from clusterlab.fuzz.operations import Profile
-from clusterlab.fuzz.rerun import MayCrash, Rehearsal, Step, guarded, steps_of
-from clusterlab.fuzz.shrink import shrink
+from clusterlab.fuzz.monitor import Violation
+from clusterlab.fuzz.shrinker.delta_debugging import shrink
+from clusterlab.fuzz.shrinker.step_profile import Profile
+from clusterlab.fuzz.shrinker.step_replay import MayCrash, Step, StepReplayer, guarded, steps_of
 from clusterlab.histories.linearizability import check_linearizability
 
 EVENT_TRIES_MAX = 20_000
@@ -32,7 +32,7 @@ PAIRS_UP_TO = 60
 Say: TypeAlias = Callable[[str], None]
 
 
-class Rehearsed(NamedTuple):
+class ReplayResult(NamedTuple):
     """The result of running a list of steps."""
 
     steps: tuple[Step, ...]
@@ -78,12 +78,12 @@ class Reduction:
         self.best = first
         self.until_s, self.steps_left = until_s, steps_max
 
-    def _rehearse(self, steps: Iterable[Step], nodes: Sequence[Node] | None = None) -> Rehearsed:
+    def _rehearse(self, steps: Iterable[Step], nodes: Sequence[Node] | None = None) -> ReplayResult:
         """Run the steps until a property is violated, skipping any step that isn't possible."""
         if self.steps_left <= 0 or time.process_time() > self.until_s:
             raise TimeoutError
         self.tries += 1
-        sim = Rehearsal(nodes or self.nodes, self.begin)
+        sim = StepReplayer(nodes or self.nodes, self.begin)
         sim.may_crash = self.may_crash
         violation = guarded(sim, self.properties, lambda: deque(map(sim.do, steps), 0))
         self.steps_left -= len(sim.done) + ATTEMPT_COST
@@ -91,13 +91,13 @@ class Reduction:
             verdict = check_linearizability(sim.history, self.spec)
             if verdict.valid is False:
                 violation = Violation(LINEARIZABLE, verdict.explain(), sim.now_ms)
-        return Rehearsed(tuple(sim.done), violation, sim.env.looked)
+        return ReplayResult(tuple(sim.done), violation, sim.env.looked)
 
-    def _fails(self, steps: Iterable[Step]) -> Rehearsed | None:
+    def _fails(self, steps: Iterable[Step]) -> ReplayResult | None:
         """Run these steps. If they violate the same property, return the result."""
         return self._same(self._rehearse(steps))
 
-    def _same(self, result: Rehearsed) -> Rehearsed | None:
+    def _same(self, result: ReplayResult) -> ReplayResult | None:
         return result if result.violation and self.is_the_same(result.violation) else None
 
     def _take(self, steps: Iterable[Step], most: int | None = None) -> bool:
@@ -258,7 +258,7 @@ class Reduction:
         self.best = shorter
         return True
 
-    def _without_crashes(self, run: Rehearsed) -> Rehearsed:
+    def _without_crashes(self, run: ReplayResult) -> ReplayResult:
         """Remove single steps, and crashes with their restarts, as long as the run still fails."""
         at = len(run.steps)
         while at > 0:

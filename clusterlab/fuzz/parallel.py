@@ -23,8 +23,8 @@ from multiprocessing import get_context, parent_process
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
+from clusterlab.fuzz.line_coverage import EVERY, WatchedLines
 from clusterlab.fuzz.trial import SeedVerdict, Trial
-from clusterlab.fuzz.unrun import EVERY, WatchedLines
 
 AHEAD = 2
 """The number of tasks to queue per worker, so that workers are never idle."""

@@ -1,4 +1,4 @@
-"""Each kind of hygiene problem is reported with its handler and a fix."""
+"""Each kind of determinism problem is reported with its handler and a fix."""
 
 import datetime as dt
 import os
@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 import pytest
 
 from clusterlab import Raft, explore
-from clusterlab.check.hygiene import check_hygiene, quick_hygiene
+from clusterlab.check.determinism import check_determinism, quick_determinism_check
 from clusterlab.core.errors import HandlerRaised, ScenarioError, UnknownName
 from clusterlab.core.node import (
     Deliver,
@@ -77,7 +77,7 @@ class Orderly(Node):
 
 
 def test_dependence_on_set_order_is_reported() -> None:
-    (found,) = check_hygiene(SetOrder, POKE)
+    (found,) = check_determinism(SetOrder, POKE)
     assert (found.cause, found.node, found.handler) == ("set order", "SetOrder", "on_poke")
     assert str(found) == (
         "SetOrder.on_poke depends on the iteration order of a set, which can differ between "
@@ -114,12 +114,12 @@ def test_a_search_reports_dependence_on_dict_order() -> None:
     voters = [Voter(f"v{n}", colour=colour) for n, colour in enumerate(("red", "green", "blue"))]
     report = explore([FirstCounts("judge"), *voters])
     assert not report.ok
-    (told,) = report.hygiene
+    (told,) = report.determinism_problems
     assert told.startswith("FirstCounts.on_vote depends on the insertion order of a dict")
 
 
 def test_a_node_that_sorts_and_follows_the_node_contract_is_clean() -> None:
-    assert check_hygiene(Orderly, POKE * 3) == check_hygiene(Fair, POKE) == []
+    assert check_determinism(Orderly, POKE * 3) == check_determinism(Fair, POKE) == []
 
 
 # ---- clocks, chance, hashes ----------------------------------------------------------------------
@@ -187,7 +187,7 @@ class Twin(Node):
 
 
 def test_modifying_a_message_is_reported() -> None:
-    (found, *_) = check_hygiene(Changer, [("n1", Deliver("n2", Carry(1)))])
+    (found, *_) = check_determinism(Changer, [("n1", Deliver("n2", Carry(1)))])
     assert (found.cause, found.handler) == ("sharing", "on_carry")
     assert "modifies the message that it received" in found.sentence
 
@@ -201,7 +201,7 @@ class Memory(Node):
 
 
 def test_a_nondeterministic_step_is_reported() -> None:
-    found = check_hygiene([Memory("n1", shared=Box())], POKE)
+    found = check_determinism([Memory("n1", shared=Box())], POKE)
     assert [f.cause for f in found] == ["outside"]
 
 
@@ -216,10 +216,10 @@ class Lives(Node):
 
 
 def test_a_restart_that_is_not_idempotent_is_reported() -> None:
-    (found,) = check_hygiene(Lives)
+    (found,) = check_determinism(Lives)
     assert (found.cause, found.handler) == ("restart", "on_start")
     assert "different values in self.lives" in found.sentence
-    assert check_hygiene(Lives, ignore=["restart"]) == []
+    assert check_determinism(Lives, ignore=["restart"]) == []
 
 
 class Unkeepable(Node):
@@ -272,7 +272,7 @@ WRONG: list[tuple[type[Node], str, str]] = [
 def test_each_problem_is_reported_with_its_handler(
     kind: type[Node], cause: str, words: str
 ) -> None:
-    (found,) = [found for found in check_hygiene(kind, POKE) if found.cause == cause]
+    (found,) = [found for found in check_determinism(kind, POKE) if found.cause == cause]
     assert found.sentence.startswith(f"{kind.__name__}.on_poke")
     assert words in found.sentence
 
@@ -288,7 +288,7 @@ def test_each_problem_is_reported_with_its_handler(
     ],
 )
 def test_mutable_values_that_the_engines_copy_are_not_reported(kind: type[Node]) -> None:
-    assert check_hygiene(kind, POKE) == []
+    assert check_determinism(kind, POKE) == []
 
 
 class Starter(Node):
@@ -319,25 +319,25 @@ def test_class_variables_are_not_part_of_a_value() -> None:
         "names": volatile({"x"}),
     }
     several = pokes(lambda self, src, m: self.kept.append(Limited(len(self.names))), **fields)
-    assert check_hygiene(several, POKE) == []
+    assert check_determinism(several, POKE) == []
 
 
-def test_a_search_reports_hygiene_problems() -> None:
+def test_a_search_reports_determinism_problems() -> None:
     report = explore([Starter("a"), Starter("b")])
     assert report.verdict == "holds"
     assert not report
-    (sentence,) = report.hygiene
-    assert f"Hygiene problem: {sentence}" in str(report)
+    (sentence,) = report.determinism_problems
+    assert f"Determinism problem: {sentence}" in str(report)
     assert sentence.startswith("Starter.on_start depends on the iteration order of a set")
-    assert explore([Starter("a"), Starter("b")], hygiene=False)
+    assert explore([Starter("a"), Starter("b")], check_determinism=False)
 
 
 def test_the_quick_check_covers_each_handler_but_not_restarts() -> None:
-    assert quick_hygiene(Raft.group(5)) == ()
-    assert quick_hygiene([*roles()], [("p1", Propose("x"))]) == ()
-    assert quick_hygiene([Lives("n1")]) == ()
-    assert quick_hygiene([Raising("n1"), Poker("n2", friend="n1")]) == ()
-    (sentence,) = quick_hygiene([Clock("n1"), Poker("n2", friend="n1")])
+    assert quick_determinism_check(Raft.group(5)) == ()
+    assert quick_determinism_check([*roles()], [("p1", Propose("x"))]) == ()
+    assert quick_determinism_check([Lives("n1")]) == ()
+    assert quick_determinism_check([Raising("n1"), Poker("n2", friend="n1")]) == ()
+    (sentence,) = quick_determinism_check([Clock("n1"), Poker("n2", friend="n1")])
     assert "Clock.on_poke reads the wall clock" in sentence
 
 
@@ -350,11 +350,11 @@ class Poker(Node):
 
 def test_invalid_arguments_get_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match="needs configuration"):
-        check_hygiene(Raft)
+        check_determinism(Raft)
     with pytest.raises(UnknownName, match=r"no cause 'clocks'.*Did you mean clock"):
-        check_hygiene(Orderly, ignore=["clocks"])
+        check_determinism(Orderly, ignore=["clocks"])
     with pytest.raises(UnknownName, match="no node 'n7'"):
-        check_hygiene(Orderly, [("n7", Start())])
+        check_determinism(Orderly, [("n7", Start())])
 
 
 class Raising(Node):
@@ -364,4 +364,4 @@ class Raising(Node):
 
 def test_an_exception_in_a_handler_propagates() -> None:
     with pytest.raises(HandlerRaised, match="raised RuntimeError"):
-        check_hygiene(Raising, POKE)
+        check_determinism(Raising, POKE)

@@ -5,10 +5,10 @@ from functools import partial
 from operator import getitem
 from typing import Any, NamedTuple
 
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.properties import Property, call, said, why
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import Tables
-from clusterlab.check.world import Envelope, NodeView, World
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.values import freeze
 
@@ -28,7 +28,7 @@ def _numbered(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
     return LazyTable(lambda field: numbers.setdefault(key(field), len(numbers)))
 
 
-class Watch:
+class CachedPredicate:
     """A predicate and its cached results.
 
     The predicate runs once for each combination of its inputs: the fields in `reads` (or the full
@@ -78,8 +78,8 @@ class Watch:
             return in_flight
         return tuple(envelope for envelope in in_flight if type(envelope.msg).__name__ in wanted)
 
-    def world(self, fields: Fields) -> World:
-        """Build the `World` to pass to the predicate."""
+    def world(self, fields: Fields) -> GlobalState:
+        """Build the `GlobalState` to pass to the predicate."""
         states = self._tables.locals.states
         views, up = {}, []
         for i, name in enumerate(self._tables.locals.ids):
@@ -94,7 +94,7 @@ class Watch:
                 up.append(name)
         nodes, cells = self._tables.nodes, self._tables.cells
         ghosts = () if self.ghost is None else self._tables.ghost_values[fields[nodes]]
-        return World(
+        return GlobalState(
             views,
             frozenset(up),
             lambda: self._visible_messages([cells[i][fields[i]] for i in range(nodes)]),
@@ -131,7 +131,7 @@ class Watch:
         return why(self.about, answer, self.world(fields), nodes)
 
 
-class Judge:
+class PropertyEvaluator:
     """Evaluates all the predicates of a search.
 
     `quick[k]` maps field k of a state to an ID for the part that any predicate can see. States with
@@ -142,14 +142,14 @@ class Judge:
         self,
         tables: Tables,
         properties: Sequence[Property],
-        prune: Callable[[World], Any] | None,
-        goal: Callable[[World], Any] | None,
+        prune: Callable[[GlobalState], Any] | None,
+        goal: Callable[[GlobalState], Any] | None,
     ) -> None:
         self._tables = tables
         ghosts = [prop for prop in properties if prop.ghost is not None]
         place = {prop.name: at for at, prop in enumerate(ghosts)}
         watches = [
-            Watch(tables, prop, place.get(prop.name))
+            CachedPredicate(tables, prop, place.get(prop.name))
             for prop in properties
             if prop.kind in ("always", "sometimes")
         ]
@@ -168,10 +168,12 @@ class Judge:
         if ghosts:
             self.quick.append(LazyTable(lambda ghost: ghost))
 
-    def _watch(self, name: str, predicate: Callable[[World], Any] | None) -> Watch | None:
+    def _watch(
+        self, name: str, predicate: Callable[[GlobalState], Any] | None
+    ) -> CachedPredicate | None:
         if predicate is None:
             return None
-        return Watch(self._tables, Property(name, "always", predicate), None)
+        return CachedPredicate(self._tables, Property(name, "always", predicate), None)
 
     @property
     def sees_messages(self) -> bool:

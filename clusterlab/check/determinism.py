@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.orders import handler, inside, order_matters, outcome, spoken
+from clusterlab.check.iteration_order import handler, inside, order_matters, outcome, spoken
 from clusterlab.check.purity import Surroundings, codes_of, watched
 from clusterlab.core.errors import BadValue, NodeError, ScenarioError
 from clusterlab.core.history import Invoke
@@ -76,7 +76,7 @@ class Finding:
 
 
 @skipping_breakpoints()
-def check_hygiene(
+def check_determinism(
     nodes: type[Node] | Iterable[Node],
     events: Iterable[tuple[NodeId, Event]] | None = None,
     *,
@@ -110,7 +110,7 @@ def check_hygiene(
     ...     def on_start(self):
     ...         for friend in self.friends:
     ...             self.note("hello", friend)
-    >>> print(*check_hygiene(Hasty))
+    >>> print(*check_determinism(Hasty))
     Hasty.on_start depends on the iteration order of a set, which can differ between processes: one
     order produces Note(name='hello', data='b'), and another produces Note(name='hello', data='c').
     Iterate over sorted(...) instead.
@@ -125,10 +125,10 @@ def check_hygiene(
 
 
 @skipping_breakpoints()
-def quick_hygiene(
+def quick_determinism_check(
     nodes: Iterable[Node], operations: Iterable[tuple[NodeId, Message]] = ()
 ) -> tuple[str, ...]:
-    """Run a short hygiene check on the nodes' first steps, and return a message per problem.
+    """Run a short determinism check on the nodes' first steps, and return a message per problem.
 
     Each handler is examined only a few times, so this takes less than 0.1 s. It skips restarts and
     exceptions in handlers, which the model checker covers itself.

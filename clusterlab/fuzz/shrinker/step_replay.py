@@ -9,7 +9,7 @@ rather than by its contents. Removing an election changes the term in every late
 messages should still match. The fingerprints in Scott et al., "Minimizing Faulty Executions of
 Distributed Systems", 2016, solve the same problem.
 
-A `Rehearsal` is a simulation that runs only the given steps, and skips any that are no longer
+A `StepReplayer` is a simulation that runs only the given steps, and skips any that are no longer
 possible. If the step that sent a message was removed, it delivers the newest message of the same
 class on that link instead.
 """
@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from clusterlab.check.properties import Property
-from clusterlab.check.search.counterexample import Teller, befall
+from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS, Clock
 from clusterlab.core.effects import TRUE_CLOCK
@@ -31,7 +31,7 @@ from clusterlab.core.naming.aliases import as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.trace import Trace, TraceEvent
-from clusterlab.fuzz.monitored import BrokenError, MonitoredSimulation, Violation, Watch
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, Violation, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
 from clusterlab.sim.host import Host, Line
@@ -214,7 +214,7 @@ class _ScriptEnv(Env):
         return options[self.took[-1]]
 
 
-class Rehearsal(MonitoredSimulation):
+class StepReplayer(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
     may_crash: MayCrash | None = None
@@ -271,7 +271,7 @@ class Rehearsal(MonitoredSimulation):
         if move.kind != "corrupt":  # disk corruption doesn't run a handler
             host.crash_after = move.effects
         if step.letter is None:
-            befall(self, host, move)
+            apply_move(self, host, move)
             return
         assert move.src is not None
         assert move.msg is not None
@@ -347,13 +347,13 @@ def _pending(host: Host, wanted: Message | None) -> Timer | None:
 
 
 def guarded(
-    sim: Rehearsal, properties: Sequence[Property], go: Callable[[], object]
+    sim: StepReplayer, properties: Sequence[Property], go: Callable[[], object]
 ) -> Violation | None:
     """Call `go` while checking the properties. Return the first violation, if any."""
     try:
-        sim.watch = Watch(sim, properties)
+        sim.watch = PropertyMonitor(sim, properties)
         go()
-    except BrokenError as broken:
+    except ViolationError as broken:
         return broken.violations[0]
     except NodeError as error:
         return Violation(HANDLERS, str(error), sim.now_ms)
@@ -371,5 +371,5 @@ def retold(
     names = [node.id for node in nodes]
     starts = [Move("start", name, choices=begin.choices.get(name, ())) for name in names]
     showed = [*(begin.clock_ms.get(name, 0) for name in names), *(step.clock_ms for step in steps)]
-    teller = Teller(nodes, Clock(1, 1) if clock else Clock())
+    teller = ScriptedSimulation(nodes, Clock(1, 1) if clock else Clock())
     return teller.tell(starts, [step.move for step in steps], showed)

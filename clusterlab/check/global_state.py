@@ -89,7 +89,7 @@ class NoteTaker(NodeView):
         return value
 
 
-class World(Mapping[NodeId, NodeView]):
+class GlobalState(Mapping[NodeId, NodeView]):
     """The state of the cluster at one moment, as a mapping from node IDs to read-only nodes.
 
     For example, a property can read `world["n1"].current_term`, `world.nodes` or `world.up`. A
@@ -146,13 +146,15 @@ class World(Mapping[NodeId, NodeView]):
         return len(self._views)
 
 
-def world_of(nodes: Mapping[NodeId, Node], up: frozenset[NodeId] | None = None) -> World:
-    """Build a `World` with no messages in flight, which is useful for testing a property.
+def global_state_of(
+    nodes: Mapping[NodeId, Node], up: frozenset[NodeId] | None = None
+) -> GlobalState:
+    """Build a `GlobalState` with no messages in flight, which is useful for testing a property.
 
     >>> class Lamp(Node):
     ...     on: bool = False
-    >>> world_of({"a": Lamp("a", on=True)})["a"].on
+    >>> global_state_of({"a": Lamp("a", on=True)})["a"].on
     True
     """
     views = {name: NodeView(node) for name, node in nodes.items()}
-    return World(views, frozenset(nodes) if up is None else up, tuple)
+    return GlobalState(views, frozenset(nodes) if up is None else up, tuple)

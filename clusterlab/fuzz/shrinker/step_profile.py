@@ -10,7 +10,7 @@ from contextlib import suppress
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import WORLD, Message, Node, NodeId
-from clusterlab.fuzz.rerun import Beginning, Rehearsal, Source, Step
+from clusterlab.fuzz.shrinker.step_replay import Beginning, Source, Step, StepReplayer
 
 
 class Profile:
@@ -22,7 +22,7 @@ class Profile:
         """The operation that each step begins, by step number."""
         self._quiet: set[int] = set()
         self._takes_invoke = {node.id for node in nodes if hasattr(node, "on_invoke")}
-        sim = Rehearsal(nodes, begin)
+        sim = StepReplayer(nodes, begin)
         with suppress(NodeError):
             for step in steps:
                 host, seen = sim._host(step.move.node), len(sim.trace)
