@@ -15,7 +15,7 @@ from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import paragraphs, save_text
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from clusterlab.live.hosted import disk_path, file_stem, journal_path
 from clusterlab.workspace import progress
 

@@ -70,7 +70,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Check the history and print the verdict."""
-    from clusterlab.histories.judging import judge_file
+    from clusterlab.histories.checks import judge_file
 
     verdict = judge_file(
         options.file,

@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from clusterlab.histories.checks import judge_file
     from clusterlab.histories.convergence import check_final_reads
     from clusterlab.histories.durability import lost_writes
     from clusterlab.histories.isolation.checker import IsolationVerdict, check_isolation
-    from clusterlab.histories.judging import judge_file
     from clusterlab.histories.linearizability import check_linearizability
     from clusterlab.histories.sequential import check_sequential
     from clusterlab.histories.sessions import check_sessions
+    from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
     from clusterlab.histories.staleness import check_staleness
-    from clusterlab.histories.tallies import check_counter, check_ids, check_set
     from clusterlab.histories.verdict import Verdict
 else:
     __getattr__ = lazy_exports(
@@ -28,10 +28,10 @@ else:
         "sequential",
         "sessions",
         "staleness",
-        "tallies",
+        "sets_and_counters",
         "convergence",
         "isolation.checker",
-        "judging",
+        "checks",
     )
 
 __all__ = [

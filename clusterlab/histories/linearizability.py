@@ -13,7 +13,7 @@ Linearizability is a local property (theorem 1 of the paper), so independent par
 such as the keys of a store, are checked separately. The searches for the parts are interleaved, so
 an obvious violation in one part is found quickly even if other parts are slow to check. The problem
 is NP-complete (Gibbons and Korach 1997), so the search has a limit and reports when that limit is
-reached. The search itself is in `ordering`.
+reached. The search itself is in `linearization`.
 """
 
 from collections import deque
@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Spec
-from clusterlab.histories.ordering import Misfit, Ordering
+from clusterlab.histories.linearization import Misfit, Ordering
 from clusterlab.histories.spans import Span, as_history, spans_of
 from clusterlab.histories.verdict import Verdict, count_of
 

@@ -25,7 +25,7 @@ from itertools import combinations
 
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.histories.knowledge import (
+from clusterlab.histories.session_graph import (
     MONOTONIC_READS,
     MONOTONIC_WRITES,
     READ_YOUR_WRITES,

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from tests.bench.figures import Section
 from tests.bench.machine import Plan, timed
 

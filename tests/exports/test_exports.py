@@ -13,7 +13,7 @@ from clusterlab import WORLD, CompareAndSet, Get, Put, Trace
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exports import FORMATS, chrome, elle, jepsen, knossos, mermaid, shiviz
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from clusterlab.histories.models import AppendText
 from clusterlab.histories.recorded.edn import read_edn
 from tests.replay.runs import failover

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 
 WRITTEN: dict[str, tuple[str, bool, str]] = {
     "MIT 6.5840, two puts at one version": ("kv", False, """

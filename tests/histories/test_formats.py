@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from clusterlab import Get, Put, Trace
 from clusterlab.core.errors import TraceError
 from clusterlab.core.spec import KeyValue
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from tests.effort import drawn
 from tests.histories.formats import FORMATS, Row
 from tests.histories.histories import explainable, op

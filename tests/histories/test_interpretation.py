@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from clusterlab.histories.recorded.statuses import word_of
 from tests.histories.formats import json_lines
 from tests.histories.test_jepsen import as_edn, done

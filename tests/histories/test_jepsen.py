@@ -8,9 +8,9 @@ import pytest
 
 from clusterlab import Client, CompareAndSet, Put, Raft, cli, mixed_workload
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from clusterlab.histories.recorded.edn import read_edn
-from clusterlab.histories.recorded.jepsen import MODELS, parse_history
+from clusterlab.histories.recorded.reader import MODELS, parse_history
 from clusterlab.sim import Simulation
 
 Row = tuple[Any, str, str, Any]

@@ -7,8 +7,8 @@ import pytest
 
 from clusterlab import Message, cli
 from clusterlab.core.spec import Register
-from clusterlab.histories.judging import CHECKS
-from clusterlab.histories.recorded import jepsen
+from clusterlab.histories.checks import CHECKS
+from clusterlab.histories.recorded import reader
 from tests.histories.test_jepsen import as_edn, done
 
 
@@ -135,8 +135,8 @@ def test_an_interrupted_judgement_keeps_what_it_found_and_exits_2(
                 raise KeyboardInterrupt
             return super().apply(state, operation)
 
-    model = jepsen.MODELS["register"]._replace(spec=Weary())
-    monkeypatch.setitem(jepsen.MODELS, "register", model)
+    model = reader.MODELS["register"]._replace(spec=Weary())
+    monkeypatch.setitem(reader.MODELS, "register", model)
     assert judge(STALE, f"--model register --check {check}", tmp_path) == 2
     told = said(capsys.readouterr().out)
     assert "unknown: the check was interrupted." in told
@@ -192,7 +192,7 @@ def test_only_a_verdict_ends_with_1(
     def fail(*_: Any, **__: Any) -> None:
         raise error
 
-    monkeypatch.setattr("clusterlab.histories.judging.judge_file", fail)
+    monkeypatch.setattr("clusterlab.histories.checks.judge_file", fail)
     assert judge(OWN, "--model register", tmp_path) == 3
     told = capsys.readouterr().err
     assert told.count("\n") == 1
@@ -202,7 +202,7 @@ def test_only_a_verdict_ends_with_1(
 def test_more_than_fits_is_refused_at_once(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("clusterlab.histories.judging.SET_MAX", 1)
+    monkeypatch.setattr("clusterlab.histories.checks.SET_MAX", 1)
     assert judge(ADDED, "--model set", tmp_path) == 2
     assert "use --check set, or a shorter history" in said(capsys.readouterr().err)
     monkeypatch.setattr("clusterlab.histories.sequential.OPERATIONS_MAX", 1)

@@ -4,8 +4,8 @@ import pytest
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.spec import Add, Read
+from clusterlab.histories.checks import judge_file
 from clusterlab.histories.convergence import check_final_reads
-from clusterlab.histories.judging import judge_file
 from clusterlab.histories.models import AddElement, ReadSet
 from tests.histories.formats import json_lines
 from tests.histories.histories import op

@@ -9,8 +9,8 @@ import pytest
 from clusterlab import Trace, cli
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files import text as texts
-from clusterlab.histories.judging import judge_file
-from clusterlab.histories.recorded import jepsen
+from clusterlab.histories.checks import judge_file
+from clusterlab.histories.recorded import reader
 from tests.histories.formats import FORMATS, Row
 
 READERS = {"judge": lambda file: judge_file(file, "kv"), "Trace.load": Trace.load}
@@ -23,8 +23,8 @@ def file(tmp_path):
 
 @pytest.fixture
 def small_samples(monkeypatch):
-    monkeypatch.setattr(jepsen, "LARGE_CHARS", 7_000)
-    monkeypatch.setattr(jepsen, "SAMPLE_CHARS", 6_000)
+    monkeypatch.setattr(reader, "LARGE_CHARS", 7_000)
+    monkeypatch.setattr(reader, "SAMPLE_CHARS", 6_000)
 
 
 def refusal_and_peak_bytes(read, file):
@@ -82,7 +82,7 @@ def test_a_large_history_is_read_to_its_end(file, name):
     rows.append(Row(0, "get", "x", None, 5000, 5005, "ok", 1, "ok"))
     setup = "INFO installing the database\n" * 1000 if name == "Jepsen log" else ""
     file.write_text(setup + FORMATS[name](rows))
-    assert file.stat().st_size > jepsen.LARGE_CHARS
+    assert file.stat().st_size > reader.LARGE_CHARS
     verdict = judge_file(file, "kv")
     assert (verdict.valid, verdict.judged) == (False, 300)
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Add, CompareAndSet, Get, Put
-from clusterlab.histories.knowledge import Knowledge
+from clusterlab.histories.session_graph import Knowledge
 from clusterlab.histories.sessions import (
     GUARANTEES,
     MONOTONIC_READS,

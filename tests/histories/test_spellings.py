@@ -11,7 +11,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError
-from clusterlab.histories.judging import judge_file
+from clusterlab.histories.checks import judge_file
 from tests.histories.test_jepsen import KNOWN, as_edn
 
 Rows = list[dict[str, Any]]

@@ -12,7 +12,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Add, Counter, Put, Read
 from clusterlab.histories.models import AddElement, GenerateId, ReadSet, RemoveElement, Set
-from clusterlab.histories.tallies import check_counter, check_ids, check_set
+from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
 from tests.histories.histories import op, precedes
 
 

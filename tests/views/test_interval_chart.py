@@ -11,7 +11,7 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.history import History, Operation
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
-from clusterlab.histories.tallies import check_ids
+from clusterlab.histories.sets_and_counters import check_ids
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.intervals import chart_of
 from tests.histories.histories import made_stale, op, recorded

@@ -18,19 +18,19 @@ from clusterlab.core.spec import Txn
 from clusterlab.histories.isolation.transactions import Op, Transaction
 from clusterlab.histories.recorded.chronology import OWN_PROCESS
 from clusterlab.histories.recorded.edn import Keyword
-from clusterlab.histories.recorded.forms import Entry, normalized, plain_name
-from clusterlab.histories.recorded.jepsen import Reader, is_trace
+from clusterlab.histories.recorded.fields import DID, HOW, KEY, RESULT, VALUE, WHAT, Fields
+from clusterlab.histories.recorded.formats import Entry, normalized, plain_name
+from clusterlab.histories.recorded.models import TRANSACTION_OPERATIONS
+from clusterlab.histories.recorded.normalization import keys_as_text, values_by_text
 from clusterlab.histories.recorded.plausibility import (
     check_outcomes,
     denies_success,
     stated_outcome,
 )
+from clusterlab.histories.recorded.reader import Reader, is_trace
 from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.recorded.spellings import keys_as_text, values_by_text
 from clusterlab.histories.recorded.tables import parse_collection
 from clusterlab.histories.recorded.timed import NOBODY, Recorded
-from clusterlab.histories.recorded.told import DID, HOW, KEY, RESULT, VALUE, WHAT, Fields
-from clusterlab.histories.recorded.words import TRANSACTION_OPERATIONS
 
 _LISTS = ("ops", "operations", "txn", "transaction", "mops", "op", "operation")
 """Names of fields that hold the operations if their value is a list, not a name or an ID."""

@@ -2,11 +2,11 @@
 
 | step | module |
 |---|---|
-| Read a file, for any check | `jepsen`; `preview` samples large files first |
-| Split the text into entries | `forms`, `edn`, `tables`, and `telemetry` for spans |
-| Pair calls with returns | `events` and `timed`; `chronology` and `stamps` order them |
-| Interpret fields, statuses and values | `told`, `statuses`, `spellings` |
-| Convert entries to the operations of a model | `words`, `conversion`, `plausibility` |
+| Read a file, for any check | `reader`; `sampling` samples large files first |
+| Split the text into entries | `formats`, `edn`, `tables`, and `telemetry` for spans |
+| Pair calls with returns | `events` and `timed`; `chronology` and `timestamps` order them |
+| Interpret fields, statuses and values | `fields`, `statuses`, `normalization` |
+| Convert entries to the operations of a model | `models`, `conversion`, `plausibility` |
 | Convert them to transactions instead | `clusterlab.histories.isolation.conversion` |
 | Record each assumption for the user | `report` |
 | Find the initial value | `initial` |

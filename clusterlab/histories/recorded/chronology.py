@@ -12,10 +12,10 @@ from itertools import pairwise
 from typing import Any, cast
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.recorded.forms import Entry
-from clusterlab.histories.recorded.stamps import UNIT, is_unitless, moment, on_one_clock
+from clusterlab.histories.recorded.fields import KEY, OUTPUT, VERSION
+from clusterlab.histories.recorded.formats import Entry
 from clusterlab.histories.recorded.timed import BEGIN, END, when
-from clusterlab.histories.recorded.told import KEY, OUTPUT, VERSION
+from clusterlab.histories.recorded.timestamps import UNIT, is_unitless, moment, on_one_clock
 
 _CLOCKS = ("time", "timestamp", "ts", "t", "at", "when", "datetime", "date", "clock")
 _SAYS_MORE = rf"(?:event|log|wall|mono|unix)?(?:time|timestamp|ts|at|datetime){UNIT}"

@@ -23,18 +23,7 @@ from clusterlab.histories.models import (
     PutVersion,
     ReadSet,
 )
-from clusterlab.histories.recorded.forms import plain_name
-from clusterlab.histories.recorded.plausibility import (
-    check_ignored,
-    check_outcomes,
-    check_reads_have_results,
-    check_values,
-    stated_outcome,
-)
-from clusterlab.histories.recorded.spellings import alike, without_empty
-from clusterlab.histories.recorded.statuses import MEANINGS, Word, word_of
-from clusterlab.histories.recorded.timed import Recorded, has_structured_output
-from clusterlab.histories.recorded.told import (
+from clusterlab.histories.recorded.fields import (
     CHANGED,
     DID,
     DID_NOT,
@@ -50,7 +39,18 @@ from clusterlab.histories.recorded.told import (
     VERSION,
     Fields,
 )
-from clusterlab.histories.recorded.words import MODELS, NS_PER_MS, SAME
+from clusterlab.histories.recorded.formats import plain_name
+from clusterlab.histories.recorded.models import MODELS, NS_PER_MS, SAME
+from clusterlab.histories.recorded.normalization import alike, without_empty
+from clusterlab.histories.recorded.plausibility import (
+    check_ignored,
+    check_outcomes,
+    check_reads_have_results,
+    check_values,
+    stated_outcome,
+)
+from clusterlab.histories.recorded.statuses import MEANINGS, Word, word_of
+from clusterlab.histories.recorded.timed import Recorded, has_structured_output
 
 _PER_KEY = ("set", "counter", "mutex")
 """Models that describe a single object. A history may have one such object per key."""

@@ -15,10 +15,10 @@ from clusterlab.histories.recorded.chronology import (
     real_time_order,
     sort_by_index,
 )
-from clusterlab.histories.recorded.forms import Entry
-from clusterlab.histories.recorded.stamps import check_fine
+from clusterlab.histories.recorded.fields import CLIENT, DID, WHAT, Fields
+from clusterlab.histories.recorded.formats import Entry
 from clusterlab.histories.recorded.timed import NOBODY, Recorded, has_ended
-from clusterlab.histories.recorded.told import CLIENT, DID, WHAT, Fields
+from clusterlab.histories.recorded.timestamps import check_fine
 
 TYPES = ("invoke", "ok", "fail", "info")
 MAX_OPEN = 1_000

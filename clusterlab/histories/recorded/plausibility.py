@@ -15,10 +15,7 @@ from clusterlab.histories.models import (
     GenerateId,
     PutVersion,
 )
-from clusterlab.histories.recorded.forms import plain_name
-from clusterlab.histories.recorded.statuses import Word, word_of
-from clusterlab.histories.recorded.timed import Recorded
-from clusterlab.histories.recorded.told import (
+from clusterlab.histories.recorded.fields import (
     DID,
     DID_NOT,
     FOUND,
@@ -32,7 +29,10 @@ from clusterlab.histories.recorded.told import (
     Fields,
     is_metadata,
 )
-from clusterlab.histories.recorded.words import SAME
+from clusterlab.histories.recorded.formats import plain_name
+from clusterlab.histories.recorded.models import SAME
+from clusterlab.histories.recorded.statuses import Word, word_of
+from clusterlab.histories.recorded.timed import Recorded
 
 _OUTCOME = (*HOW, *DID, *DID_NOT, *NOT_KNOWN)
 _KNOWN = {*KEY, *_OUTCOME, *FOUND, *VERSION, *OUTPUT}

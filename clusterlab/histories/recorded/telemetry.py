@@ -12,9 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.recorded.forms import Entry, plain_name
-from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.recorded.told import (
+from clusterlab.histories.recorded.fields import (
     CHANGED,
     DID,
     DID_NOT,
@@ -27,7 +25,9 @@ from clusterlab.histories.recorded.told import (
     VALUE,
     VERSION,
 )
-from clusterlab.histories.recorded.words import MODELS, SAME
+from clusterlab.histories.recorded.formats import Entry, plain_name
+from clusterlab.histories.recorded.models import MODELS, SAME
+from clusterlab.histories.recorded.report import Report
 
 _TRACES = {"resourcespans", "scopespans", "spans", "traceid", "context"}
 _WHAT = ("op", "operation", "method", "command")

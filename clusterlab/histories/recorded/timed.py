@@ -5,7 +5,7 @@ Porcupine (github.com/anishathalye/porcupine) and most test harnesses use this f
     {"ClientId": 0, "Input": {"op": 1, "key": "x", "value": "a"}, "Call": 10, "Output": {}, "Return": 25}
     {"client": 0, "op": "put", "key": "x", "value": "a", "call_ns": 10, "return_ns": 25, "outcome": "ok"}
 
-Field names are case-insensitive (see `told`). `op` may be a number, as in Porcupine's tests and
+Field names are case-insensitive (see `fields`). `op` may be a number, as in Porcupine's tests and
 MIT's 6.5840: 0 is get, 1 is put and 2 is append. An operation counts as unanswered if its return
 time is missing, null or Go's largest integer. It also counts as unanswered if it has no output and
 "returns" long after the run. Times are dates or numbers (in ns, unless the field name gives a
@@ -20,17 +20,7 @@ from math import inf
 from typing import Any, NamedTuple, TypeAlias, cast
 
 from clusterlab.core.history import Outcome
-from clusterlab.histories.recorded.forms import Entry, plain_name
-from clusterlab.histories.recorded.stamps import (
-    EXAMPLE,
-    UNIT,
-    check_fine,
-    is_unitless,
-    moment,
-    on_one_clock,
-)
-from clusterlab.histories.recorded.statuses import word_of
-from clusterlab.histories.recorded.told import (
+from clusterlab.histories.recorded.fields import (
     CLIENT,
     DID,
     DID_NOT,
@@ -40,7 +30,17 @@ from clusterlab.histories.recorded.told import (
     WHAT,
     Fields,
 )
-from clusterlab.histories.recorded.words import TRANSACTION_OPERATIONS
+from clusterlab.histories.recorded.formats import Entry, plain_name
+from clusterlab.histories.recorded.models import TRANSACTION_OPERATIONS
+from clusterlab.histories.recorded.statuses import word_of
+from clusterlab.histories.recorded.timestamps import (
+    EXAMPLE,
+    UNIT,
+    check_fine,
+    is_unitless,
+    moment,
+    on_one_clock,
+)
 
 _WHEN = rf"(?:ed)?(?:at|time|ts|timestamp)?{UNIT}"
 BEGIN = re.compile(

@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 
 from clusterlab.core.history import Operation
 from clusterlab.histories.models import AddElement, ReadSet
-from clusterlab.histories.tallies import check_set
+from clusterlab.histories.sets_and_counters import check_set
 from clusterlab.histories.verdict import count_of
 from clusterlab.maelstrom.client import Client, Failures
 from clusterlab.maelstrom.history import Op

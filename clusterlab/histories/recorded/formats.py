@@ -22,10 +22,10 @@ from clusterlab.histories.recorded.edn import (
     read_edn,
     read_line_maps,
 )
-from clusterlab.histories.recorded.preview import complete_entries, complete_lines
 from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.recorded.stamps import moment
+from clusterlab.histories.recorded.sampling import complete_entries, complete_lines
 from clusterlab.histories.recorded.tables import read_table
+from clusterlab.histories.recorded.timestamps import moment
 
 _JSON = re.compile(r"[\[\s]*(\{\s*(\"|\}))")
 _PYTHON = re.compile(r"[\[\s]*\{\s*'")

@@ -15,7 +15,7 @@ supported formats are:
 
 Entries must be in chronological order, or have times by which they can be sorted. If the reader
 doesn't recognize a field that could affect the verdict, it raises an error that names the field
-(see `told`).
+(see `fields`).
 
 | model | operations |
 |---|---|
@@ -51,12 +51,12 @@ from clusterlab.histories.recorded.events import (
     entry_type,
     events,
 )
-from clusterlab.histories.recorded.forms import Entry, entries_of, plain_name, sample_of
+from clusterlab.histories.recorded.fields import CLIENT
+from clusterlab.histories.recorded.formats import Entry, entries_of, plain_name, sample_of
+from clusterlab.histories.recorded.models import MODELS, Model
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.telemetry import without_spans
 from clusterlab.histories.recorded.timed import Recorded, is_timed, recorded
-from clusterlab.histories.recorded.told import CLIENT
-from clusterlab.histories.recorded.words import MODELS, Model
 
 FIRST = 10
 SKIPPED = "nemesis"
@@ -78,7 +78,7 @@ def read_history(
     empty: bool = True,
     report: Report | None = None,
 ) -> History:
-    """Read the operations in a file as calls of a model. See `judging.judge_file` for details.
+    """Read the operations in a file as calls of a model. See `checks.judge_file` for details.
 
     `empty` means that the object initially had no value, so a read of "" may stand for a missing
     value. `report` records how the file was interpreted.

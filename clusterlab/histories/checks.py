@@ -40,14 +40,14 @@ from clusterlab.histories.recorded.initial import (
     was_there,
     with_the_past,
 )
-from clusterlab.histories.recorded.jepsen import MODELS, model_of, read_history
+from clusterlab.histories.recorded.models import NS_PER_MS
+from clusterlab.histories.recorded.reader import MODELS, model_of, read_history
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.timed import NOBODY
-from clusterlab.histories.recorded.words import NS_PER_MS
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
+from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
 from clusterlab.histories.staleness import check_staleness
-from clusterlab.histories.tallies import check_counter, check_ids, check_set
 from clusterlab.histories.verdict import Verdict, count_of
 
 SET_MAX = 5_000

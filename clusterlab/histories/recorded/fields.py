@@ -12,7 +12,7 @@ from typing import Any
 
 from clusterlab.core.errors import TraceError
 from clusterlab.histories.recorded.edn import OversizedValueError, plain
-from clusterlab.histories.recorded.forms import Entry
+from clusterlab.histories.recorded.formats import Entry
 from clusterlab.histories.recorded.statuses import MEANINGS, Word, word_of
 
 
