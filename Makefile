@@ -57,7 +57,7 @@ scripts:  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
 	@npx --yes @biomejs/biome@2.6.11 check --error-on-warnings $(ARGS)
 
 golden: setup  ## regenerate the expected output of the golden scenarios and of the manual's examples
-	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py $(ARGS)
+	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py tests/test_renamed.py $(ARGS)
 	@git --no-pager diff --stat; git status --short tests/scenarios
 
 labs: setup  ## generate labs/ from solutions/

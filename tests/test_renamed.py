@@ -20,6 +20,7 @@ from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from clusterlab.workspace import progress
+from tests.renamed_tables import MARKER, tables
 
 PAGE = Path(__file__).parents[1] / "docs" / "renamed.md"
 
@@ -34,12 +35,12 @@ def declared_aliases():
                     yield owner, old, new
 
 
-def test_the_manual_lists_every_rename():
-    renames = {(old, new) for _, old, new in declared_aliases() if not old.startswith("on_")}
-    renames.update(*(names.items() for names in RENAMED.values()), NEW_EXPERIMENT_NAMES.items())
-    page = PAGE.read_text("utf-8")
-    assert ("patience_ms", "timeout_ms") in renames
-    assert [pair for pair in renames if "| `{}` | `{}` |".format(*pair) not in page] == []
+def test_the_manual_lists_every_rename(golden):
+    prose, marker, _ = PAGE.read_text("utf-8").partition(MARKER)
+    assert marker
+    generated = tables()
+    assert "| `patience_ms` | `timeout_ms` |" in generated
+    golden(PAGE, f"{prose}{marker}\n\n{generated}")
 
 
 def test_every_alias_on_a_node_or_dataclass_leads_to_a_member():

@@ -1,9 +1,10 @@
 """Old names keep working: in calls, in subclasses, in properties, and in stored runs."""
 
 import dataclasses
+import functools
 import inspect
 import pickle
-from typing import NamedTuple
+from typing import NamedTuple, no_type_check
 
 import pytest
 from ray import cloudpickle
@@ -103,6 +104,126 @@ def test_dataclasses_replace_accepts_the_old_name():
         new: int = 0
 
     assert dataclasses.replace(Options(new=1), old=2) == Options(new=2)
+
+
+@pytest.mark.parametrize("options", [{}, {"frozen": True}, {"frozen": True, "slots": True}])
+@no_type_check
+def test_every_kind_of_dataclass_can_have_aliases(options):
+    @aliases(old="new")
+    @dataclasses.dataclass(**options)
+    class Options:
+        new: int = 0
+
+    @dataclasses.dataclass(**options)
+    class Child(Options):
+        old: int = 5
+
+    assert Options(old=1).old == dataclasses.replace(Options(), old=1).new == 1
+    assert Child().new == Child().old == 5
+
+
+@no_type_check
+def test_a_named_tuple_accepts_old_field_names():
+    @aliases(old="new")
+    class Pair(NamedTuple):
+        first: int
+        new: int = 0
+
+    assert Pair(1, old=2) == Pair(1)._replace(old=2) == (1, 2)
+    assert Pair(1, 2).old == 2
+
+
+@aliases(
+    old_size="size",
+    old_make="make",
+    old_zero="zero",
+    OLD_MAX="MAX",
+    old_items="items",
+    old_sum="sum",
+)
+class Bag:
+    MAX = 3
+
+    def __init__(self, items=()):
+        self.items = items
+
+    @property
+    def size(self):
+        return len(self.items)
+
+    @functools.cached_property
+    def sum(self):
+        return sum(self.items)
+
+    @aliases(old_count="count")
+    @classmethod
+    def make(cls, count=1):
+        return cls([cls.zero()] * min(count, cls.MAX))
+
+    @staticmethod
+    def zero():
+        return 0
+
+
+@no_type_check
+def test_every_kind_of_member_can_be_read_under_its_old_name():
+    bag = Bag(old_items=[1])
+    bag.old_items = [1, 2]
+    assert (bag.items, bag.old_size, bag.old_sum, bag.old_zero()) == ([1, 2], 2, 3, 0)
+    assert Bag.OLD_MAX == bag.OLD_MAX == 3
+    assert Bag.old_make(old_count=2).old_items == [0, 0]
+
+
+@pytest.mark.parametrize("is_mixin", [False, True])
+def test_every_kind_of_member_can_be_overridden_under_its_old_name(is_mixin):
+    class Overrides(object if is_mixin else Bag):
+        OLD_MAX = 2
+
+        @property
+        def old_size(self):
+            return super().old_size + 10
+
+        @classmethod
+        def old_make(cls, count=1):
+            return super().old_make(count + 5)
+
+        @staticmethod
+        def old_zero():
+            return 7
+
+    class Child(Overrides, Bag):
+        pass
+
+    assert (Child.make().items, Child.make().size) == ([7, 7], 12)
+
+
+@no_type_check
+def test_an_inherited_method_can_get_an_alias():
+    @aliases(create="make")
+    class Base(Bag):
+        pass
+
+    class Child(Base):
+        @classmethod
+        def create(cls, count=1):
+            return super().create(count + 1)
+
+    assert Child.make().size == 2
+
+
+def test_an_object_that_was_pickled_with_old_field_names_loads():
+    bag = Bag.__new__(Bag)
+    vars(bag)["old_items"] = [1]
+    assert vars(pickle.loads(pickle.dumps(bag))) == {"items": [1]}  # noqa: S301 - our own bytes
+
+
+@pytest.mark.parametrize(
+    ("names", "error"),
+    [({"kept": "size"}, "still defines kept"), ({"older": "old_size"}, "`older='size'`")],
+)
+def test_an_alias_that_cannot_work_is_refused(names, error):
+    with pytest.raises(DeclarationError, match=error):
+        aliases(**names)(type("Child", (Bag,), {"kept": 1}))
 
 
 # --- subclasses ---

@@ -12,8 +12,9 @@ import copy
 import dataclasses
 import inspect
 from collections.abc import Callable, Mapping
+from enum import Enum
 from functools import wraps
-from typing import Any, ClassVar, TypeVar, cast
+from typing import Any, ClassVar, TypeVar, cast, is_typeddict
 
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.values.shapes import attributes
@@ -47,8 +48,10 @@ def experiment_name(name: str) -> str:
 def aliases(**new_names: str) -> Callable[[T], T]:
     """Accept old names as well as new names: `@aliases(old_name="new_name")`.
 
-    On a function, the names are keyword arguments. On a class, they are constructor arguments,
-    fields and methods, and subclasses may declare or override them under either name.
+    On a function or method, the names are keyword arguments. On a class, they are members of any
+    kind, along with the constructor arguments of the same name, and subclasses may declare or
+    override them under either name. Put this decorator above `@dataclass`. docs/renamed.md lists
+    what an alias can't cover.
 
     If a call passes both names, the old name takes precedence. That happens when
     `dataclasses.replace` or a factory fills in a default under the new name, and the caller
@@ -65,6 +68,8 @@ def aliases(**new_names: str) -> Callable[[T], T]:
         if isinstance(target, type):
             _add_to_class(target, new_names)
             return target
+        if isinstance(target, classmethod | staticmethod):
+            return type(target)(_accepting_old_keywords(target.__func__, new_names))
         return _accepting_old_keywords(target, new_names)
 
     return decorate
@@ -157,7 +162,10 @@ class FieldAlias:
         return getattr(instance, self.name)
 
     def __set__(self, instance: object, value: Any) -> None:
-        setattr(instance, self.name, value)
+        object.__setattr__(instance, self.name, value)  # as a frozen `__post_init__` would
+
+    def __delete__(self, instance: object) -> None:
+        object.__delattr__(instance, self.name)
 
 
 def _accepting_old_keywords(function: T, new_names: Mapping[str, str]) -> T:
@@ -173,12 +181,14 @@ def _accepting_old_keywords(function: T, new_names: Mapping[str, str]) -> T:
 
 def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
     """Add the old names to a class, and arrange for its future subclasses to be adapted."""
-    methods = {old: new for old, new in new_names.items() if inspect.isfunction(vars(cls).get(new))}
+    _check_aliases(cls, new_names)
+    methods = {old: new for old, new in new_names.items() if _is_computed(cls, new)}
     fields = {old: new for old, new in new_names.items() if old not in methods}
     own_hook = vars(cls).get("__init_subclass__")
 
     def adapt_subclass(subclass: type[Any], /, **options: Any) -> None:
         for old, new in methods.items():
+            _rename_annotation(subclass, old, new)
             _share_method(subclass, old, new)
         for old, new in fields.items():
             _rename_field(subclass, old, new)
@@ -188,15 +198,54 @@ def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
             super(cls, subclass).__init_subclass__(**options)
         else:
             own_hook.__func__(subclass, **options)
-        _wrap_constructor(subclass, fields)
+        if "__init__" in vars(subclass):
+            _wrap_constructor(subclass, new_names)
 
     for old, new in methods.items():
         _share_method(cls, old, new)
     for old, new in fields.items():
         setattr(cls, old, FieldAlias(new))
-    _wrap_constructor(cls, fields)
-    cls._aliases = dict(new_names)
+    _wrap_constructor(cls, new_names)
+    if fields and not hasattr(cls, "__setstate__") and not hasattr(cls, "__slots__"):
+        cls.__setstate__ = _unpickle_old_fields
+    cls._aliases = {**vars(cls).get("_aliases", {}), **new_names}
     cls.__init_subclass__ = classmethod(adapt_subclass)  # type: ignore[assignment]
+
+
+def _check_aliases(cls: type, new_names: Mapping[str, str]) -> None:
+    """Raise DeclarationError if these aliases can't work on this class."""
+    if issubclass(cls, Enum) or is_typeddict(cls):
+        raise DeclarationError(
+            f"@aliases doesn't work on {cls.__name__}. In an Enum, write `OLD = NEW` below the "
+            "member. The keys of a TypedDict can't be renamed."
+        )
+    known = {**aliases_of(cls), **new_names}
+    for old, new in new_names.items():
+        if new in known:
+            raise DeclarationError(
+                f"{cls.__name__}.{new} is itself an old name. Write `{old}={known[new]!r}` instead."
+            )
+        if old in vars(cls) or old in inspect.get_annotations(cls):
+            raise DeclarationError(
+                f"{cls.__name__} still defines {old}, so that can't be the old name of {new}."
+            )
+
+
+def _is_computed(cls: type, name: str) -> bool:
+    """Whether a member is some kind of method or property, rather than a stored value."""
+    if name in getattr(cls, "__dataclass_fields__", ()) or name in getattr(cls, "_fields", ()):
+        return False
+    member = inspect.getattr_static(cls, name, None)
+    return hasattr(type(member), "__get__") and not inspect.ismemberdescriptor(member)
+
+
+def _unpickle_old_fields(self: object, state: Any) -> None:
+    """Restore an object whose fields may have been pickled under their old names."""
+    new_names = aliases_of(type(self))
+    fields, slots = state if isinstance(state, tuple) else (state, {})  # a subclass may have slots
+    vars(self).update({new_names.get(name, name): value for name, value in (fields or {}).items()})
+    for name, value in slots.items():
+        object.__setattr__(self, name, value)
 
 
 def _share_method(cls: type, old: str, new: str) -> None:
@@ -215,8 +264,7 @@ def _share_method(cls: type, old: str, new: str) -> None:
 
 def _rename_field(cls: type, old: str, new: str) -> None:
     """If the class body declares a field under its old name, rename the field."""
-    annotations = inspect.get_annotations(cls)
-    declared = annotations.keys() | vars(cls).keys()
+    declared = inspect.get_annotations(cls).keys() | vars(cls).keys()
     if old not in declared:
         return
     if new in declared:
@@ -224,16 +272,29 @@ def _rename_field(cls: type, old: str, new: str) -> None:
             f"{cls.__name__} declares both {old} and {new}, but {old} is the old name of {new}. "
             f"Remove one of them, or give your own {new} a different name."
         )
-    cls.__annotations__ = {new if name == old else name: kind for name, kind in annotations.items()}
+    _rename_annotation(cls, old, new)
     if old in vars(cls):
         setattr(cls, new, vars(cls)[old])
         delattr(cls, old)
 
 
+def _rename_annotation(cls: type, old: str, new: str) -> None:
+    if old in (annotations := inspect.get_annotations(cls)):
+        cls.__annotations__ = {
+            new if key == old else key: kind for key, kind in annotations.items()
+        }
+
+
 def _rename_mixin_field(cls: type, old: str, new: str) -> None:
     """Rename a field that is inherited under its old name from a base class without this alias."""
     for mixin in cls.__bases__:
-        if old in aliases_of(mixin) or not dataclasses.is_dataclass(mixin):
+        if old in aliases_of(mixin):
+            continue
+        if old not in getattr(mixin, "__dataclass_fields__", ()):
+            nearest = next(base for base in cls.__mro__ if {old, new} & vars(base).keys())
+            if nearest in mixin.__mro__ and old in vars(nearest):
+                setattr(cls, new, vars(nearest)[old])
+                setattr(cls, old, FieldAlias(new))
             continue
         for field in dataclasses.fields(mixin):
             if field.name == old:
@@ -245,10 +306,15 @@ def _rename_mixin_field(cls: type, old: str, new: str) -> None:
                 setattr(cls, old, dataclasses.field(default=FieldAlias(new)))
 
 
-def _wrap_constructor(cls: type[Any], fields: Mapping[str, str]) -> None:
-    """Wrap the class's own `__init__` so that it also accepts the old names of its arguments."""
-    constructor = vars(cls).get("__init__")
-    if constructor is not None and fields:
-        parameters = inspect.signature(constructor).parameters
-        if new_names := {old: new for old, new in fields.items() if new in parameters}:
-            cls.__init__ = _accepting_old_keywords(constructor, new_names)
+def _wrap_constructor(cls: type[Any], new_names: Mapping[str, str]) -> None:
+    """Make the constructor, and a named tuple's `_replace`, accept the old argument names."""
+    name = "__new__" if issubclass(cls, tuple) else "__init__"
+    constructor = getattr(cls, name)
+    if not inspect.isfunction(constructor):
+        return
+    parameters = inspect.signature(constructor).parameters
+    if accepted := {old: new for old, new in new_names.items() if new in parameters}:
+        wrapper = _accepting_old_keywords(constructor, accepted)
+        setattr(cls, name, staticmethod(wrapper) if name == "__new__" else wrapper)
+        if hasattr(cls, "_replace"):
+            cls._replace = _accepting_old_keywords(cls._replace, accepted)

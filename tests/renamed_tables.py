@@ -1,0 +1,84 @@
+"""Generate the tables of docs/renamed.md from the aliases. `make golden` writes them.
+
+The tables cover the public API. Aliases of internal names are visible only in the source.
+"""
+
+import inspect
+from collections import defaultdict
+from importlib import import_module
+
+from clusterlab._api import PUBLIC_MODULES
+from clusterlab._compat.moved import MOVED, today
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES
+
+MARKER = "<!-- `make golden` generates the rest of this page. -->"
+
+
+def public_values():
+    """Each value in the public API, once, with the shortest name under which it is public."""
+    found = {}
+    for module in sorted(map(import_module, PUBLIC_MODULES), key=lambda one: len(one.__name__)):
+        for name in module.__all__:
+            value = getattr(module, name)
+            found.setdefault(id(value), (short(f"{module.__name__}.{name}"), value))
+    return list(found.values())
+
+
+def short(name):
+    return name.removeprefix("clusterlab.").removeprefix("protocols.")
+
+
+def own_aliases(owner):
+    return getattr(getattr(owner, "__func__", owner), "__dict__", {}).get("_aliases", {})
+
+
+def renamed_members():
+    """Yield (old, new, owner) for the members and arguments of public classes and functions."""
+    values = public_values()
+    public = {id(value) for _, value in values}
+    for name, value in values:
+        if not inspect.isclass(value):
+            yield from ((f"{old}=", f"{new}=", name) for old, new in own_aliases(value).items())
+            continue
+        covered = {base for one in value.__mro__[1:] if id(one) in public for base in one.__mro__}
+        for cls in set(value.__mro__) - covered:
+            names = own_aliases(cls)
+            yield from ((old, new, name) for old, new in names.items() if not old.startswith("on_"))
+            for method, member in vars(cls).items():
+                if not method.startswith("_") and method not in names:
+                    for old, new in own_aliases(member).items():
+                        yield f"{old}=", f"{new}=", f"{name}.{method}"
+
+
+def renamed_imports():
+    """Yield (old, new, module) for the names that public modules have replaced."""
+    for source, target in MOVED.items():
+        (module, _, old), new = source.partition(":"), target.partition(":")[2]
+        module = f"clusterlab.{today(module)}".rstrip(".")
+        if old != new and old and module in PUBLIC_MODULES:
+            yield old, new, short(module)
+
+
+def table(title, rows):
+    """Format a section. Rows that differ only in their third cell are merged."""
+    places = defaultdict(set)
+    for old, new, *place in rows:
+        places[old, new].update(place)
+    has_places = any(places.values())
+    lines = ["Old | New | Where", "--- | --- | ---"] if has_places else ["Old | New", "--- | ---"]
+    for (old, new), names in sorted(places.items(), key=lambda row: (row[0][0].lower(), row[0])):
+        where = ", ".join(f"`{name}`" for name in sorted(names))
+        lines.append(f"`{old}` | `{new}`" + (f" | {where}" if has_places else ""))
+    return f"### {title}\n\n" + "".join(f"| {line} |\n" for line in lines)
+
+
+def tables():
+    """The generated part of the page."""
+    imports = list(renamed_imports())
+    sections = {
+        "Settings, fields, methods and arguments": renamed_members(),
+        "Messages and timers": [row for row in imports if row[0] in NEW_CLASS_NAMES],
+        "Classes, functions and constants": [r for r in imports if r[0] not in NEW_CLASS_NAMES],
+        "Experiments and questions": NEW_EXPERIMENT_NAMES.items(),
+    }
+    return "\n".join(table(title, rows) for title, rows in sections.items())
