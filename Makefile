@@ -110,10 +110,10 @@ binder: setup  ## install from binder/ and run lab 00 within Binder's resource l
 	@$(PY) -m tests.binder $(ARGS)
 
 grades: setup  ## grade thirty generated submissions, including wrong and hostile ones, twice (ARGS=14 selects another lab)
-	@$(PY) -m tests.hand_in $(ARGS)
+	@$(PY) -m tests.sample_class $(ARGS)
 
 class: setup  ## measure memory per student and test their isolation (needs root; ARGS="--simulated 10 --live 3")
-	@$(PY) -m tests.classroom $(ARGS)
+	@$(PY) -m tests.shared_server $(ARGS)
 
 machines: setup  ## kill and partition emulated machines under a live cluster (needs root; ARGS="--times 10")
 	@$(PY) -m tests.machines $(ARGS)

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from clusterlab._authoring.scaffold import create_course
 from clusterlab.exercises import courses
-from tests.hand_in import notebook
+from tests.sample_class import notebook
 
 EXERCISE = "50/highest"
 CORRECT = "self.number = m.number if m.number > self.number else self.number"

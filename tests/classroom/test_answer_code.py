@@ -14,7 +14,7 @@ from clusterlab.exercises.answer_code import CODE_MAX
 from clusterlab.exercises.grader_warning import warning_for
 from clusterlab.protocols.raft import Raft, RequestVote
 from clusterlab.workspace import progress
-from tests.hand_in import notebook
+from tests.sample_class import notebook
 
 CHECK = "check_exercise('12/histories', said)"
 

@@ -17,7 +17,6 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.values import decode
 from clusterlab.exercises import Exercise, Storms, catalog
 from clusterlab.exercises.answer_code import Source
-from tests.hand_in import notebook
 from tests.own_course import (
     CORRECT,
     EXERCISE,
@@ -26,6 +25,7 @@ from tests.own_course import (
     new_course,
     submission,
 )
+from tests.sample_class import notebook
 
 TASK = 'title = "Homework"\n[[tasks]]\nkind = "exercise"\nname = "15/step-down"\npoints = 2\n'
 

@@ -18,7 +18,6 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.examiner import failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.stages import find_tests
-from tests.hand_in import notebook
 from tests.own_course import (
     CORRECT,
     EXERCISE,
@@ -27,6 +26,7 @@ from tests.own_course import (
     new_course,
     submission,
 )
+from tests.sample_class import notebook
 
 HEADER = (
     'title = "H"\ndue = 2030-01-31T23:59:00-05:00\nsecret = "a secret that students never see"\n'

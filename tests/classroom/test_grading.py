@@ -21,13 +21,14 @@ from clusterlab.classroom.grading.stand_in import function
 from clusterlab.classroom.grading.together import mixed
 from clusterlab.classroom.grading.wire import vocabulary
 from clusterlab.cli import main
+from clusterlab.cli.diagnosis import ANSWER, EXERCISE
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Message, Node, durable, restart, step, volatile
 from clusterlab.exercises.catalog import answers, exercises
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.raft import Raft, RequestVote
-from tests.hand_in import hostile, notebook, written
+from tests.sample_class import hostile, notebook, written
 
 TASK = "06/bounded-loads"
 
@@ -98,20 +99,30 @@ def work(*names):
     return Work("", late=False, answers={name: [] for name in names})
 
 
-def test_a_lab_that_one_student_adds_does_not_change_the_maximum():
-    works = [work("15/step-down"), work("15/step-down", "14/acceptor")]
-    assert choose_tasks(works, [], {}) == {"15/step-down": 1}
+def test_every_submitted_lab_counts_unless_labs_are_chosen():
+    works = [work("15/step-down"), work("15/step-down"), work("14/acceptor")]
+    assert choose_tasks(works, [], {}) == {"14/acceptor": 1, "15/step-down": 1}
     assert choose_tasks(works, ["14"], {}).keys() == exercises("14").keys()
 
 
-def test_one_upload_of_the_wrong_lab_does_not_change_the_maximum():
-    works = [work("15/step-down"), work("15/step-down"), work("14/acceptor")]
-    assert list(choose_tasks(works, [], {})) == ["15/step-down"]
+def test_a_lab_that_a_minority_submitted_earns_points_and_causes_a_warning(tmp_path, capsys):
+    def grade(*options):
+        out = ["--out", str(tmp_path / "graded"), "--json"]
+        assert main(["grade", str(tmp_path / "class"), *out, *options]) == 0
+        printed = capsys.readouterr()
+        return {row["learner"]: row["points"] for row in json.loads(printed.out)}, printed.err
 
-
-def test_all_labs_count_if_none_has_a_majority():
-    works = [work("15/step-down"), work("14/acceptor")]
-    assert list(choose_tasks(works, [], {})) == ["14/acceptor", "15/step-down"]
+    unfinished = notebook("check_exercise('15/step-down', Undefined)")
+    correct = notebook(ANSWER, f"check_exercise({EXERCISE!r}, Answer)")
+    (tmp_path / "class").mkdir()
+    for student, text in (("ann", correct), ("ben", unfinished), ("cem", unfinished)):
+        (tmp_path / "class" / f"{student}.ipynb").write_text(text, encoding="utf-8")
+    points, notes = grade()
+    assert points == {"ann": 1, "ben": 0, "cem": 0}
+    assert "submitted them: 01. To leave them out, add --lab 15." in notes
+    points, notes = grade("--lab", "15")
+    assert points == {"ann": 0, "ben": 0, "cem": 0}
+    assert "submitted by some students but not graded: 01." in notes
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])

@@ -14,7 +14,7 @@ from clusterlab.classroom.grading.roster import Roster
 from clusterlab.classroom.grading.works import read_class
 from clusterlab.core.errors import ScenarioError
 from clusterlab.workspace.my_labs import labs_folder
-from tests.hand_in import notebook
+from tests.sample_class import notebook
 
 LAB = "15_raft_election"
 

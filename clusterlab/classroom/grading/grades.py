@@ -51,8 +51,7 @@ def choose_tasks(
     """The exercises that count toward the grade, each with its points.
 
     If `labs` is given, the exercises in those labs count. Otherwise, the exercises in `points` and
-    in the submissions count. If any lab was submitted by most students, labs that only a minority
-    submitted are left out. That way, one wrong upload doesn't change everyone's maximum score.
+    in the submissions count.
 
     Raises:
         ScenarioError: If one of the labs has no exercises.
@@ -66,13 +65,7 @@ def choose_tasks(
             raise ScenarioError(f"there are no exercises in lab {lab}: --lab takes one of {known}.")
         chosen |= names
     if not labs:
-        submitted = [set(map(_lab_of, work.answers)) for work in works if work.answers]
-        counts = Counter(lab for theirs in submitted for lab in theirs)
-        homework = {lab for lab, count in counts.items() if 2 * count > len(submitted)}
-        homework |= set(map(_lab_of, points))
-        homework = homework or set(counts)
-        chosen = {name for work in works for name in work.answers if _lab_of(name) in homework}
-        chosen |= set(points)
+        chosen = {name for work in works for name in work.answers} | set(points)
     return {name: points.get(name, 1.0) for name in exercises() if name in chosen}
 
 
@@ -224,6 +217,8 @@ def _prepare(options: argparse.Namespace) -> tuple[Class, Sequence[Task], Roster
         chosen = choose_tasks(class_.works, options.labs, points)
         tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
         class_.warnings.extend(_other_labs(class_.works, chosen))
+        if not options.labs:
+            class_.warnings.extend(_minority_labs(class_.works, points))
     if roster is not None:
         class_.warnings.extend(roster.check_maximum(sum(task.points for task in tasks)))
     class_.warnings.extend(landlock.warnings())
@@ -246,6 +241,20 @@ def _other_labs(works: Sequence[Work], tasks: Iterable[str]) -> Iterable[str]:
         yield (
             f"These labs were submitted by some students but not graded: {', '.join(others)}. "
             "Use --lab to choose the labs that count."
+        )
+
+
+def _minority_labs(works: Sequence[Work], points: Iterable[str]) -> Iterable[str]:
+    """Warn if a few uploads of another lab have raised everyone's maximum."""
+    submitted = [set(map(_lab_of, work.answers)) for work in works if work.answers]
+    counts = Counter(lab for labs in submitted for lab in labs)
+    assigned = {lab for lab, count in counts.items() if 2 * count > len(submitted)}
+    assigned |= set(map(_lab_of, points))
+    if assigned and (others := sorted(counts.keys() - assigned)):
+        options = " ".join(f"--lab {lab}" for lab in sorted(assigned))
+        yield (
+            "These labs count toward everyone's maximum, although at most half of the students "
+            f"submitted them: {', '.join(others)}. To leave them out, add {options}."
         )
 
 

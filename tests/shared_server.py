@@ -38,7 +38,7 @@ class Learner:
         os.chown(self.home, self.user, self.user)
         as_user = ["setpriv", f"--reuid={self.user}", f"--regid={self.user}", "--clear-groups"]
         lab = ["-m", "jupyterlab", "--no-browser", "--ip=127.0.0.1", "--port=0"]
-        kernel = ["-P", str(ROOT / "tests" / "learner.py"), engine]
+        kernel = ["-P", str(ROOT / "tests" / "shared_server_user.py"), engine]
         self.server, self.kernel = (
             subprocess.Popen(
                 [*as_user, programs / "python", *arguments],

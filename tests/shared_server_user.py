@@ -1,4 +1,4 @@
-"""The process that runs a learner's cluster in `tests/classroom.py`, in place of a kernel.
+"""The process that runs a learner's cluster in `tests/shared_server.py`, in place of a kernel.
 
 `python learner.py sim|live` says `ready` when there is a leader, goes on until its input ends, and
 meanwhile does to a neighbour what a line on its input says.

@@ -153,7 +153,7 @@ def class_of_thirty(folder: Path, lab: str) -> dict[str, int | None]:
 
 def main() -> int:
     """Grade the class twice; returns 1 if a grade is wrong or differs."""
-    parser = argparse.ArgumentParser(prog="python -m tests.hand_in", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.sample_class", description=__doc__)
     parser.add_argument("lab", nargs="?", default="15")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="leave the class there")
     options = parser.parse_args()
