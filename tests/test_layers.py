@@ -27,7 +27,7 @@ RUNS = (
     | ENGINES
     | {"_runtime", "protocols", "real", "check", "fuzz", "experiments", "cluster"}
 )
-TEACHING = RUNS | {"views", "workspace", "exercises", "interviews", "notebook"}
+TEACHING = RUNS | {"runner", "views", "workspace", "exercises", "interviews", "notebook"}
 
 # What each package may import besides itself. "" is the top-level `clusterlab` module.
 MAY_IMPORT: dict[str, set[str]] = {
@@ -42,16 +42,17 @@ MAY_IMPORT: dict[str, set[str]] = {
     "replay": {"core", "_runtime"},
     "exports": {"core"},
     "workspace": {"core", "_runtime"},
+    "runner": {"core", "_runtime"},
     "check": CHECKERS | {"sim"},
     "cluster": ENGINES | {"protocols", "real", "_runtime"},
     "fuzz": CHECKERS | ENGINES | {"protocols", "check", "_runtime"},
     "experiments": RUNS,
     "views": CHECKERS | {"check", "_runtime"},
     "maelstrom": CHECKERS | {"_runtime", "protocols", "fuzz", "views"},
-    "exercises": RUNS | {"views", "workspace"},
+    "exercises": RUNS | {"runner", "views", "workspace"},
     "interviews": RUNS | {"views", "workspace", "exercises"},
     "notebook": RUNS | {"views", "workspace", "exercises"},
-    "project": RUNS | {"views", "exercises"},
+    "project": RUNS | {"runner", "views", "exercises"},
     "hunts": {"core", "check", "fuzz"},
     "classroom": TEACHING | {"project", "hunts"},
     "course": TEACHING,

@@ -51,11 +51,12 @@ from clusterlab.exercises.catalog import (
 )
 from clusterlab.exercises.check import check, unwritten
 from clusterlab.exercises.courses import BUILT_IN, Course, use_course
-from clusterlab.exercises.examiner import judge
+from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.limits import stop_watching, take_out
 from clusterlab.exercises.recording import Recorder
+from clusterlab.exercises.stubs import replace_with_stubs
 from clusterlab.exercises.subprocess_check import get_ready
+from clusterlab.runner.timeouts import stop_watchdog
 
 FIRST_S, LATEST_S = 2.0, 10.0
 """The CPU time limits for checking a known mistake and for checking any other answer."""
@@ -94,7 +95,7 @@ def try_all(exercise: Exercise) -> Iterator[Tried]:
     This modifies the exercise's base class in this process.
     """
     source, names = solution(exercise.name)
-    take_out(exercise.base, (*exercise.writes, *exercise.hides))
+    replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
     reference = made(source, names)
     recorder = Recorder(reference, exercise.writes)
     yield _right(exercise, "the solution", reference)
@@ -153,7 +154,7 @@ def _right(exercise: Exercise, what: str, answer: Answer) -> Tried:
 
 def _timed_verdict(exercise: Exercise, answer: Answer) -> tuple[dict[str, Any], float]:
     started = time.process_time()
-    verdict = judge(exercise, answer, lambda _: None)
+    verdict = evaluate(exercise, answer, lambda _: None)
     return verdict, time.process_time() - started
 
 
@@ -185,7 +186,7 @@ def main(arguments: list[str] | None = None) -> int:
                 sys.stdout.write(json.dumps(tried) + "\n")
                 sys.stdout.flush()
         finally:
-            stop_watching()  # otherwise, its timer would kill the process as it exits
+            stop_watchdog()  # otherwise, its timer would kill the process as it exits
         return 0
     return try_course(course, options.names, verbose=options.verbose)
 

@@ -25,8 +25,8 @@ from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import MANIFEST, Course, is_course_module, use_course
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.hints import hints
-from clusterlab.exercises.limits import is_empty
 from clusterlab.exercises.markers import private_blocks, student_modules
+from clusterlab.exercises.stubs import is_empty
 from clusterlab.exercises.subprocess_check import examine
 
 PUBLIC_FILES = ("questions.toml", "hints.toml")

@@ -192,6 +192,8 @@ MOVED = {
     "views.layouts": "views.arrangements",
     "lessons.desk": "lessons.my_labs",
     "lessons.exercises.asking": "lessons.exercises.subprocess_check",
+    "lessons.exercises.examiner": "exercises.evaluation",
+    "lessons.exercises.limits": "runner.limits",
     "lessons.exercises.looks": "lessons.exercises.searches",
     "lessons.exercises.shared": "lessons.exercises.state_outside_nodes",
     "lessons.lab_02_time_and_order.lamport_answers": "lessons.lab_02_time_and_order.answers",

@@ -17,7 +17,7 @@ from clusterlab.exercises.exercise import Answer, Exercise, Quiz
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.grader_warning import warning_in_notebook
 from clusterlab.exercises.hints import with_help
-from clusterlab.exercises.limits import is_empty
+from clusterlab.exercises.stubs import is_empty
 from clusterlab.replay.story import Sentence, Story
 from clusterlab.workspace import progress
 

@@ -19,8 +19,8 @@ from typing import Any, NamedTuple, Protocol, TypeAlias
 from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.demo import Demo
+from clusterlab.exercises.error_messages import format_annotation
 from clusterlab.exercises.feedback import Feedback
-from clusterlab.exercises.limits import in_words
 from clusterlab.replay.story import Story
 
 Answer: TypeAlias = type[Any]
@@ -81,7 +81,7 @@ class Exercise(NamedTuple):
         """
         if name.startswith("on_"):
             return "None"
-        return in_words(inspect.signature(getattr(self.base, name)).return_annotation)
+        return format_annotation(inspect.signature(getattr(self.base, name)).return_annotation)
 
     @property
     def questions(self) -> tuple[str, ...]:

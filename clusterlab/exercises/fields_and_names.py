@@ -20,9 +20,9 @@ from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Exercise, Step
-from clusterlab.exercises.limits import EndlessError
 from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.steps import Ask, ByHand, Try
+from clusterlab.runner.timeouts import HandlerTimeout
 
 FOR_PICTURES = ("status", "gauges", "marks", "in_words")
 """The methods that views call. Any subclass may override them."""
@@ -77,7 +77,7 @@ def _fits_views(exercise: Exercise, answer: Answer, name: str) -> bool:
         return True
     try:
         node = make(answer)
-    except (Exception, EndlessError, SystemExit):  # noqa: BLE001 - the verdict reports it
+    except (Exception, HandlerTimeout, SystemExit):  # noqa: BLE001 - the verdict reports it
         return True
     method = getattr(node, name)
     arguments = ("id", node) if name == "in_words" else ()
@@ -87,7 +87,7 @@ def _fits_views(exercise: Exercise, answer: Answer, name: str) -> bool:
         return False
     try:
         return name == "in_words" or isinstance(method(), Mapping)
-    except (Exception, EndlessError, SystemExit):  # noqa: BLE001 - views would fail too
+    except (Exception, HandlerTimeout, SystemExit):  # noqa: BLE001 - views would fail too
         return False
 
 
@@ -206,7 +206,7 @@ def counters(exercise: Exercise, answer: Answer) -> Values:
             test.problem(probe, settles=False)
         except Exception:  # noqa: BLE001 - the real check reports this error later
             continue
-        except (EndlessError, SystemExit):
+        except (HandlerTimeout, SystemExit):
             return {}
     return {
         name: values

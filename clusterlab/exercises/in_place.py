@@ -11,15 +11,17 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Any
 
 from clusterlab.core.node import Node
-from clusterlab.exercises.examiner import judge
+from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
-from clusterlab.exercises.limits import Printed, modules_with, stop_watching, take_out
+from clusterlab.exercises.stubs import modules_with, replace_with_stubs
+from clusterlab.runner.output import FirstLines
+from clusterlab.runner.timeouts import stop_watchdog
 
 
 def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     """Check an answer in this process and return the verdict."""
-    printed, line, started = Printed(), Line(), time.monotonic()
+    printed, line, started = FirstLines(), Line(), time.monotonic()
 
     def say(text: str) -> None:
         took_s = time.monotonic() - started
@@ -27,12 +29,12 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
 
     try:
         with _unchanged(exercise, answer), redirect_stdout(printed), redirect_stderr(printed):
-            take_out(exercise.base, (*exercise.writes, *exercise.hides))
-            verdict = judge(exercise, answer, say)
+            replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+            verdict = evaluate(exercise, answer, say)
     finally:
-        stop_watching()
+        stop_watchdog()
         line.clear()
-    found: dict[str, Any] = json.loads(json.dumps({**verdict, "printed": printed.told()}))
+    found: dict[str, Any] = json.loads(json.dumps({**verdict, "printed": printed.shown()}))
     return found
 
 

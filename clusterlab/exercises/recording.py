@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, TypeVar
 from clusterlab.core.effects import CancelTimer, Effect, Note, Send, SetTimer
 from clusterlab.core.node import Env, Node, as_effects, restart
 from clusterlab.core.values import copy_value, freeze
-from clusterlab.exercises.limits import AT_WORK, EndlessError
+from clusterlab.runner.timeouts import HandlerTimeout, must_terminate
 
 T = TypeVar("T")
 
@@ -195,6 +195,7 @@ def does(before: Node, node: Node, effects: Sequence[Effect]) -> str:
     return " and ".join([*changed, *sends, *timers])
 
 
+@must_terminate
 def _replay(other: type[Any], call: Call, ignored: Iterable[str] = ()) -> Any:
     """Replay a call on another class. Return the outcome, or the exception's name if it raises.
 
@@ -210,11 +211,8 @@ def _replay(other: type[Any], call: Call, ignored: Iterable[str] = ()) -> Any:
         value = getattr(node, call.name)(*map(copy_value, call.arguments))
         node.__dict__.update(dict.fromkeys(ignored))
         return _outcome(node, value, 0)
-    except (Exception, EndlessError) as error:  # noqa: BLE001 - an exception is an outcome too
+    except (Exception, HandlerTimeout) as error:  # noqa: BLE001 - an exception is an outcome too
         return type(error).__name__
-
-
-AT_WORK.add(_replay.__code__)
 
 
 def _outcome(node: Node, value: Any, sent: int) -> Any:

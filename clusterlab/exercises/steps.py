@@ -14,8 +14,8 @@ from clusterlab.core.message import Timer
 from clusterlab.core.node import Asked, Env, Node, as_effects, restart, step
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Finding, Look, Say, Step
-from clusterlab.exercises.limits import kit_of
 from clusterlab.exercises.recording import does
+from clusterlab.exercises.stubs import reference_class
 from clusterlab.exercises.wants import Like, Want, joined, shortened
 from clusterlab.replay.changes import in_short
 
@@ -72,7 +72,7 @@ class Try:
         """Run the test. See `Step.problem`."""
         wants = self.wants
         if callable(wants):
-            kit = _run_reference(self.node(kit_of(answer)), self.events)
+            kit = _run_reference(self.node(reference_class(answer)), self.events)
             if kit is None:
                 return None
             wants = tuple(wants(*kit))
@@ -219,7 +219,7 @@ class Ask:
         """Run the test. Return a description of the failure, or "" if the test passed."""
         expected = self.expected
         if expected is AS_IN_THE_KIT:
-            expected = self._call(in_a_step(self.node(kit_of(answer)), self.at_ms))
+            expected = self._call(in_a_step(self.node(reference_class(answer)), self.at_ms))
         node = self.node(answer)
         before = node.copy()
         outbox: list[Asked] = in_a_step(node, self.at_ms).__dict__["_outbox"]

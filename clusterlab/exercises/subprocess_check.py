@@ -33,12 +33,12 @@ from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.courses import added
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Line
-from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.live.idle import newest_change_s
+from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 
 POLL_S = 0.05
 PATIENCE_S = 300
-MODULE = "clusterlab.exercises.examiner"
+MODULE = "clusterlab.exercises.worker"
 
 
 class Examiner(NamedTuple):

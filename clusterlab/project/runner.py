@@ -17,11 +17,11 @@ from random import Random
 
 from clusterlab.core.errors import SandboxFailed, ScenarioError
 from clusterlab.core.files.text import writing
-from clusterlab.exercises.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import STAGES, find_tests
+from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
 
 RESULT_FILE = "result.json"
 TEST_CPU_S = 180

@@ -22,7 +22,6 @@ from typing import Protocol
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ClusterlabError, SandboxFailed, is_own, where_raised
-from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project.code import Code, ContractError
 from clusterlab.project.inspection import borrowed_code, nondeterminism
@@ -34,6 +33,8 @@ from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import find_stage, find_tests
 from clusterlab.project.systems import System
 from clusterlab.replay.diagnosis import Diagnosis
+from clusterlab.runner import limits, timeouts
+from clusterlab.runner.output import LINE_LENGTH_MAX
 
 IMPORT_CPU_S = 5
 SEED_CPU_S = 60
@@ -52,7 +53,7 @@ class _LastLines(io.TextIOBase):
         self.pieces: deque[str] = deque(maxlen=10 * PRINTED_LINES)
 
     def write(self, text: str) -> int:
-        self.pieces.append(text[: limits.LETTERS_MAX])
+        self.pieces.append(text[:LINE_LENGTH_MAX])
         return len(text)
 
     def lines(self) -> list[str]:
@@ -184,7 +185,7 @@ def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
         raise
     except (ContractError, _TooSlowError) as error:
         result.message, result.blocks_stage = str(error), True
-    except limits.EndlessError as error:
+    except timeouts.HandlerTimeout as error:
         result.message = f"A handler never returns. Look for an infinite loop in {error}"
         result.blocks_stage = True
     except MemoryError:
@@ -209,11 +210,11 @@ def main() -> None:
     job = Job(**json.load(sys.stdin))
     limits.set_limits(limits.MEMORY_MIB, job.cpu_s_max, FSIZE=limits.FILE_MIB << 20)
     limits.forbid_side_effects(Path.cwd())
-    limits.watch_for_endless_handlers(awake=True)
+    timeouts.start_watchdog(cpu_time_only=True)
     Path(limits.STARTED).touch()
     _divert_log_files()
     result = run_job(job)
-    limits.stop_watching()
+    timeouts.stop_watchdog()
     result.cpu_s = round(time.process_time(), 2)
     Path(RESULT_FILE).write_text(json.dumps(asdict(result)), encoding="utf-8")
 

@@ -11,7 +11,7 @@ from clusterlab.classroom.grading import grades, landlock
 from clusterlab.classroom.grading.cells import attempts_in, misplaced_answers
 from clusterlab.classroom.grading.works import exercise_shapes
 from clusterlab.cli import main
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 from clusterlab.workspace.my_labs import labs_folder
 
 TASK = "12/histories"

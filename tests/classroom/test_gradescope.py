@@ -15,7 +15,7 @@ from clusterlab.classroom.grading.platforms import Student
 from clusterlab.classroom.grading.reports import Work
 from clusterlab.cli import main
 from clusterlab.exercises.catalog import find_exercise
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.stages import find_tests
 from tests.own_course import (

@@ -16,7 +16,7 @@ from clusterlab.classroom.grading.reports import Work
 from clusterlab.classroom.grading.works import read_class
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.folder import start_project
 from clusterlab.project.stages import find_tests

@@ -7,14 +7,14 @@ import pytest
 from clusterlab import durable, volatile
 from clusterlab.course.lab_13_convergence.answers import WithVersionVector
 from clusterlab.exercises.catalog import exercises
-from clusterlab.exercises.examiner import judge
-from clusterlab.exercises.limits import stop_watching
+from clusterlab.exercises.evaluation import evaluate
 from clusterlab.protocols.election import Bully, LeaseCandidate
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.membership.swim import ALIVE, MemberUpdate
 from clusterlab.protocols.monitoring.collector import Collector
 from clusterlab.protocols.raft.reads import ReadIndex
 from clusterlab.protocols.systems.controller import Controller
+from clusterlab.runner.timeouts import stop_watchdog
 
 pytestmark = pytest.mark.slow
 
@@ -23,9 +23,9 @@ def verdict_of(name, answer):
     """Judge a subclass of the answer, because judging changes the class."""
     try:
         copy = type(answer.__name__, (answer,), {})
-        return judge(exercises()[name], copy, lambda text: None, moment_s=0)
+        return evaluate(exercises()[name], copy, lambda text: None, search_s=0)
     finally:
-        stop_watching()
+        stop_watchdog()
 
 
 class CreatesEachPodOnce(Controller):

@@ -8,11 +8,11 @@ from clusterlab._authoring.mutation import mutants
 from clusterlab._authoring.variants import counting
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import answers, exercises, mistakes
-from clusterlab.exercises.examiner import judge
+from clusterlab.exercises.evaluation import evaluate
 from clusterlab.exercises.exercise import Exercise
-from clusterlab.exercises.limits import stop_watching
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.paxos import Accept, Proposal
+from clusterlab.runner.timeouts import stop_watchdog
 from tests.effort import THOROUGH
 from tests.exercises.answers import acceptor
 from tests.labs.notebooks import ROOT
@@ -42,12 +42,12 @@ def test_a_correct_answer_passes_and_the_checks_are_listed():
 def test_known_mistakes_are_caught_and_named(name):
     """Checks each exercise's first mistake. `make answers` checks all of them."""
     # This runs in the test's own process, to avoid starting an examiner for each mistake.
-    # `moment_s=0` skips the search for a counterexample, which the next test covers.
+    # `search_s=0` skips the search for a counterexample, which the next test covers.
     for mistake in mistakes(name)[: None if THOROUGH else 1]:
-        verdict = judge(exercises()[name], mistake.answer, lambda text: None, moment_s=0)
+        verdict = evaluate(exercises()[name], mistake.answer, lambda text: None, search_s=0)
         assert not verdict["passed"], mistake.answer
         assert verdict["mistake"] == mistake.says, mistake.answer
-    stop_watching()
+    stop_watchdog()
 
 
 @pytest.mark.slow
@@ -146,6 +146,6 @@ def test_notebooks_import_the_names_that_feedback_suggests(name):
 )
 def test_an_unused_counter_does_not_fail_an_answer(name):
     right, _ = answers(name)
-    verdict = judge(exercises()[name], counting(right[0]), lambda _: None)
-    stop_watching()
+    verdict = evaluate(exercises()[name], counting(right[0]), lambda _: None)
+    stop_watchdog()
     assert verdict["passed"], verdict["sentence"]

@@ -5,9 +5,10 @@ import sys
 import pytest
 
 from clusterlab import Acceptor
-from clusterlab.exercises import in_place, limits
+from clusterlab.exercises import in_place
 from clusterlab.exercises.catalog import answers, find_exercise, mistakes
 from clusterlab.protocols import convergent
+from clusterlab.runner import timeouts
 from tests.exercises.answers import acceptor, acceptor_that_accepts
 
 
@@ -37,7 +38,7 @@ if sys.version_info >= (3, 12):  # older versions have no sys.monitoring
             while True:
                 pass
 
-        monkeypatch.setattr(limits, "IN_BROWSER", True)
+        monkeypatch.setattr(timeouts, "IN_BROWSER", True)
         verdict = in_place.examine(find_exercise("14/acceptor"), acceptor_that_accepts(loops))
         assert "Your code doesn't terminate. It was stopped in loops, line " in verdict["sentence"]
-        assert vars(sys)["monitoring"].get_tool(limits.MONITOR) is None
+        assert vars(sys)["monitoring"].get_tool(timeouts.MONITORING_TOOL_ID) is None

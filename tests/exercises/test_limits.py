@@ -18,7 +18,6 @@ from clusterlab import check_exercise, volatile
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises import in_place, subprocess_check
 from clusterlab.exercises.catalog import find_exercise
-from clusterlab.exercises.limits import LINES_MAX, Printed
 from clusterlab.exercises.subprocess_check import get_ready
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.convergent import ConvergentStore, merged
@@ -26,6 +25,7 @@ from clusterlab.protocols.crdt.counters import Counter
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.load import Balancer, Coordinator
 from clusterlab.protocols.paxos import Promise
+from clusterlab.runner.output import LINES_MAX, FirstLines
 from tests.exercises.answers import acceptor, acceptor_that_accepts
 
 
@@ -299,11 +299,11 @@ def test_a_class_that_cannot_be_pickled_gets_a_clear_error():
 
 
 def test_the_first_lines_are_kept_and_the_others_counted():
-    printed = Printed()
+    printed = FirstLines()
     for number in range(5000):
         printed.write(f"line {number}\n")
-    assert printed.told()[0] == "line 0"
-    assert printed.told()[LINES_MAX:] == ["… and 4,980 more lines"]
+    assert printed.shown()[0] == "line 0"
+    assert printed.shown()[LINES_MAX:] == ["… and 4,980 more lines"]
 
 
 @pytest.mark.slow

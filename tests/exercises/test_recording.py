@@ -1,10 +1,10 @@
 from contextlib import suppress
 
 from clusterlab.core.errors import BadValue
-from clusterlab.exercises.limits import stop_watching, watch_for_endless_handlers
 from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.steps import in_a_step
 from clusterlab.protocols.dynamo.coordinator import Coordinator
+from clusterlab.runner.timeouts import start_watchdog, stop_watchdog
 
 
 class WaitsForW(Coordinator):
@@ -60,8 +60,8 @@ def test_a_failed_call_never_matches_a_successful_one():
 
 
 def test_a_class_that_loops_forever_does_not_match():
-    watch_for_endless_handlers()
+    start_watchdog()
     try:
         assert not recorded(WaitsForTwo, 2).same(NeverEnds)
     finally:
-        stop_watching()
+        stop_watchdog()

@@ -28,7 +28,7 @@ def grades(mac, *tasks):
 def test_the_other_limits_are_set_although_the_memory_limit_is_refused(mac):
     program = """
 from resource import *
-from clusterlab.exercises.limits import set_limits
+from clusterlab.runner.limits import set_limits
 set_limits(512, 120, FSIZE=7)
 print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimit(RLIMIT_FSIZE)[0])
 """

@@ -21,7 +21,8 @@ from typing import Any
 from clusterlab._runtime.debugging import where_running
 from clusterlab.core.node import Node
 from clusterlab.exercises.courses import is_protocol_module
-from clusterlab.exercises.limits import set_limits, take_out
+from clusterlab.exercises.stubs import replace_with_stubs
+from clusterlab.runner.limits import set_limits
 
 MEMORY_MIB = 512
 CPU_S = 120
@@ -133,7 +134,7 @@ def take_out_everywhere(parts: list[str]) -> None:
             for value in list(vars(module).values()):
                 is_method = isinstance(value, type) and callable(getattr(value, part, None))
                 if is_method and part in vars(value):
-                    take_out(value, (part,), for_good=True)
+                    replace_with_stubs(value, (part,), permanently=True)
             if isinstance(found := vars(module).get(part), types.FunctionType):
-                take_out(Node, (found,), for_good=True)
+                replace_with_stubs(Node, (found,), permanently=True)
     gc.collect()

@@ -23,7 +23,7 @@ from clusterlab.core.errors import NodeError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.courses import added, is_protocol_module
-from clusterlab.exercises.examiner import impure
+from clusterlab.exercises.evaluation import describe_impure_call
 from clusterlab.exercises.markers import student_modules
 from clusterlab.exercises.state_outside_nodes import outside
 
@@ -227,7 +227,9 @@ class Learner(SandboxedProcess):
         with suppress(LeftError):
             reply = self.ask("", "", None, [], [])
             for call in reply.get("asked", ()):
-                return impure("chance" if str(call).startswith("random") else "clock", str(call))
+                return describe_impure_call(
+                    "chance" if str(call).startswith("random") else "clock", str(call)
+                )
             return outside(str(reply.get("value") or ""))
         return ""
 

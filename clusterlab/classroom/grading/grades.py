@@ -31,7 +31,7 @@ from clusterlab.core.files.text import save_text, writing
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.courses import added
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
 

@@ -25,10 +25,11 @@ from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import use_course
-from clusterlab.exercises.examiner import failed, judge
+from clusterlab.exercises.evaluation import evaluate, failed
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Quiz, Say
-from clusterlab.exercises.limits import stop_watching, take_out
 from clusterlab.exercises.searches import IDLE, Storms
+from clusterlab.exercises.stubs import replace_with_stubs
+from clusterlab.runner.timeouts import stop_watchdog
 
 ENGINES = frozenset(("on_start", "on_message", "on_timer"))
 
@@ -46,9 +47,9 @@ def verdict_on(exercise: Exercise, source: Source, say: Say) -> dict[str, Any]:
             return failed(f"The grader could not load your class ({error}).")
         if missing:
             return {**failed(missing), "begun": "wrong parameters" in missing}
-        take_out(exercise.base, (*exercise.writes, *exercise.hides))
-        verdict = judge(exercise, answer, say, apart=True)
-        stop_watching()
+        replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+        verdict = evaluate(exercise, answer, say, is_proxy=True)
+        stop_watchdog()
         problem = process.outside()
         if verdict["passed"] and not problem:
             say("checking determinism")

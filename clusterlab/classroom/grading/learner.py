@@ -43,8 +43,9 @@ from clusterlab.core.values import encode
 from clusterlab.exercises.answer_code import LAZY_ANNOTATIONS
 from clusterlab.exercises.answer_imports import Binding
 from clusterlab.exercises.courses import PACKAGES, is_protocol_module
-from clusterlab.exercises.limits import EndlessError, is_empty
 from clusterlab.exercises.state_outside_nodes import SharedState
+from clusterlab.exercises.stubs import is_empty
+from clusterlab.runner.timeouts import HandlerTimeout
 
 T = TypeVar("T")
 
@@ -293,7 +294,7 @@ def _serve(answers: Answers | Judgements, write: Callable[[Any], None]) -> None:
 
 
 def _endless(*_: Any) -> None:
-    raise EndlessError
+    raise HandlerTimeout
 
 
 def main() -> None:

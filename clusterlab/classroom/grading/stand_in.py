@@ -17,7 +17,7 @@ from clusterlab.core.errors import NodeError
 from clusterlab.core.message import Message, Timer
 from clusterlab.core.node import Node, durable, volatile
 from clusterlab.exercises.courses import is_protocol_module
-from clusterlab.exercises.limits import place
+from clusterlab.runner.timeouts import describe_line
 
 DEFINITIONS_MAX = 200
 
@@ -197,7 +197,8 @@ def _error(reply: Mapping[str, Any]) -> str:
     where = ""
     if reply["at"]:
         function, file, line = reply["at"]
-        where = f" in {place(str(function), str(file), int(line))}"
-    if reply["raised"] == "EndlessError":
+        code = _error.__code__.replace(co_name=str(function), co_filename=str(file))
+        where = f" in {describe_line(code, int(line))}"
+    if reply["raised"] == "HandlerTimeout":
         return f"Your code doesn't terminate{where}. Look for an infinite loop."
     return f"Your code raised {reply['raised']} ({text}){where}."

@@ -13,7 +13,7 @@ from clusterlab.classroom.grading.grades import Entry, entries_of, grade_of, unc
 from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.classroom.grading.tasks import Task
 from clusterlab.classroom.grading.workers import OUT_OF_TIME, Verdict, verdicts
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 
 _NOT_CHECKED = failed("The grader stopped before it had checked this.") | {"unfinished": True}
 

@@ -18,12 +18,12 @@ from clusterlab.core.values import copy_value
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise, Say
-from clusterlab.exercises.limits import watch_for_endless_handlers
 from clusterlab.fuzz.fuzzer import fuzz_trial
 from clusterlab.fuzz.report import FuzzReport
 from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.targets import TARGETS, FuzzTarget
 from clusterlab.fuzz.trial import Trial
+from clusterlab.runner.timeouts import start_watchdog
 
 SEEDS = range(6)
 
@@ -70,7 +70,7 @@ def verdict_on_all(
                 else learner
             )
             nodes.append(f"n{len(classes)}: {whose}")
-        watch_for_endless_handlers(awake=True)
+        start_watchdog(cpu_time_only=True)
 
         def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Trial, FuzzReport]:
             (trial, *_) = target.trials(mixed(exercise.base, members), len(members))

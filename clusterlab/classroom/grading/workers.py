@@ -24,7 +24,7 @@ from clusterlab._runtime.version import PACKAGE, source_digest
 from clusterlab.classroom.grading import judge
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.core.files.text import save_text
-from clusterlab.exercises.examiner import failed
+from clusterlab.exercises.evaluation import failed
 from clusterlab.exercises.subprocess_check import uninterrupted
 
 POLL_S = 0.05

@@ -21,9 +21,10 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback, Line
-from clusterlab.exercises.limits import Printed, is_empty
+from clusterlab.exercises.stubs import is_empty
 from clusterlab.experiments.small_world import Nodes
 from clusterlab.protocols.raft import Raft
+from clusterlab.runner.output import FirstLines
 
 Holds: TypeAlias = Callable[..., Answer]
 Moment: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
@@ -142,7 +143,7 @@ class PropertyHunt:
                 f"{holds!r} is not a function. Write `{self.asks.partition(':')[0]}:`, and pass "
                 "the function's name."
             )
-        line, printed = Line(), Printed()
+        line, printed = Line(), FirstLines()
         try:
             with redirect_stdout(printed):
                 feedback = self._judge(holds, line)
@@ -151,7 +152,7 @@ class PropertyHunt:
             feedback = Feedback(self.name, False, message, interrupted=True)
         finally:
             line.clear()
-        return replace(feedback, printed=tuple(printed.told()))
+        return replace(feedback, printed=tuple(printed.shown()))
 
     def _judge(self, holds: Holds, line: Line) -> Feedback:
         started = time.monotonic()

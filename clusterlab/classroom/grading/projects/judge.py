@@ -9,13 +9,13 @@ from typing import Any
 from clusterlab.classroom.grading.projects.modules import imported_names
 from clusterlab.classroom.grading.projects.proxies import SandboxedCode
 from clusterlab.classroom.grading.projects.remote import CPU_S, Sandbox, SpotCheck
-from clusterlab.exercises import limits
 from clusterlab.project.results import Borrowed
 from clusterlab.project.runner import Job
 from clusterlab.project.stage import ProjectTest
 from clusterlab.project.stages import find_stage
 from clusterlab.project.systems import System
 from clusterlab.project.worker import run_job
+from clusterlab.runner import limits
 
 
 class _Slot(ExitStack):

@@ -37,11 +37,11 @@ from clusterlab.core.trace import showing
 from clusterlab.core.values import change
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.copying import copy_graph
-from clusterlab.exercises import limits
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project import operations  # noqa: F401 - the judge sends these messages
 from clusterlab.project.client import ProjectClient
 from clusterlab.project.code import Code, ContractError
+from clusterlab.runner import timeouts
 
 T = TypeVar("T")
 
@@ -213,7 +213,7 @@ def _error(error: BaseException) -> dict[str, Any]:
     text = str(error)
     if isinstance(error, MemoryError) or isinstance(error.__cause__, MemoryError):
         text = "Your code ran out of memory. Look for something that grows without limit."
-    elif isinstance(error, limits.EndlessError):
+    elif isinstance(error, timeouts.HandlerTimeout):
         text = f"A handler never returns. Look for an infinite loop in {text}"
     elif not isinstance(error, ClusterlabError):
         text = f"Your code raised {type(error).__name__} ({error}){where_raised(error)}."
@@ -285,18 +285,18 @@ def _discard_output() -> None:
 
 def _import_project() -> Code:
     def interrupt(*_: Any) -> None:
-        raise limits.EndlessError
+        raise timeouts.HandlerTimeout
 
     signal.signal(signal.SIGPROF, interrupt)
     signal.setitimer(signal.ITIMER_PROF, IMPORT_CPU_S)
     try:
         return _Code()
-    except limits.EndlessError:
+    except timeouts.HandlerTimeout:
         message = "Importing your code doesn't finish. Look for an infinite loop."
         raise ContractError(message) from None
     finally:
         modules.Unavailable.is_importing = False
-        limits.watch_for_endless_handlers(awake=True)
+        timeouts.start_watchdog(cpu_time_only=True)
 
 
 def main() -> None:

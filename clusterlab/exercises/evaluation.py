@@ -1,32 +1,19 @@
-"""The process that checks an answer: `python -m clusterlab.exercises.examiner EXERCISE`.
+"""Evaluates an answer: its unit tests, then its model checks and fuzz runs.
 
-The examiner loads the exercise, and then reads the path of a folder from stdin. The folder contains
-`request.json` and the pickled answer. The examiner writes its status to `progress` and its result
-to `verdict.json` in the same folder, and creates `started` before it loads the answer. Those files
-are its only output, and they never contain code.
+The answer runs in the calling process. That is `worker.py` for a notebook, the notebook's own
+process in a browser (`in_place.py`), and a process with a proxy of the answer in the grader.
 """
 
-import json
-import linecache
-import logging
-import os
-import pickle
-import signal
-import sys
 import time
-import types
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from importlib.util import find_spec
-from pathlib import Path
+from contextlib import suppress
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.purity import watched
 from clusterlab.check.search.node_steps import HANDLERS
 from clusterlab.core.errors import ClusterlabError, NodeError, where_raised
-from clusterlab.exercises.catalog import exercises, find_exercise, mistakes
-from clusterlab.exercises.courses import use_course
+from clusterlab.exercises.catalog import mistakes
+from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.fields_and_names import (
@@ -38,89 +25,30 @@ from clusterlab.exercises.fields_and_names import (
     misused_view_method,
     taken_name,
 )
-from clusterlab.exercises.limits import (
-    CPU_S,
-    FILE_MIB,
-    MEMORY_MIB,
-    OF_KINDS,
-    STARTED,
-    EndlessError,
-    Printed,
-    forbid_side_effects,
-    guard,
-    set_limits,
-    take_out,
-    watch_for_endless_handlers,
-)
 from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.searches import IDLE, UNBOUNDED, UNREACHED, Storms
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.steps import BY_HAND, ByHand
 from clusterlab.histories.verdict import count_of
+from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
-IDLE_S = 1200
-"""How long an idle examiner waits for an answer before it exits, on systems with `SIGALRM`."""
-MOMENT_S = 0.8
+SEARCH_AFTER_FAILURE_S = 0.8
 """The CPU time limit for finding a counterexample after a unit test fails.
 
 This is usually enough time to find one.
 """
-SAY_NOTHING = (HANDLERS, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
+UNNAMED_PROPERTIES = (HANDLERS, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
 """Property names that the feedback omits, because they add nothing to the explanation."""
 
 
-def main() -> None:
-    """Wait for an answer, check it, and write the verdict to the answer's folder."""
-    set_limits(MEMORY_MIB, CPU_S, FSIZE=FILE_MIB << 20)
-    mistakes(sys.argv[1])  # loads a built-in lab in advance
-    exercises(sys.argv[1].partition("/")[0])
-    if hasattr(signal, "alarm"):
-        signal.alarm(IDLE_S)  # SIGALRM terminates this process
-    folder = Path(os.fsdecode(sys.stdin.buffer.read()))
-    if not folder.name:
-        return  # the parent closed stdin without sending an answer
-    if hasattr(signal, "alarm"):
-        signal.alarm(0)
-    os.chdir(folder / "here")
-    request = json.loads((folder / "request.json").read_text(encoding="utf-8"))
-    sys.path[:] = request["path"]
-    for file, lines in request["sources"].items():
-        linecache.cache[file] = (sum(map(len, lines)), None, lines, file)
-    for location in request["courses"]:
-        use_course(location)
-    exercise = find_exercise(request["exercise"]) if request["exercise"] else None
-    assert isinstance(exercise, Exercise | None)
-    if exercise is not None:
-        take_out(exercise.base, (*exercise.writes, *exercise.hides))
-    forbid_side_effects(folder)
-    watch_for_endless_handlers()
-    leave(folder, STARTED, "")
-    sys.stdout = sys.stderr = printed = Printed()
-    logging.basicConfig(force=True)  # the records appear among the printed lines
-    for name, level in request["log_levels"].items():
-        logging.getLogger(name).setLevel(level)
-    verdict = _judge(exercise, folder)
-    verdict["printed"] = printed.told()
-    leave(folder, "verdict.json", json.dumps(verdict))
-    os._exit(0)  # skips any threads and exit handlers that the answer left behind
-
-
-def _judge(exercise: Exercise | None, folder: Path) -> dict[str, Any]:
-    """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
-    try:
-        with _cloudpickle():
-            answer, own = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`
-    except BaseException as error:  # noqa: BLE001 - every error becomes feedback
-        return failed(_describe_error(error, ""))
-    if exercise is None:
-        exercise = own
-        take_out(own.base, (*own.writes, *own.hides))
-    return judge(exercise, answer, lambda text: leave(folder, "progress", text))
-
-
 @skipping_breakpoints()
-def judge(
-    exercise: Exercise, answer: Answer, say: Say, *, moment_s: float = MOMENT_S, apart: bool = False
+def evaluate(
+    exercise: Exercise,
+    answer: Answer,
+    say: Say,
+    *,
+    search_s: float = SEARCH_AFTER_FAILURE_S,
+    is_proxy: bool = False,
 ) -> dict[str, Any]:
     """Check an answer in this process. This modifies the answer's class.
 
@@ -128,32 +56,32 @@ def judge(
         exercise: The exercise to check against.
         answer: The learner's class.
         say: A callback for progress messages.
-        moment_s: The CPU time, in seconds, to spend looking for a counterexample once a unit test
+        search_s: The CPU time, in seconds, to spend looking for a counterexample once a unit test
             has failed.
-        apart: Whether the learner's code runs in another process. If so, time spent waiting for
+        is_proxy: Whether the learner's code runs in another process. If so, time spent waiting for
             that process doesn't count toward detecting an infinite loop.
 
     Returns:
         The verdict, as a dict that can be serialized to JSON.
     """
-    watch_for_endless_handlers(awake=apart)
+    start_watchdog(cpu_time_only=is_proxy)
     taken = taken_name(exercise, answer)
     shared = SharedState(answer)
     frozen = counters(exercise, answer)
-    changed = guard(answer, {name: exercise.returns(name) for name in exercise.writes})
+    changed = explain_errors(answer, {name: exercise.returns(name) for name in exercise.writes})
     if frozen:
         hold(exercise, answer, frozen)
     recorder = Recorder(answer, exercise.writes, exercise.questions)
     completed = False
     try:
-        verdict = _examine(exercise, answer, say, moment_s)
+        verdict = _run_checks(exercise, answer, say, search_s)
         if frozen and recorder.depends_on(frozen):
             frozen.clear()  # the counters affect behavior, so stop freezing them
             recorder.forget()
-            verdict = _examine(exercise, answer, say, moment_s)
+            verdict = _run_checks(exercise, answer, say, search_s)
         completed = True
-    except EndlessError as error:
-        verdict = _endless(error)
+    except HandlerTimeout as error:
+        verdict = _timed_out(error)
     except ClusterlabError as error:
         verdict = failed(str(error))
     except SystemExit:
@@ -163,7 +91,7 @@ def judge(
             "Your code ran out of memory. Look for something that grows without limit."
         )
     except BaseException as error:  # noqa: BLE001 - as above
-        verdict = failed(_describe_error(error, recorder.last, changed()))
+        verdict = failed(describe_error(error, recorder.last, changed()))
     message = shared.told() or configured(exercise, answer)
     if verdict["passed"]:
         message = message or recorder.disturbed or declared_anew(exercise, answer)
@@ -174,8 +102,8 @@ def judge(
         if "property" not in verdict:
             try:
                 _run_all_tests(exercise, answer)
-            except EndlessError as error:  # every remaining test could hang as well
-                return _endless(error)
+            except HandlerTimeout as error:  # every remaining test could hang as well
+                return _timed_out(error)
         known = (mistake for mistake in mistakes(exercise.name) if recorder.same(mistake.answer))
         verdict["mistake"] = next((mistake.says for mistake in known), "")
     if not verdict["passed"]:
@@ -193,7 +121,7 @@ def _run_all_tests(exercise: Exercise, answer: Answer) -> None:
             test.problem(answer, settles=False)
 
 
-def _examine(exercise: Exercise, answer: Answer, say: Say, moment_s: float) -> dict[str, Any]:
+def _run_checks(exercise: Exercise, answer: Answer, say: Say, search_s: float) -> dict[str, Any]:
     number = 0
     for number, test in enumerate(exercise.tries, 1):
         try:
@@ -202,7 +130,7 @@ def _examine(exercise: Exercise, answer: Answer, say: Say, moment_s: float) -> d
         except NodeError as error:
             raise NodeError(f"The test “{test.says}” failed: {error}") from error
         if impure_calls:
-            return failed(impure(*impure_calls.popitem()))
+            return failed(describe_impure_call(*impure_calls.popitem()))
         if problem:
             where = f"Test {number} of {len(exercise.tries)} (“{test.says}”) failed"
             return failed(f"{where}: {problem}")
@@ -212,7 +140,7 @@ def _examine(exercise: Exercise, answer: Answer, say: Say, moment_s: float) -> d
     }
     failure = next((result for result in found.values() if not result.ok), None)
     # If a unit test has failed, search briefly for a counterexample to show the learner.
-    end = time.process_time() + moment_s
+    end = time.process_time() + search_s
     report = say if failure is None else _until(end, say)
     for check in exercise.looks:
         has_runs = not isinstance(check, Storms) and getattr(check, "has_runs", True)
@@ -234,7 +162,7 @@ def _examine(exercise: Exercise, answer: Answer, say: Say, moment_s: float) -> d
     return {"passed": True, "sentence": "", "covered": covered}
 
 
-def impure(cause: str, call: str) -> str:
+def describe_impure_call(cause: str, call: str) -> str:
     """Return the message for an answer that uses the system clock or its own randomness."""
     instead = "`self.choose(options)`" if cause == "chance" else "`self.now_ms`"
     name, _, where = call.partition(" in ")
@@ -259,7 +187,7 @@ def _failure_from(finding: Finding) -> dict[str, Any]:
     lines = list(finding.trace.lines()) if finding.trace is not None else None
     name, story = finding.broken, finding.story
     message = finding.explanation
-    if name not in SAY_NOTHING:
+    if name not in UNNAMED_PROPERTIES:
         message = f"{ended(message)} Violated property: {name}."
     return {
         **failed(message),
@@ -270,7 +198,7 @@ def _failure_from(finding: Finding) -> dict[str, Any]:
     }
 
 
-def _endless(error: EndlessError) -> dict[str, Any]:
+def _timed_out(error: HandlerTimeout) -> dict[str, Any]:
     return failed(
         f"Your code doesn't terminate. It was stopped in {error}. A handler must return promptly; "
         "anything that happens later arrives as another message or timer."
@@ -282,10 +210,10 @@ def failed(sentence: str) -> dict[str, Any]:
     return {"passed": False, "sentence": sentence, "covered": []}
 
 
-def _describe_error(error: BaseException, last: str, changed: str = "") -> str:
+def describe_error(error: BaseException, last: str, changed: str = "") -> str:
     """Describe an exception that was raised outside a handler, for example in `status`."""
     cause = f"{type(error).__name__} ({error}){where_raised(error)}"
-    if changed and isinstance(error, OF_KINDS):
+    if changed and isinstance(error, WRONG_TYPE_ERRORS):
         return f"{changed}. This caused {cause}."
     if where_raised(error):
         return f"Your code raised {cause}."
@@ -294,30 +222,3 @@ def _describe_error(error: BaseException, last: str, changed: str = "") -> str:
         f"A value that your class stores or sends caused {cause}.{last_call} "
         "Check that your fields and messages hold values of the correct types."
     )
-
-
-def leave(folder: Path, name: str, text: str) -> None:
-    """Write a file atomically, because the parent process polls it."""
-    part = folder / f"{name}.part"
-    part.write_text(text, encoding="utf-8")
-    part.replace(folder / name)
-
-
-@contextmanager
-def _cloudpickle() -> Iterator[None]:
-    """Make Ray's cloudpickle importable without importing Ray itself, which takes a second."""
-    spec = find_spec("ray")
-    if spec is None or "ray" in sys.modules:
-        yield
-        return
-    stub = types.ModuleType("ray")
-    stub.__path__ = list(spec.submodule_search_locations or ())
-    sys.modules["ray"] = stub
-    try:
-        yield
-    finally:
-        del sys.modules["ray"]
-
-
-if __name__ == "__main__":
-    main()

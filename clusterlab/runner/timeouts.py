@@ -1,0 +1,132 @@
+"""Interrupts a learner's code that doesn't terminate, from within the process that runs it.
+
+Unlike killing the process, this can say which line was running. A browser has no timers, so there
+the loop iterations are counted instead.
+"""
+
+import linecache
+import os
+import signal
+import sys
+from collections.abc import Callable
+from types import CodeType, FrameType
+from typing import Any, TypeAlias, TypeVar
+
+from clusterlab._runtime.background import IN_BROWSER
+from clusterlab.core.errors import is_own
+from clusterlab.core.node import react
+
+TICK_S = 0.25
+TICKS_MAX = 6
+"""A call that is still running after this many ticks is treated as an infinite loop."""
+LOOPS_PER_TICK = 50_000
+"""How many loop iterations count as one tick on platforms without a timer."""
+MONITORING_TOOL_ID = 4
+"""Python doesn't reserve this `sys.monitoring` ID for any other tool."""
+
+F = TypeVar("F", bound=Callable[..., Any])
+_OnTick: TypeAlias = Callable[[FrameType | None], None]
+_WATCHED = {react.__code__}
+
+
+class HandlerTimeout(BaseException):
+    """Raised in a call that doesn't terminate. Its text says where the call was stopped.
+
+    This isn't a subclass of `Exception`, so a learner's `except Exception` doesn't catch it.
+    """
+
+
+def must_terminate(function: F) -> F:
+    """Mark a function that calls a learner's code, so that `start_watchdog` limits each call."""
+    _WATCHED.add(function.__code__)
+    return function
+
+
+def start_watchdog(*, cpu_time_only: bool = False) -> None:
+    """Check periodically for a call that is stuck, and raise `HandlerTimeout` in it.
+
+    This counts ticks instead of elapsed time, so a suspended machine doesn't cause a false alarm.
+    Without POSIX signals, only the parent process can stop an infinite loop.
+
+    Args:
+        cpu_time_only: Don't count the time that this process spends waiting, as for another one.
+    """
+    last_call: FrameType | None = None
+    ticks = 0
+
+    def on_tick(frame: FrameType | None) -> None:
+        nonlocal last_call, ticks
+        stack = _stack(frame)
+        call = next((caller for caller in reversed(stack) if caller.f_code in _WATCHED), None)
+        ticks = ticks + 1 if call is not None and call is last_call else 0
+        last_call = call
+        if ticks >= TICKS_MAX:
+            last_call, ticks = None, 0
+            stuck = next((one for one in stack if is_own(one.f_code.co_filename)), stack[0])
+            raise HandlerTimeout(describe_line(stuck.f_code, stuck.f_lineno))
+
+    if IN_BROWSER:
+        _tick_by_loops(on_tick)
+    elif hasattr(signal, "setitimer"):
+        _tick_by_time(on_tick, cpu_time_only=cpu_time_only)
+
+
+def _tick_by_time(on_tick: _OnTick, *, cpu_time_only: bool) -> None:
+    parent = os.getppid()
+    signum, timer = (
+        (signal.SIGPROF, signal.ITIMER_PROF)
+        if cpu_time_only
+        else (signal.SIGALRM, signal.ITIMER_REAL)
+    )
+
+    def tick(_: int, frame: FrameType | None) -> None:
+        if os.getppid() != parent:
+            os._exit(1)  # the parent has exited
+        on_tick(frame)
+
+    signal.signal(signum, tick)
+    signal.setitimer(timer, TICK_S, TICK_S)
+
+
+def _tick_by_loops(on_tick: _OnTick) -> None:
+    """Call `on_tick` regularly while the learner's loops run. Requires Python 3.12."""
+    monitoring: Any = vars(sys)["monitoring"]
+    iterations = 0
+
+    def on_jump(code: CodeType, *_: int) -> Any:
+        nonlocal iterations
+        if not is_own(code.co_filename):
+            return monitoring.DISABLE
+        iterations += 1
+        if iterations % LOOPS_PER_TICK == 0:
+            on_tick(sys._getframe(1))
+        return None
+
+    monitoring.use_tool_id(MONITORING_TOOL_ID, "clusterlab")
+    monitoring.register_callback(MONITORING_TOOL_ID, monitoring.events.JUMP, on_jump)
+    monitoring.set_events(MONITORING_TOOL_ID, monitoring.events.JUMP)
+
+
+def stop_watchdog() -> None:
+    """Stop watching for infinite loops."""
+    monitoring: Any = vars(sys).get("monitoring")
+    if monitoring is not None and monitoring.get_tool(MONITORING_TOOL_ID) == "clusterlab":
+        monitoring.set_events(MONITORING_TOOL_ID, 0)
+        monitoring.free_tool_id(MONITORING_TOOL_ID)
+    elif hasattr(signal, "setitimer"):
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.setitimer(signal.ITIMER_PROF, 0)
+
+
+def _stack(frame: FrameType | None) -> list[FrameType]:
+    frames = []
+    while frame is not None:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def describe_line(code: CodeType, number: int) -> str:
+    """Describe a line of code by its function, line number and source text."""
+    line = linecache.getline(code.co_filename, number).strip()
+    return f"{code.co_name}, line {number}" + (f": `{line}`" if line else "")
