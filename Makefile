@@ -5,7 +5,7 @@ SHELL := /bin/bash
 # Allow bytecode caching. Tests and live clusters start hundreds of processes that import the same modules.
 unexport PYTHONDONTWRITEBYTECODE
 # macOS ships a make that is too old for .SHELLFLAGS, so recipes with a pipe set pipefail themselves.
-.PHONY: help setup lab test long notebooks thorough pythons check scripts golden labs stray pictures answers zoo project planted storms experiments theory bench site binder class machines grades kept publishing lock jars clean
+.PHONY: help setup lab test long notebooks thorough pythons check scripts bundle golden labs stray pictures answers zoo project planted storms experiments theory bench site binder class machines grades kept publishing lock jars clean
 
 BIN := .venv/bin
 PY := $(BIN)/python
@@ -52,9 +52,13 @@ check: setup scripts  ## check lint, formatting, types, import rules and wording
 	@$(PY) -m tests.wording
 	@$(PY) -m pytest -q tests/test_layers.py tests/test_tidy.py
 
-scripts:  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
+scripts: setup  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
 	@command -v npx > /dev/null || { echo "The JavaScript linter needs Node.js 20 or newer, with npm. Install it (on Debian: apt install npm) and try again." >&2; exit 1; }
 	@npx --yes @biomejs/biome@2.6.11 check --error-on-warnings $(ARGS)
+	@$(PY) -m tests.views.bundle $(if $(ARGS),,--check)
+
+bundle: setup  ## rebuild the views' JavaScript bundles after a change in clusterlab/views/js (ARGS=--debug doesn't minify them)
+	@$(PY) -m tests.views.bundle $(ARGS)
 
 golden: setup  ## regenerate the expected output of the golden scenarios and of the manual's examples
 	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py tests/test_renamed.py $(ARGS)

@@ -48,6 +48,7 @@ _PATTERNS = {
 SUFFIXES = {".py", ".js", ".toml", ".md", ".ipynb"}
 CHECKED = ("README.md", "docs", "clusterlab", "website", "solutions", "labs/README.md")
 EXEMPT: tuple[str, ...] = (
+    "clusterlab/views/bundles",  # generated from views/js
     "clusterlab/_compat/traces.py",  # spells out the role names that old traces contain
 )
 """Paths that are not checked, each with its reason."""

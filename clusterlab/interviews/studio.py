@@ -20,7 +20,7 @@ from clusterlab.interviews.crash_tests import CRASH_TESTS, CrashTest, crash
 from clusterlab.interviews.mock import Answer, Interview, clock_face, due
 from clusterlab.views import show
 from clusterlab.views.cluster_view import Heard
-from clusterlab.views.page import widget_script
+from clusterlab.views.page import script
 from clusterlab.workspace.progress import save_pending
 
 HERE = Path(__file__).parent
@@ -33,7 +33,7 @@ EVENTS_MAX = 30_000
 class Clock(Heard):
     """A widget that shows the time spent on this question and the time remaining."""
 
-    _esm = widget_script("stopwatch")
+    _esm = script("stopwatch")
     _css = (HERE / "studio.css").read_text(encoding="utf-8")
     turn = traitlets.Int(0).tag(sync=True)
     began_ms = traitlets.Float(0.0).tag(sync=True)

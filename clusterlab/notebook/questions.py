@@ -26,7 +26,7 @@ from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
 from clusterlab.views.cluster_view import Heard
 from clusterlab.views.last_picture import LastPicture
-from clusterlab.views.page import style, widget_script
+from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import retired_options
 
@@ -77,7 +77,7 @@ def order(name: str) -> list[int]:
 class Asked(Heard):
     """A question with its options, as a widget."""
 
-    _esm = widget_script("question")
+    _esm = script("question")
     _css = style("question")
     asked = traitlets.Unicode().tag(sync=True)
     options = traitlets.List(traitlets.Unicode()).tag(sync=True)

@@ -23,7 +23,7 @@ from clusterlab.views.chapters import Chapter
 from clusterlab.views.feed import Feed
 from clusterlab.views.finding import Finding
 from clusterlab.views.last_picture import LastPicture, after_each_cell, when_run_again
-from clusterlab.views.page import recorded, run_of, save, style, widget_script
+from clusterlab.views.page import recorded, run_of, save, script, style
 from clusterlab.views.picture import picture
 from clusterlab.views.state import State, sentence
 from clusterlab.views.values import Values
@@ -61,7 +61,7 @@ class KeyGuard(anywidget.AnyWidget):
     Add it to a panel of standard widgets whose CSS class is listed in `js/focus.js`.
     """
 
-    _esm = widget_script("key_guard")
+    _esm = script("key_guard")
 
 
 class ClusterView(Heard):
@@ -71,7 +71,7 @@ class ClusterView(Heard):
     roles and message types are just names, each with a color and a shape.
     """
 
-    _esm = widget_script()
+    _esm = script()
     _css = style()
 
     def __init__(

@@ -1,13 +1,10 @@
-"""Bundles the views' scripts and styles, and builds HTML pages that replay a run.
+"""Loads the views' scripts and styles, and builds HTML pages that replay a run.
 
-There is no JavaScript build step. The modules are concatenated into one scope in import order, so
-their top-level names must be unique. A page is a single file, and its content security policy
-blocks all network requests.
+A page is a single file, and its content security policy blocks all network requests.
 """
 
 import json
 import os
-import re
 from collections.abc import Sequence
 from functools import cache
 from html import escape
@@ -38,37 +35,12 @@ RECORDED_LIMIT = 200_000
 """The maximum number of events in a replay. Older events are left out."""
 
 
-IMPORT = re.compile(r'^import [^"]*"\.[./\w]*/(\w+)\.js";\n', re.MULTILINE)
-EXPORT = re.compile(r"^export (?=\w)", re.MULTILINE)
-
-
 @cache
 def script(entry: str = "cluster_view") -> str:
-    """Return the JavaScript module `entry`, concatenated with everything that it imports."""
-    joined: dict[str, str] = {}
-
-    def add(name: str) -> None:
-        if name in joined:
-            return
-        text = _module(name)
-        for imported in IMPORT.findall(text):
-            add(imported)
-        joined[name] = EXPORT.sub("", IMPORT.sub("", text))
-
-    add(entry)
+    """Return the module `js/<entry>.js` with all of its imports, as `make bundle` built it."""
     looks = json.dumps(for_browser(), separators=(",", ":"))
-    return "\n".join([f"const LOOKS = {looks};", *joined.values()])
-
-
-def _module(name: str) -> str:
-    (file,) = (HERE / "js").rglob(f"{name}.js")
-    return file.read_text(encoding="utf-8")
-
-
-def widget_script(entry: str = "cluster_view") -> str:
-    """Return a widget's script as a single module for anywidget."""
-    begins = re.findall(r"^export function (initialize|render)\b", _module(entry), re.MULTILINE)
-    return f"{script(entry)}\nexport default {{ {', '.join(begins)} }};\n"
+    bundle = (HERE / "bundles" / f"{entry}.js").read_text(encoding="utf-8")
+    return f"const LOOKS = {looks};\n{bundle}"
 
 
 @cache

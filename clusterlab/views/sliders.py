@@ -17,7 +17,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.views.cluster_view import Heard
 from clusterlab.views.last_picture import LastPicture
-from clusterlab.views.page import style, widget_script
+from clusterlab.views.page import script, style
 from clusterlab.views.plot_drawing import plot_html
 
 VALUES_MAX = 1_000
@@ -27,7 +27,7 @@ EXAMPLE = "explorable(my_function, timeout_ms=range(100, 501, 50))"
 class Explorable(Heard):
     """A figure that redraws when a slider moves. Create one with `explorable`."""
 
-    _esm = widget_script("explorable")
+    _esm = script("explorable")
     _css = style("explorable")
     sliders = traitlets.List(traitlets.Dict()).tag(sync=True)
     """Each slider's label, and its values as strings."""

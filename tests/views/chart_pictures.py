@@ -5,7 +5,7 @@ import re
 from plotly.offline import get_plotlyjs
 
 from clusterlab.views.charts.chart import MIME
-from clusterlab.views.page import style, widget_script
+from clusterlab.views.page import script, style
 from tests.browser import browser
 from tests.views.pictures import FOLDER
 
@@ -42,7 +42,7 @@ def main():
         tab.set_content(PAGE)
         tab.add_style_tag(content=style("explorable"))
         state = {name: getattr(sliders, name) for name in ("sliders", "positions", "frame")}
-        tab.evaluate(RENDER, [widget_script("explorable"), state])
+        tab.evaluate(RENDER, [script("explorable"), state])
         tab.locator(".cl-explorable").screenshot(path=FOLDER / "chart-explorable.png")
 
 

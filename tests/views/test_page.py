@@ -8,8 +8,9 @@ import clusterlab.views
 from clusterlab.core.errors import TraceError
 from clusterlab.core.trace import Trace
 from clusterlab.views import save_html
-from clusterlab.views.page import page, recorded, script, style, widget_script
+from clusterlab.views.page import page, recorded, script, style
 from clusterlab.views.state import State, sentence
+from tests.views import bundle
 from tests.views.conftest import FIVE, Alarm, Hello, Story
 
 FOLDER = Path(clusterlab.views.__file__).parent
@@ -69,6 +70,7 @@ def test_a_page_that_cannot_be_written_says_why(story: Story, tmp_path: Path) ->
 
 def test_the_view_knows_no_protocol() -> None:
     files = [p for p in FOLDER.rglob("*") if p.suffix in (".py", ".js", ".css")]
+    files = [p for p in files if p.parent != bundle.BUNDLES]
     files.remove(FOLDER / "palette.py")  # how each role and each message looks
     files = [p for p in files if p.stem != "guest"]  # there, guests vote, not nodes
     assert len(files) > 15
@@ -79,14 +81,11 @@ def test_the_view_knows_no_protocol() -> None:
     assert found == []
 
 
-def test_the_scripts_share_one_scope_and_write_text_as_text_only() -> None:
-    for entry in ("cluster_view", "page", "guest"):
-        declared = r"(?m)^(?:async )?(?:const|let|class|function) (\w+)"
-        names = re.findall(declared, script(entry))
-        assert len(names) > 100
-        assert sorted(names) == sorted(set(names)), "no name is declared by two of them"
+def test_the_bundles_were_built_from_the_current_sources() -> None:
+    assert (bundle.BUNDLES / bundle.CHECKSUM).read_text("utf-8") == bundle.checksum(), bundle.STALE
+
+
+def test_the_scripts_never_parse_text_as_html() -> None:
     writes_html = r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\("
     assert not re.search(writes_html, script())
-    assert widget_script().rstrip().endswith("export default { render };")
-    assert "export" not in re.sub(r"//.*", "", script())
     assert ".cl-node" in style()

@@ -333,10 +333,12 @@ class ClusterView extends Playback {
   }
 }
 
-export function render({ model, el }) {
+function render({ model, el }) {
   guardNotebook();
   const view = new ClusterView(model, el);
   hearKernel(model).then((widget) => model.on("comm_live_update", () => view.reach(widget)));
   el.clusterView = view;
   return () => view.close();
 }
+
+export default { render };

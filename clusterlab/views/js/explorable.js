@@ -4,7 +4,7 @@ import { hearKernel } from "./beside.js";
 import { html } from "./dom.js";
 import { guardNotebook } from "./focus.js";
 
-export function render({ model, el }) {
+function render({ model, el }) {
   hearKernel(model);
   guardNotebook();
   const sliders = model.get("sliders").map(({ label, values }) => {
@@ -55,3 +55,5 @@ export function render({ model, el }) {
     model.off("change:frame", draw);
   };
 }
+
+export default { render };

@@ -2,7 +2,7 @@
 // notebook widget, but over a WebSocket.
 
 import { channelTo } from "./channel.js";
-import { render } from "./cluster_view.js";
+import clusterView from "./cluster_view.js";
 import { html, putText } from "./dom.js";
 
 const RECONNECT_MS = 1500; // the delay before reconnecting
@@ -115,7 +115,7 @@ let guest = "";
 let close = null;
 function draw() {
   close?.();
-  close = render({ model: channel, el: picture });
+  close = clusterView.render({ model: channel, el: picture });
 }
 
 function hear(content) {

@@ -2,7 +2,9 @@
 
 import { guardNotebook } from "./focus.js";
 
-export function render({ el }) {
+function render({ el }) {
   el.hidden = true;
   guardNotebook();
 }
+
+export default { render };

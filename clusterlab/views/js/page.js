@@ -1,7 +1,7 @@
 // The entry point of a saved page. It has no kernel, so a fake channel answers from the data embedded in the page.
 
 import { channelTo } from "./channel.js";
-import { render } from "./cluster_view.js";
+import clusterView from "./cluster_view.js";
 
 const data = JSON.parse(document.getElementById("clusterlab-data").textContent);
 const channel = channelTo((content) => {
@@ -9,4 +9,7 @@ const channel = channelTo((content) => {
   if (content.do === "ready") queueMicrotask(() => channel.tell({ ...data, to: content.view }));
 });
 channel.sent = [];
-window.clusterlab = { channel, close: render({ model: channel, el: document.getElementById("clusterlab") }) };
+window.clusterlab = {
+  channel,
+  close: clusterView.render({ model: channel, el: document.getElementById("clusterlab") }),
+};

@@ -19,7 +19,7 @@ function moveWithArrows(event, options, arrowsChoose) {
   if (arrowsChoose) next.click();
 }
 
-export function render({ model, el }) {
+function render({ model, el }) {
   hearKernel(model);
   guardNotebook();
   followCellsThatRun();
@@ -75,3 +75,5 @@ export function render({ model, el }) {
     for (const change of changes) model.off(change, draw);
   };
 }
+
+export default { render };

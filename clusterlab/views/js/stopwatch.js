@@ -5,7 +5,7 @@ import { guardNotebook } from "./focus.js";
 
 const formatTime = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
 
-export function initialize({ model }) {
+function initialize({ model }) {
   // Store the start time in the model, so that the clock survives a page reload.
   model.on("change:turn", () => {
     model.set("began_ms", Date.now());
@@ -14,7 +14,7 @@ export function initialize({ model }) {
   hearKernel(model).then(() => model.send({ do: "ready" })); // asks the kernel to resend any early updates
 }
 
-export function render({ model, el }) {
+function render({ model, el }) {
   const tick = () => {
     const spent = (Date.now() - model.get("began_ms")) / 1000;
     const left = model.get("left_s") - spent;
@@ -30,3 +30,5 @@ export function render({ model, el }) {
     model.off("change", tick);
   };
 }
+
+export default { initialize, render };

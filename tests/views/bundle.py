@@ -1,0 +1,69 @@
+"""Bundle the views' JavaScript with esbuild: `make bundle`.
+
+The bundles are committed, so that users need neither Node.js nor a build step.
+"""
+
+import argparse
+import hashlib
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+VIEWS = Path(__file__).parents[2] / "clusterlab" / "views"
+SOURCES = VIEWS / "js"
+BUNDLES = VIEWS / "bundles"
+CHECKSUM = "sources.sha256"
+"""The file that records what the bundles were built from, for a test that needs no Node.js."""
+ENTRY_POINTS = ("cluster_view", "explorable", "guest", "key_guard", "page", "question", "stopwatch")
+ESBUILD = ("esbuild@0.28.2", "--bundle", "--format=esm", "--target=es2022", "--log-level=warning")
+STALE = "The JavaScript bundles are out of date. Run 'make bundle', and commit the result."
+
+
+def checksum(*, minify: bool = True) -> str:
+    """Return a hash of the JavaScript sources and of the bundler's settings."""
+    digest = hashlib.sha256(repr((ESBUILD, ENTRY_POINTS, minify)).encode())
+    for path in sorted(SOURCES.rglob("*.js")):
+        digest.update(
+            f"{path.relative_to(SOURCES).as_posix()}\0{path.read_text('utf-8')}\0".encode()
+        )
+    return f"{digest.hexdigest()}\n"
+
+
+def build(folder: Path, *, minify: bool = True) -> dict[str, bytes]:
+    """Write a bundle for each entry point to a folder, and return the folder's contents."""
+    command = ["npx", "--yes", *ESBUILD, f"--outdir={folder}", *(["--minify"] if minify else [])]
+    command += [f"{name}.js" for name in ENTRY_POINTS]
+    if subprocess.run(command, cwd=SOURCES, check=False).returncode:
+        sys.exit("esbuild failed. Fix the error above, and try again.")
+    (folder / CHECKSUM).write_text(checksum(minify=minify), encoding="utf-8")
+    return contents(folder)
+
+
+def contents(folder: Path) -> dict[str, bytes]:
+    """Return the files in a folder, by name."""
+    return {path.name: path.read_bytes() for path in folder.glob("[!.]*")}
+
+
+def main() -> None:
+    """Rebuild the bundles, or compare them with a fresh build."""
+    parser = argparse.ArgumentParser(prog="make bundle", description=__doc__)
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--check", action="store_true", help="fail if the bundles are out of date")
+    mode.add_argument("--debug", action="store_true", help="don't minify (not for committing)")
+    options = parser.parse_args()
+    if shutil.which("npx") is None:
+        sys.exit("esbuild needs Node.js with npm. Install it (on Debian: apt install npm).")
+    with tempfile.TemporaryDirectory() as folder:
+        if build(Path(folder), minify=not options.debug) == contents(BUNDLES):
+            return
+        if options.check:
+            sys.exit(STALE)
+        shutil.rmtree(BUNDLES, ignore_errors=True)
+        shutil.copytree(folder, BUNDLES)
+        BUNDLES.chmod(SOURCES.stat().st_mode)  # temporary folders are private
+
+
+if __name__ == "__main__":
+    main()
