@@ -83,7 +83,7 @@ if TYPE_CHECKING:
     from clusterlab.notebook.questions import observe, predict
     from clusterlab.notebook.run_answer import run_answer
     from clusterlab.notebook.traitor_game import be_the_traitor
-    from clusterlab.protocols import load
+    from clusterlab.protocols import load_balancing
     from clusterlab.protocols.calls import Caller, CallReply, procedure
     from clusterlab.protocols.client import BaseClient, Client, counting_writes, mixed_workload
     from clusterlab.protocols.paxos import Acceptor, Learner, Proposer
@@ -129,7 +129,7 @@ _HOMES = {
     "notebook.overview": "progress",
     "notebook.questions": "observe predict",
     "notebook.run_answer": "run_answer",
-    "protocols": "load",
+    "protocols": "load_balancing",
     "protocols.calls": "CallReply Caller procedure",
     "protocols.client": "BaseClient Client counting_writes mixed_workload",
     "protocols.paxos": "Acceptor Learner Proposer",
@@ -221,7 +221,7 @@ __all__ = [
     "faults",
     "fuzz_trial",
     "interview",
-    "load",
+    "load_balancing",
     "lost_writes",
     "majority",
     "mixed_workload",

@@ -4,11 +4,11 @@
 
 OLD_CONSTANTS: dict[str, dict[str, str | float]] = {
     "course.lab_12_cap.histories": {"NAME": "12/histories"},
-    "experiments.cap.dial": {
+    "experiments.cap.comparison": {
         "SOURCE": "Gilbert and Lynch 2002, Brewer's Conjecture and the Feasibility of Consistent, Available, Partition-Tolerant Web Services; Abadi 2012, Consistency Tradeoffs in Modern Distributed Database System Design (PACELC)"
     },
-    "experiments.cap.store": {"LEASE_MS": 300, "PATIENCE_MS": 400},
-    "experiments.computing.speed": {"MAPREDUCE": "Dean and Ghemawat 2004, MapReduce"},
+    "experiments.cap.partition_run": {"LEASE_MS": 300, "PATIENCE_MS": 400},
+    "experiments.computing.speedup": {"MAPREDUCE": "Dean and Ghemawat 2004, MapReduce"},
     "experiments.convergence.likes": {
         "SOURCE": "Shapiro, Preguiça, Baquero and Zawirski 2011, Conflict-free Replicated Data Types, section 2; A Comprehensive Study, section 3.1"
     },
@@ -20,14 +20,16 @@ OLD_CONSTANTS: dict[str, dict[str, str | float]] = {
     "experiments.failover.recovery": {
         "ISO": "ISO 22301:2019, recovery time and recovery point objectives"
     },
-    "experiments.load.balancing": {
+    "experiments.load_balancing.balancing": {
         "SRE": "Beyer et al. 2016, Site Reliability Engineering, chapter 20"
     },
-    "experiments.load.overload": {
+    "experiments.load_balancing.overload": {
         "BUDGET": "Brooker 2022, Fixing retries with token buckets and circuit breakers",
         "METASTABLE": "Bronson et al. 2021, Metastable Failures in Distributed Systems; Huang et al. 2022, Metastable Failures in the Wild",
     },
-    "experiments.load.scatter": {"TAIL": "Dean and Barroso 2013, The Tail at Scale"},
+    "experiments.load_balancing.scatter_gather": {
+        "TAIL": "Dean and Barroso 2013, The Tail at Scale"
+    },
     "experiments.paxos.flexible_quorums": {
         "SOURCE": "Howard, Malkhi and Spiegelman 2016, Flexible Paxos: Quorum Intersection Revisited"
     },
@@ -45,7 +47,7 @@ OLD_CONSTANTS: dict[str, dict[str, str | float]] = {
         "SOURCE": "patroni.readthedocs.io/en/latest/replication_modes.html",
     },
     "experiments.real.redis": {"SOURCE": "valkey.io/topics/cluster-spec, Write safety"},
-    "experiments.sharding.moving": {
+    "experiments.sharding.migration": {
         "LAB": "MIT 6.5840 (Spring 2025), lab 5: Sharded Key/Value Service"
     },
     "fuzz.report": {"LINE_EVERY_S": 10.0, "PROGRESS_EVERY_S": 1.0},

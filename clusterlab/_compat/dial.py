@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from clusterlab.core.display.tables import Table
-from clusterlab.experiments.cap.dial import CapDial
-from clusterlab.experiments.cap.store import LABELS, Measures
+from clusterlab.experiments.cap.comparison import CapDial
+from clusterlab.experiments.cap.partition_run import LABELS, Measures
 
 if TYPE_CHECKING:
     from clusterlab.views.charts.chart import Chart

@@ -65,7 +65,7 @@ OTHER_BROWSERS = ("firefox", "microsoft-edge")
 BROWSER_OF_SYSTEM = {"darwin": "Safari", "win32": "Microsoft Edge"}
 
 EXERCISE = "01/hedge"
-ANSWER = """from clusterlab.protocols.load import Coordinator
+ANSWER = """from clusterlab.protocols.load_balancing import Coordinator
 
 class Answer(Coordinator):
     def on_hedge_due(self, t):

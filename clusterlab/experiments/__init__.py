@@ -12,7 +12,7 @@ subclass is discovered automatically.
 | Ready-made simulations for `explorable` | `explorables` |
 | Plots and measurements of a service, for notebooks | `services` |
 | Bounded models for `--engine check` | `small_world`, and `worlds` in each folder |
-| Helpers that send requests and check the history | `asking` |
+| Helpers that send requests and check the history | `client_requests` |
 | Finding and running an experiment by name | `catalogue` |
 | Shared code for experiments on real servers | `real.served` |
 

@@ -12,9 +12,9 @@ from statistics import fmean
 from clusterlab.core.delays import Exponential
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.experiments.detection.watched import accusations
-from clusterlab.experiments.load.service import NEAR
-from clusterlab.protocols.load import Server, Users
+from clusterlab.experiments.detection.detection_run import accusations
+from clusterlab.experiments.load_balancing.service import NEAR
+from clusterlab.protocols.load_balancing import Server, Users
 from clusterlab.protocols.membership import HeartbeatDetector
 from clusterlab.sim import Simulation
 

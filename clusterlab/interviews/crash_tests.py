@@ -8,7 +8,7 @@ from clusterlab.core.display.tables import Figure, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews import measured
-from clusterlab.protocols.load import Users, behind_balancer
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation
 
 NO_WRITES = "no writes commit"

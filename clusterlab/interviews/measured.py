@@ -11,12 +11,12 @@ from statistics import median
 from clusterlab.core.delays import Sometimes
 from clusterlab.core.display.tables import Table
 from clusterlab.core.network import Network
-from clusterlab.experiments.detection.patience import fixed
-from clusterlab.experiments.detection.watched import DetectionRun
+from clusterlab.experiments.detection.detection_run import DetectionRun
+from clusterlab.experiments.detection.timeouts import fixed
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.computing.checkpoints import Checkpointed
-from clusterlab.protocols.load import Users, scatter_gather
-from clusterlab.protocols.load.ring import clockwise
+from clusterlab.protocols.load_balancing import Users, scatter_gather
+from clusterlab.protocols.load_balancing.ring import clockwise
 from clusterlab.protocols.raft import Raft
 from clusterlab.sim import Simulation
 

@@ -10,7 +10,7 @@ Differences from the paper:
   optimization, and safety doesn't depend on it.
 - Any node may propose. To keep dueling proposers from preempting each other forever, a proposer
   waits for a random time before it retries, optionally with exponential backoff. The distinguished
-  proposer of §2.4 is in `distinguished.py`.
+  proposer of §2.4 is in `distinguished_proposer.py`.
 - Each phase can use its own quorums, as in "Flexible Paxos" (Howard, Malkhi and Spiegelman, 2016).
   The default is any majority, as in Lamport's paper.
 - Every proposer is also a learner, because it has to return the chosen value to its user.

@@ -29,7 +29,13 @@ from clusterlab.core.delays import times
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.client import Request
-from clusterlab.protocols.copies import LogGap, Replicate, ReplicateAck, ReplicateDue, Replicator
+from clusterlab.protocols.log_shipping import (
+    LogGap,
+    Replicate,
+    ReplicateAck,
+    ReplicateDue,
+    Replicator,
+)
 from clusterlab.protocols.records import BACKUP, PRIMARY, TITLES, Bystander, Record, in_records
 
 __all__ = [

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.core.delays import Exponential
 from clusterlab.core.network import Network
-from clusterlab.protocols.load import Users, behind_balancer
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation
 from tests.bench.figures import Section
 from tests.bench.heartbeats import Run, beside_simpy, simpy_network

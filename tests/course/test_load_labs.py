@@ -2,28 +2,36 @@
 
 import pytest
 
-from clusterlab import Cluster, Network, check_exercise, load, run_experiment
+from clusterlab import Cluster, Network, check_exercise, run_experiment
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_19_watching_a_cluster.exercises import _rings
 from clusterlab.course.lab_19_watching_a_cluster.faults import LOGS, MADE
 from clusterlab.exercises.catalog import answers, questions
+from clusterlab.experiments.detection.detection_run import DetectionRun
 from clusterlab.experiments.detection.membership import Counted
-from clusterlab.experiments.detection.patience import BUSY
-from clusterlab.experiments.detection.watched import DetectionRun
-from clusterlab.experiments.operating.nights import judged, nights
+from clusterlab.experiments.detection.timeouts import BUSY
+from clusterlab.experiments.operations.synthetic_metrics import judged, nights
 from clusterlab.histories.load import Served
 from clusterlab.protocols.computing import JobClient, computing_cluster
-from clusterlab.protocols.load.server import AdmissionControl
+from clusterlab.protocols.load_balancing import (
+    Admit,
+    Drain,
+    Server,
+    Users,
+    behind_balancer,
+    scatter_gather,
+)
+from clusterlab.protocols.load_balancing.server import AdmissionControl
 from clusterlab.protocols.membership import HeartbeatDetector
-from clusterlab.protocols.monitoring.alarm import Alarm
+from clusterlab.protocols.monitoring.alerts import Alarm
 from clusterlab.protocols.monitoring.collector import Collector
 from tests.effort import drawn
 
 
 def searched(victim, seed, **options):
     """A run of scatter-gather search with four workers, one of which may be dead."""
-    cluster = Cluster(load.scatter_gather(4, (60, 120), **options), engine="sim", seed=seed)
-    cluster.add_client(load.Users("users", to=("leader",), per_s=10))
+    cluster = Cluster(scatter_gather(4, (60, 120), **options), engine="sim", seed=seed)
+    cluster.add_client(Users("users", to=("leader",), per_s=10))
     if victim:
         cluster.kill(victim)
     cluster.run(1_500)
@@ -43,9 +51,9 @@ def test_a_death_is_judged_by_what_users_got_and_only_if_a_worker_died(victim, o
 def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
     question = questions()["06/a-death"]
     for seed in range(drawn(10)):
-        nodes = load.behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
+        nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
         cluster = Cluster(nodes, engine="sim", seed=seed)
-        cluster.add_client(load.Users("users", to=("lb",), per_s=50))
+        cluster.add_client(Users("users", to=("lb",), per_s=50))
         cluster.run(70 * seed)
         for victim in victims:
             cluster.kill(victim)
@@ -57,12 +65,12 @@ def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
 def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per_s, budget):
     question = questions()["23/mended"]
     for seed in range(drawn(10)):
-        nodes = load.behind_balancer(
+        nodes = behind_balancer(
             "two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}
         )
         network = Network(delay_ms=(10, 20))
         cluster = Cluster(nodes, engine="sim", seed=seed, record=False, network=network)
-        cluster.add_client(load.Users("users", to=("lb",), per_s=per_s, attempts=4, budget=budget))
+        cluster.add_client(Users("users", to=("lb",), per_s=per_s, attempts=4, budget=budget))
         cluster.run(2_000)
         cluster.kill("n1")
         assert question.seen(cluster) is None
@@ -80,7 +88,7 @@ def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per
 @pytest.mark.parametrize(
     ("server", "options", "least", "most"),
     [
-        (load.Server, {}, 0.0, 0.01),
+        (Server, {}, 0.0, 0.01),
         (AdmissionControl, {"deadline_ms": 100}, 0.6, 0.72),
         (AdmissionControl, {"deadline_ms": 800}, 0.57, 0.72),
         (AdmissionControl, {"deadline_ms": 1_100}, 0.0, 0.1),
@@ -91,10 +99,10 @@ def test_too_many_are_served_too_late_unless_some_are_refused(server, options, l
         network = Network(delay_ms=(0.5, 1.5))
         node = server("n1", service_ms=(5, 15), **options)
         cluster = Cluster([node], engine="sim", seed=seed, record=False, network=network)
-        cluster.add_client(load.Users("users", to=("n1",), per_s=150))
+        cluster.add_client(Users("users", to=("n1",), per_s=150))
         cluster.run(20_000)
         assert least <= Served.of(cluster.history, since_ms=5_000).share <= most
-        if server is load.Server:
+        if server is Server:
             question = questions()["23/too-many"]
             assert question.seen(cluster) == question.answer
 
@@ -166,9 +174,9 @@ RIGHT = {name: truth for name, (_, truth, _) in MADE.items()}
 
 
 def open_shop(seed: int, per_s: float) -> Cluster:
-    nodes = load.behind_balancer(servers=3, service_ms=(20, 60), balancer={"check_ms": 500})
+    nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"check_ms": 500})
     cluster = Cluster(nodes, engine="sim", seed=seed, network=Network(delay_ms=(10, 20)))
-    cluster.add_client(load.Users("users", to=("lb",), per_s=per_s))
+    cluster.add_client(Users("users", to=("lb",), per_s=per_s))
     return cluster
 
 
@@ -181,13 +189,13 @@ def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool
         assert question.seen(shop) is None
         for server in ("n1", "n2", "n3"):
             if drains:
-                shop.invoke("lb", load.Drain(server))
+                shop.invoke("lb", Drain(server))
                 shop.run(300)
             shop.kill(server)
             shop.run(1_000)
             shop.restart(server)
             if drains:
-                shop.invoke("lb", load.Admit(server))
+                shop.invoke("lb", Admit(server))
             shop.run(1_000)
         assert question.seen(shop) == (0 if drains else question.answer)
 

@@ -13,13 +13,13 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import linearizable
 from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.spec import Read, Register, Write
-from clusterlab.experiments.raft.reads import ReadsLocally
-from clusterlab.experiments.raft.worlds import (
+from clusterlab.experiments.raft.models import (
     asks_too_early,
     firing,
     stays_small,
     two_clients,
 )
+from clusterlab.experiments.raft.reads import ReadsLocally
 
 MUTANTS = zoo.find_mutants()
 ALL = """

@@ -2,21 +2,22 @@
 
 import pytest
 
-from clusterlab import ScenarioError, be_the_network, load
+from clusterlab import ScenarioError, be_the_network
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.clocks.two_writes import two_writes
 from clusterlab.experiments.delivery import payments
 from clusterlab.experiments.detection.plots import compare_detectors
-from clusterlab.experiments.election.measures import failover_ms, hops_traveled, stale_actions
-from clusterlab.experiments.load.searches import send_requests, throughput
+from clusterlab.experiments.election.metrics import failover_ms, hops_traveled, stale_actions
+from clusterlab.experiments.load_balancing.plots import send_requests, throughput
 from clusterlab.protocols.delivery import Bank, IdempotentBank, Sale, Shop
 from clusterlab.protocols.election import Ring, Worker
+from clusterlab.protocols.load_balancing import scatter_gather
 from clusterlab.protocols.membership import HeartbeatDetector
 from clusterlab.sim import Simulation
 
 
 def test_throughput_is_limited_by_the_slowest_stage():
-    nodes = load.scatter_gather(1, 100)
+    nodes = scatter_gather(1, 100)
     assert 9 <= throughput(send_requests(nodes, per_s=50)) <= 10
 
 

@@ -19,7 +19,7 @@ from clusterlab import (
 )
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.quorums.staleness import DELAY_MS, HOMES, LATER_MS, ReadsAfterWrites
-from clusterlab.experiments.sharding.moving import USERS, joining
+from clusterlab.experiments.sharding.migration import USERS, joining
 from clusterlab.protocols.crdt.counters import PlainNumber
 from clusterlab.protocols.delivery import (
     AtMostOnceShop,
@@ -30,7 +30,7 @@ from clusterlab.protocols.delivery import (
     deliveries,
 )
 from clusterlab.protocols.dynamo import QuorumStore
-from clusterlab.protocols.load.ring import clockwise, place_of
+from clusterlab.protocols.load_balancing.ring import clockwise, place_of
 from clusterlab.protocols.sharding import Mover, Planner, SlotClient, SlotServer, slot_of
 from tests.effort import drawn
 

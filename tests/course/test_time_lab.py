@@ -7,7 +7,7 @@ import pytest
 from clusterlab import Cluster, Get, Network, Put, check_exercise, volatile
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.base import RunContext
-from clusterlab.experiments.clocks.causes import Happened, order_of
+from clusterlab.experiments.clocks.causality import Happened, order_of
 from clusterlab.experiments.clocks.hybrid import HybridClock
 from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore, WallClockStore
 from clusterlab.protocols.snapshot import Account, Balance, TakeSnapshot

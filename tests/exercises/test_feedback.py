@@ -10,7 +10,7 @@ from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.exercises.searches import IDLE, UNREACHED, every_schedule
 from clusterlab.exercises.wants import has
-from clusterlab.experiments.paxos.worlds import duel, wishes
+from clusterlab.experiments.paxos.models import duel, wishes
 from clusterlab.protocols.records import Record
 from clusterlab.replay.story import Sentence, Story
 from clusterlab.views.finding import Finding

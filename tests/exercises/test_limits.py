@@ -23,7 +23,7 @@ from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.convergent import ConvergentStore, merged
 from clusterlab.protocols.crdt.counters import Counter
 from clusterlab.protocols.failover import FailoverManager
-from clusterlab.protocols.load import Balancer, Coordinator
+from clusterlab.protocols.load_balancing import Balancer, Coordinator
 from clusterlab.protocols.paxos import Promise
 from clusterlab.runner.output import LINES_MAX, FirstLines
 from tests.exercises.answers import acceptor, acceptor_that_accepts

@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.fields_and_names import taken_name
-from clusterlab.protocols.load import Coordinator
+from clusterlab.protocols.load_balancing import Coordinator
 
 
 class UsesNewName(Coordinator):

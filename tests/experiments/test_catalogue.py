@@ -8,7 +8,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import CATALOGUE, known, run_experiment
 from clusterlab.experiments.base import Check, Comparison, RunContext
-from clusterlab.experiments.cap.dial import CapDial
+from clusterlab.experiments.cap.comparison import CapDial
 from tests.effort import THOROUGH, some
 from tests.labs.notebooks import experiments_of_labs
 

@@ -9,14 +9,18 @@ from clusterlab.core.quorum import Flexible
 from clusterlab.course.planted_bugs.paxos import PrefersItsOwnValue
 from clusterlab.experiments import Experiment
 from clusterlab.experiments.base import Comparison
-from clusterlab.experiments.load.balancing import Sinkhole
-from clusterlab.experiments.load.health import HealthChecksEjectAll
-from clusterlab.experiments.load.overload import GoodputCollapse, MetastableRetries
-from clusterlab.experiments.load.sessions import ClusteringOrBalancing
-from clusterlab.experiments.paxos.by_hand import PaxosByHand, PaxosNoPhase1, shortest_disagreement
+from clusterlab.experiments.load_balancing.balancing import Sinkhole
+from clusterlab.experiments.load_balancing.health import HealthChecksEjectAll
+from clusterlab.experiments.load_balancing.overload import GoodputCollapse, MetastableRetries
+from clusterlab.experiments.load_balancing.sessions import ClusteringOrBalancing
 from clusterlab.experiments.paxos.duel import DRAWN, EQUAL, PaxosDistinguished, PaxosDuel, servers
 from clusterlab.experiments.paxos.flexible_quorums import SIX, FlexibleQuorums
 from clusterlab.experiments.paxos.holes import MultiPaxosHoles
+from clusterlab.experiments.paxos.single_decree import (
+    PaxosByHand,
+    PaxosNoPhase1,
+    shortest_disagreement,
+)
 from clusterlab.experiments.raft.elections import (
     RaftDisruptiveServer,
     RaftRandomTimeouts,

@@ -1,6 +1,6 @@
 """The delivery experiments respond correctly to different link settings and timeouts."""
 
-from clusterlab.experiments.delivery.ways import DeliveryTimeout, DeliveryWays
+from clusterlab.experiments.delivery.strategies import DeliveryTimeout, DeliveryWays
 
 
 def test_ordering_is_slower_with_message_loss_but_not_with_duplicates() -> None:

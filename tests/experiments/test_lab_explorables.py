@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab import Cluster
 from clusterlab.experiments.computing import explorables as hpc
-from clusterlab.experiments.operating.explorables import alert_window
+from clusterlab.experiments.operations.explorables import alert_window
 from clusterlab.experiments.systems.explorables import pod_recovery, rollout_errors
 from clusterlab.protocols.systems import Apply, ControlPlane, Host
 

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from clusterlab.experiments.load.balancing import Sinkhole
-from clusterlab.experiments.load.health import HealthChecksEjectAll
-from clusterlab.experiments.load.service import ServiceRun
+from clusterlab.experiments.load_balancing.balancing import Sinkhole
+from clusterlab.experiments.load_balancing.health import HealthChecksEjectAll
+from clusterlab.experiments.load_balancing.service import ServiceRun
 
 
 def test_the_runs_of_a_series_can_be_drawn_side_by_side() -> None:

@@ -2,8 +2,9 @@
 
 import pytest
 
-from clusterlab import Client, Cluster, ScenarioError, counting_writes, load, lost_writes
+from clusterlab import Client, Cluster, ScenarioError, counting_writes, lost_writes
 from clusterlab.experiments import services
+from clusterlab.protocols.load_balancing import Server, Users
 from clusterlab.protocols.replication import Asynchronous
 
 
@@ -19,8 +20,8 @@ def pair():
 
 
 def one_server(per_s):
-    cluster = Cluster([load.Server("n1", service_ms=50)], engine="sim", record=False)
-    cluster.add_client(load.Users("users", to=("n1",), per_s=per_s))
+    cluster = Cluster([Server("n1", service_ms=50)], engine="sim", record=False)
+    cluster.add_client(Users("users", to=("n1",), per_s=per_s))
     return cluster
 
 

@@ -6,12 +6,12 @@ from clusterlab.check.invariants.raft import ELECTION_SAFETY
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments import CATALOGUE
-from clusterlab.experiments.paxos.worlds import guesses
+from clusterlab.experiments.paxos.models import guesses
 from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.experiments.raft.figure_8 import CountsCopies
-from clusterlab.experiments.raft.worlds import figure_8
+from clusterlab.experiments.raft.models import figure_8
 from clusterlab.experiments.small_world import SmallWorld
-from clusterlab.protocols.distinguished import Distinguished
+from clusterlab.protocols.distinguished_proposer import Distinguished
 from tests.effort import some
 
 

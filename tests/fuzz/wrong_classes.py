@@ -21,25 +21,25 @@ from clusterlab.protocols.client import Request
 from clusterlab.protocols.clocks import ClockStore, CommitWaitStore, LamportStore
 from clusterlab.protocols.computing.checkpoints import Checkpointed
 from clusterlab.protocols.crdt.counters import PlainNumber
-from clusterlab.protocols.crdt.stock import Stock
-from clusterlab.protocols.delivery.forgetful import BoundedDedupBank, MoneyFirst, NumberFirst
-from clusterlab.protocols.distinguished import Distinguished
+from clusterlab.protocols.crdt.inventory import Stock
+from clusterlab.protocols.delivery.flawed_dedup import BoundedDedupBank, MoneyFirst, NumberFirst
+from clusterlab.protocols.distinguished_proposer import Distinguished
 from clusterlab.protocols.dynamo import AtomicStore, QuorumStore
 from clusterlab.protocols.dynamo.contexts import ContextStore, PutAfter
 from clusterlab.protocols.dynamo.store import Job
 from clusterlab.protocols.dynamo.versions import Version
 from clusterlab.protocols.election.bully import Bully, CoordinatorOverdue
 from clusterlab.protocols.election.ring import PassOverdue, Ring
-from clusterlab.protocols.failover.elected import Leased as LeasedStore
-from clusterlab.protocols.failover.elected import LeaseOver
-from clusterlab.protocols.failover.finding import Expired, OneName
+from clusterlab.protocols.failover.discovery import Expired, OneName
+from clusterlab.protocols.failover.raft_managers import Leased as LeasedStore
+from clusterlab.protocols.failover.raft_managers import LeaseOver
 from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.load.gather import Coordinator
-from clusterlab.protocols.load.messages import Done, Healthy
-from clusterlab.protocols.load.policies import RoundRobin
-from clusterlab.protocols.load.sessions import SessionServer
-from clusterlab.protocols.load.versions import Version as Program
-from clusterlab.protocols.load.versions import Versioned
+from clusterlab.protocols.load_balancing.deployments import Version as Program
+from clusterlab.protocols.load_balancing.deployments import Versioned
+from clusterlab.protocols.load_balancing.fan_out import Coordinator
+from clusterlab.protocols.load_balancing.messages import Done, Healthy
+from clusterlab.protocols.load_balancing.policies import RoundRobin
+from clusterlab.protocols.load_balancing.sessions import SessionServer
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatDetector
 from clusterlab.protocols.monitoring.collector import Collector
 from clusterlab.protocols.paxos import Accept, Paxos, Proposal, ProposalOverdue

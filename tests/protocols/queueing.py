@@ -14,7 +14,7 @@ from typing import NamedTuple
 from clusterlab import Network, Node
 from clusterlab.core.delays import Exponential
 from clusterlab.histories.load import Served, choices, one_queue
-from clusterlab.protocols.load import Server, Users, behind_balancer
+from clusterlab.protocols.load_balancing import Server, Users, behind_balancer
 from clusterlab.sim import Simulation
 
 SERVICE_MS = 10.0

@@ -8,14 +8,14 @@ import pytest
 from clusterlab import Network, Node
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.experiments.computing.collectives import messages_in_a_row
-from clusterlab.experiments.computing.lines import mixed
+from clusterlab.experiments.computing.scheduling import mixed
 from clusterlab.fuzz.fuzzer import fuzz_trial
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
 from clusterlab.protocols.computing.batch import Job, Submitter
 from clusterlab.protocols.computing.policies import Backfill, batch_cluster
-from clusterlab.protocols.computing.words import count_words, divide
+from clusterlab.protocols.computing.word_count import count_words, divide
 from clusterlab.sim import Simulation
 from tests.effort import drawn
 

@@ -9,6 +9,7 @@ from clusterlab import Cluster, CompareAndSet, Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
 from clusterlab.protocols.dynamo import AtomicStore, QuorumStore, Siblings, Version
 from clusterlab.protocols.dynamo.contexts import ContextStore, PutAfter
+from clusterlab.protocols.dynamo.merkle import CompareHashes, TreeStore
 from clusterlab.protocols.dynamo.messages import (
     Abandon,
     FallBack,
@@ -21,7 +22,6 @@ from clusterlab.protocols.dynamo.messages import (
     ReplicaWriteAck,
 )
 from clusterlab.protocols.dynamo.tombstones import DeletingStore
-from clusterlab.protocols.dynamo.trees import CompareHashes, TreeStore
 from tests.protocols.bench import Bench
 
 KEY = "seat"

@@ -10,7 +10,7 @@ from clusterlab.check.properties import always, sometimes
 from clusterlab.core.delays import Exponential, Sometimes
 from clusterlab.core.errors import ClusterlabError, OperationFailed
 from clusterlab.histories.load import choices, one_queue
-from clusterlab.protocols.load import (
+from clusterlab.protocols.load_balancing import (
     POLICIES,
     Coordinator,
     Done,
@@ -20,9 +20,9 @@ from clusterlab.protocols.load import (
     Work,
     behind_balancer,
 )
-from clusterlab.protocols.load.balancer import Admit, Drain, Readmit
-from clusterlab.protocols.load.messages import Rejected
-from clusterlab.protocols.load.sessions import StatelessServer
+from clusterlab.protocols.load_balancing.balancer import Admit, Drain, Readmit
+from clusterlab.protocols.load_balancing.messages import Rejected
+from clusterlab.protocols.load_balancing.sessions import StatelessServer
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from tests.protocols.bench import Bench

@@ -5,7 +5,7 @@ from typing import Any
 from clusterlab import Message, explore
 from clusterlab.check.invariants.primary_backup import GRANTS_GROW, LEASES_DISJOINT
 from clusterlab.core.node import Node, volatile
-from clusterlab.experiments.split_brain.worlds import TWO_GRANTS
+from clusterlab.experiments.split_brain.models import TWO_GRANTS
 from clusterlab.protocols.lock_service import (
     KeepAlive,
     KeepAliveDue,

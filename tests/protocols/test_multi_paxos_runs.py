@@ -10,7 +10,7 @@ from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
 from clusterlab.check.search.moves import arrives, asked
 from clusterlab.course.planted_bugs.multi_paxos import elect
-from clusterlab.experiments.raft.worlds import firing
+from clusterlab.experiments.raft.models import firing
 from clusterlab.fuzz.targets import SUBJECTS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos

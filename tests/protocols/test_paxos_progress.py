@@ -11,7 +11,7 @@ import pytest
 from clusterlab import WORLD, Invoke, Invoked, Returned
 from clusterlab.core.quorum import Flexible
 from clusterlab.course.planted_bugs.paxos import hunting
-from clusterlab.protocols.distinguished import (
+from clusterlab.protocols.distinguished_proposer import (
     Alive,
     Distinguished,
     ForwardedProposal,

@@ -7,7 +7,7 @@ import pytest
 from clusterlab import Network
 from clusterlab.core.spec import Add, Put
 from clusterlab.experiments.small_world import SmallWorld
-from clusterlab.experiments.split_brain.worlds import pair_alone, pair_with_a_witness
+from clusterlab.experiments.split_brain.models import pair_alone, pair_with_a_witness
 from clusterlab.protocols.client import Refused, Reply, Request
 from clusterlab.protocols.primary_backup import (
     PRIMARY,

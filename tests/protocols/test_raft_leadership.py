@@ -25,7 +25,7 @@ from clusterlab.protocols.raft import (
     VoteReply,
 )
 from clusterlab.protocols.raft.check_quorum import CheckQuorum, QuorumDue
-from clusterlab.protocols.raft.contact import CalledElection, LeaderQuiet
+from clusterlab.protocols.raft.leader_contact import CalledElection, LeaderQuiet
 from clusterlab.protocols.raft.prevote import PreVote, PreVoteReply, RequestPreVote
 from clusterlab.protocols.raft.production import LeasedRaft, ProductionRaft
 from clusterlab.protocols.raft.transfer import (

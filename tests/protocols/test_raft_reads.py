@@ -8,7 +8,7 @@ import pytest
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
 from clusterlab.protocols.raft import AppendReply, ElectionTimeout, HeartbeatDue, VoteReply
-from clusterlab.protocols.raft.contact import CalledElection, LeaderQuiet
+from clusterlab.protocols.raft.leader_contact import CalledElection, LeaderQuiet
 from clusterlab.protocols.raft.messages import RequestVote
 from clusterlab.protocols.raft.reads import (
     Heartbeat,

@@ -4,14 +4,13 @@ import pytest
 
 from clusterlab import Get, Invoke, Put, Returned, explore
 from clusterlab.core.node import restart
-from clusterlab.experiments.failover.worlds import (
+from clusterlab.experiments.failover.models import (
     DEATH,
     death_of_the_leader,
     pair_and_client,
     return_of_the_leader,
 )
 from clusterlab.protocols.client import NotLeader, Reply, Request
-from clusterlab.protocols.copies import LogGap, Replicate, ReplicateAck, ReplicateDue
 from clusterlab.protocols.failover import FailoverManager, SwitchOver
 from clusterlab.protocols.failover.manager import (
     HandedOver,
@@ -19,6 +18,7 @@ from clusterlab.protocols.failover.manager import (
     HoldDownOver,
     StandbySilent,
 )
+from clusterlab.protocols.log_shipping import LogGap, Replicate, ReplicateAck, ReplicateDue
 from clusterlab.protocols.records import Record
 from clusterlab.protocols.replicated_log import (
     AskEnd,

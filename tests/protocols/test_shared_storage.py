@@ -3,7 +3,7 @@
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.spec import Put
 from clusterlab.protocols.client import NotLeader, Reply, Request
-from clusterlab.protocols.failover.power import (
+from clusterlab.protocols.failover.power_fencing import (
     DiskManager,
     IsOff,
     Managed,

@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab.experiments import Outcome
 from clusterlab.experiments.real.mongodb import MongodbLostWrites
-from clusterlab.experiments.systems.dial import MODELS, SERVED, SYSTEMS
+from clusterlab.experiments.systems.comparison import MODELS, SERVED, SYSTEMS
 from clusterlab.experiments.systems.mongodb import MongodbRollback
 from clusterlab.real.programs import missing
 

@@ -42,7 +42,7 @@ def test_a_name_that_moved_is_found_in_its_old_module():
     from clusterlab.protocols.primary_backup import Copy
 
     assert lost_writes is durability.lost_writes
-    assert Copy.__module__ == "clusterlab.protocols.copies"
+    assert Copy.__module__ == "clusterlab.protocols.log_shipping"
 
 
 def test_an_old_constant_can_be_the_result_of_a_function():

@@ -9,7 +9,7 @@ import pytest
 
 from clusterlab.core.errors import ClusterStopped, HandlerRaised, LimitReached, ScenarioError
 from clusterlab.core.network import Network
-from clusterlab.protocols.load import Users, behind_balancer
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation, progress
 from clusterlab.sim.pace import LAG_S_MAX, TICK_S, Pace
 from tests.sim.nodes import Fragile, Peer, Server, Store, client, got

@@ -6,7 +6,7 @@ from clusterlab.core.history import Apply
 from clusterlab.protocols.computing.all_reduce import Ring
 from clusterlab.protocols.dynamo import QuorumStore
 from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.load import Users, behind_balancer
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.paxos import Acceptor, Propose, Proposer
 from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.protocols.sharding import Mover, Planner, SlotServer, moves

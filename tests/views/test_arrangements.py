@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusterlab import Client, Cluster, Raft, Trace, load
+from clusterlab import Client, Cluster, Raft, Trace
 from clusterlab.core.errors import ScenarioError, UnknownName
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.sharding import SlotServer
 from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import LayoutName, arrange, arrangements
@@ -60,9 +61,9 @@ def test_real_servers_stand_in_the_tiers_that_their_run_tells() -> None:
 
 def test_tiers_go_from_left_to_right_as_requests_do() -> None:
     """Users, the balancer, its servers; servers that are all alike stand before nobody."""
-    nodes = load.behind_balancer(servers=3, service_ms=(20, 60))
+    nodes = behind_balancer(servers=3, service_ms=(20, 60))
     shop = Cluster(nodes, engine="sim")
-    shop.add_client(load.Users("users", to=("lb",)))
+    shop.add_client(Users("users", to=("lb",)))
     laid = arrange("auto", shop.servers, shop.trace)
     assert laid is not None
     assert laid.places["lb"][0] < min(laid.places[name][0] for name in ("n1", "n2", "n3"))

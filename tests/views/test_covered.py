@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from clusterlab import Client, Cluster, Network, Node, Raft, load
+from clusterlab import Client, Cluster, Network, Node, Raft
 from clusterlab.protocols.crdt.counters import Add, GrowOnlyCounter
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.paxos import roles
@@ -52,8 +53,8 @@ def pictures() -> Iterator[tuple[str, Any, LayoutName]]:
         yield f"{len(nodes)} nodes that are cut", run(nodes, *offices, cut=("n1", "west")), "auto"
     managed = Asynchronous.group(3, lag_ms=20, managing={"failure_timeout_ms": 300})
     yield "a manager", run(managed, office("shop", *five[:3])), "auto"
-    balanced = load.behind_balancer(servers=5, service_ms=(20, 60))
-    yield "a balancer", run(balanced, load.Users("users", to=("lb",))), "auto"
+    balanced = behind_balancer(servers=5, service_ms=(20, 60))
+    yield "a balancer", run(balanced, Users("users", to=("lb",))), "auto"
     yield "proposers, acceptors and a learner", run(roles(2, 3, 1), ms=50), "auto"
     yield "fifty", run(Swim.group(50), ms=300), "auto"
     likes = {"workload": lambda _: Add(1), "every_ms": 30}

@@ -6,8 +6,8 @@ import pytest
 
 from clusterlab import Trace, charts
 from clusterlab.core.errors import ScenarioError
-from clusterlab.protocols.load import Users, behind_balancer
-from clusterlab.protocols.load.server import FailsFast
+from clusterlab.protocols.load_balancing import Users, behind_balancer
+from clusterlab.protocols.load_balancing.server import FailsFast
 from clusterlab.sim import Simulation
 from clusterlab.views.picture import picture
 from clusterlab.views.records import record

@@ -6,8 +6,8 @@ from itertools import takewhile
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, door, restart, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.balancer import Drain
-from clusterlab.protocols.load.policies import BoundedLoads, ConsistentHashing, HashModulo
+from clusterlab.protocols.load_balancing.balancer import Drain
+from clusterlab.protocols.load_balancing.policies import BoundedLoads, ConsistentHashing, HashModulo
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
 THREAD = 1

@@ -5,7 +5,7 @@ from clusterlab.core.network import Network
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import change, customers, restart
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.failover.busy import Busy
+from clusterlab.protocols.failover.cold_cache import Busy
 
 HICCUP = ((0, Pause("n1")), (350, Resume("n1")))
 

@@ -7,7 +7,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, restart, switched, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.versions import Install, Version, Versioned
+from clusterlab.protocols.load_balancing.deployments import Install, Version, Versioned
 
 SERVERS = ("n1", "n2", "n3")
 EVERY_MS = 2_500

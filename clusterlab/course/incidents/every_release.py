@@ -4,7 +4,7 @@ from clusterlab.core.faults import Kill, Restart
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, switched, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.balancer import Admit, Drain
+from clusterlab.protocols.load_balancing.balancer import Admit, Drain
 
 SERVERS = ("n1", "n2", "n3", "n4")
 AWAY_MS, EACH_MS, FINISHES_MS = 1_200, 2_500, 200

@@ -3,9 +3,9 @@
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.balancer import Admit, Drain
-from clusterlab.protocols.load.policies import LeastConnections
-from clusterlab.protocols.load.server import FailsFast, Server
+from clusterlab.protocols.load_balancing.balancer import Admit, Drain
+from clusterlab.protocols.load_balancing.policies import LeastConnections
+from clusterlab.protocols.load_balancing.server import FailsFast, Server
 
 
 def scene(seed: int) -> Scene:

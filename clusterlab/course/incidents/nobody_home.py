@@ -4,7 +4,7 @@ from clusterlab.core.faults import Pause, Resume
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load import Server
+from clusterlab.protocols.load_balancing import Server
 
 SERVERS = ("n1", "n2", "n3", "n4")
 

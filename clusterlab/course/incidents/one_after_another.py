@@ -4,9 +4,9 @@ from clusterlab.core.node import NodeId
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.messages import Work
-from clusterlab.protocols.load.policies import RandomChoice
-from clusterlab.protocols.load.server import Crashes
+from clusterlab.protocols.load_balancing.messages import Work
+from clusterlab.protocols.load_balancing.policies import RandomChoice
+from clusterlab.protocols.load_balancing.server import Crashes
 
 SERVERS = tuple(f"n{number}" for number in range(1, 9))
 CUSTOMER = 17

@@ -6,9 +6,9 @@ from clusterlab.core.node import NodeId
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.balancer import Admit, Drain
-from clusterlab.protocols.load.messages import Rejected, Work
-from clusterlab.protocols.load.server import Server
+from clusterlab.protocols.load_balancing.balancer import Admit, Drain
+from clusterlab.protocols.load_balancing.messages import Rejected, Work
+from clusterlab.protocols.load_balancing.server import Server
 
 OLD, NEW = ("n1", "n2", "n3", "n4"), ("n5", "n6")
 THREADS, EACH = 100, 20

@@ -6,9 +6,9 @@ from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import both, change, restart, switched, web
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.load.messages import Work
-from clusterlab.protocols.load.policies import ConsistentHashing
-from clusterlab.protocols.load.server import Server, finished
+from clusterlab.protocols.load_balancing.messages import Work
+from clusterlab.protocols.load_balancing.policies import ConsistentHashing
+from clusterlab.protocols.load_balancing.server import Server, finished
 
 SERVERS = ("n1", "n2", "n3")
 EACH_MS, PAGES = 2_000, 240

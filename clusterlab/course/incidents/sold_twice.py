@@ -5,7 +5,7 @@ from clusterlab.core.network import Network
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.parts import customers, lost
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.protocols.failover.elected import behind_managers
+from clusterlab.protocols.failover.raft_managers import behind_managers
 from clusterlab.protocols.replication import Asynchronous, Synchronous
 
 EAST, WEST = ("e1", "e2"), ("w1", "w2")

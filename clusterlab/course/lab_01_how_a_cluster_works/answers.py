@@ -1,7 +1,7 @@
 """Correct answers to the exercises in lab 01. `answers.toml` derives known mistakes from them."""
 
 from clusterlab.core.node import volatile
-from clusterlab.protocols.load import Coordinator
+from clusterlab.protocols.load_balancing import Coordinator
 
 # --- scatter-gather with a deadline --------------------------------------------------------------
 

@@ -12,9 +12,9 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.steps import ByHand, Case, Try, in_every_case, in_every_order
 from clusterlab.exercises.wants import comes_to
-from clusterlab.protocols.load import Coordinator, Done, Server, Users, Work
-from clusterlab.protocols.load.gather import DeadlineOver, HedgeDue
-from clusterlab.protocols.load.server import Finished
+from clusterlab.protocols.load_balancing import Coordinator, Done, Server, Users, Work
+from clusterlab.protocols.load_balancing.fan_out import DeadlineOver, HedgeDue
+from clusterlab.protocols.load_balancing.server import Finished
 
 WORKERS = ("n1", "n2", "n3")
 MANY = ("n4", "n2", "n5", "n1", "n3")

@@ -5,7 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.experiments.load.searches import slow_share, throughput
+from clusterlab.experiments.load_balancing.plots import slow_share, throughput
 
 
 def worker_dies(cluster: BaseCluster) -> str | None:

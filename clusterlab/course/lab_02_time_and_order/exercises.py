@@ -14,7 +14,7 @@ from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, Words, lived_through
 from clusterlab.exercises.wants import Want
-from clusterlab.experiments.clocks.causes import (
+from clusterlab.experiments.clocks.causality import (
     COUNTS_TELL,
     EFFECTS_ARE_LATER,
     EFFECTS_HAVE_MORE,

@@ -20,7 +20,7 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import has, same, sends
-from clusterlab.experiments.delivery.worlds import AS_TOLD, NEVER_TWICE, everybody_pays
+from clusterlab.experiments.delivery.models import AS_TOLD, NEVER_TWICE, everybody_pays
 from clusterlab.protocols.delivery import IdempotentBank, Paid, Pay, Shop
 from clusterlab.protocols.delivery.shop import NextSale, Payment, PaymentOverdue, Sale
 

@@ -15,7 +15,7 @@ from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Case, Crash, Try, afterwards, in_every_case, in_every_order
 from clusterlab.exercises.wants import Want, has, sets
 from clusterlab.experiments.base import play
-from clusterlab.experiments.detection.worlds import one_accusation
+from clusterlab.experiments.detection.models import one_accusation
 from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatTimeout
 from clusterlab.protocols.membership.swim import ALIVE, STATES, SUSPECT, Ack, MemberUpdate, Ping

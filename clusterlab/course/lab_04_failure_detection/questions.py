@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.node import NodeId
+from clusterlab.experiments.detection.detection_run import accusations
 from clusterlab.experiments.detection.plots import wrongly_suspected
-from clusterlab.experiments.detection.watched import accusations
 from clusterlab.protocols.membership import Swim
 
 

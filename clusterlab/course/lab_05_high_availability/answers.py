@@ -2,8 +2,8 @@
 
 from clusterlab.core.node import volatile
 from clusterlab.core.quorum import majority
-from clusterlab.protocols.copies import LogGap, ReplicateAck
 from clusterlab.protocols.failover import FailoverManager
+from clusterlab.protocols.log_shipping import LogGap, ReplicateAck
 from clusterlab.protocols.replication import Asynchronous
 
 # --- the manager ---------------------------------------------------------------------------------

@@ -19,10 +19,10 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import Want, has, same, sends, sends_no
-from clusterlab.experiments.failover.worlds import DEATH, return_of_the_leader, servers_and_client
+from clusterlab.experiments.failover.models import DEATH, return_of_the_leader, servers_and_client
 from clusterlab.protocols.client import Client, counting_writes
-from clusterlab.protocols.copies import Replicate, ReplicateAck
 from clusterlab.protocols.failover import FailoverManager
+from clusterlab.protocols.log_shipping import Replicate, ReplicateAck
 from clusterlab.protocols.records import Record
 from clusterlab.protocols.replicated_log import LogEnd
 from clusterlab.protocols.replication import Asynchronous, SemiSynchronous

@@ -2,9 +2,9 @@
 
 from math import ceil
 
-from clusterlab.protocols.load import Balancer
-from clusterlab.protocols.load.policies import BoundedLoads
-from clusterlab.protocols.load.ring import clockwise
+from clusterlab.protocols.load_balancing import Balancer
+from clusterlab.protocols.load_balancing.policies import BoundedLoads
+from clusterlab.protocols.load_balancing.ring import clockwise
 
 # --- two choices ---------------------------------------------------------------------------------
 

@@ -14,9 +14,9 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.recording import Drawn
 from clusterlab.exercises.steps import Ask, ByHand, afterwards
-from clusterlab.protocols.load import Balancer, Users, Work, behind_balancer
-from clusterlab.protocols.load.policies import BoundedLoads
-from clusterlab.protocols.load.ring import clockwise
+from clusterlab.protocols.load_balancing import Balancer, Users, Work, behind_balancer
+from clusterlab.protocols.load_balancing.policies import BoundedLoads
+from clusterlab.protocols.load_balancing.ring import clockwise
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
 

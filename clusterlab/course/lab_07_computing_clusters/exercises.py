@@ -19,11 +19,11 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import has, same
-from clusterlab.experiments.computing.worlds import BOUNDS, small_job
+from clusterlab.experiments.computing.models import BOUNDS, small_job
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.leader import Silence
 from clusterlab.protocols.computing.messages import Fetched
-from clusterlab.protocols.load import Work
+from clusterlab.protocols.load_balancing import Work
 
 WORKERS = ("n2", "n4", "n1", "n3")
 """The workers, deliberately out of order, to catch answers that assume they are sorted."""

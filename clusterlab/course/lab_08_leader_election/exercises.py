@@ -22,7 +22,7 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import Want, comes_to, has, same, sends
-from clusterlab.experiments.election.worlds import bully_with_a_death, lease_of_a_tick
+from clusterlab.experiments.election.models import bully_with_a_death, lease_of_a_tick
 from clusterlab.protocols.election import Bully, LeaseCandidate
 from clusterlab.protocols.election.bully import (
     LEADER,

@@ -7,7 +7,7 @@ the run doesn't answer the question.
 from collections.abc import Mapping
 
 from clusterlab.core.trace import Trace
-from clusterlab.experiments.election.measures import stale_actions
+from clusterlab.experiments.election.metrics import stale_actions
 
 
 def comes_back(roles: Mapping[str, str]) -> str | None:

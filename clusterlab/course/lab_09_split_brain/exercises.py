@@ -26,7 +26,7 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import has, same, sends, sends_only
-from clusterlab.experiments.split_brain.worlds import LEASES, NOTHING_CORRUPTED, TWO_SERVED, holders
+from clusterlab.experiments.split_brain.models import LEASES, NOTHING_CORRUPTED, TWO_SERVED, holders
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.primary_backup import Claim, Deposed, Granted, Vouch, Witness, Witnessed

@@ -12,9 +12,9 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import has, same
-from clusterlab.experiments.failover.worlds import DEATH, servers_and_client
-from clusterlab.experiments.replication.reading import refreshing
-from clusterlab.experiments.replication.worlds import read_from_copies, write_then_read
+from clusterlab.experiments.failover.models import DEATH, servers_and_client
+from clusterlab.experiments.replication.models import read_from_copies, write_then_read
+from clusterlab.experiments.replication.stale_reads import refreshing
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record
 from clusterlab.protocols.replication import ReadReplicas, SemiSynchronous, WithToken

@@ -15,7 +15,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand
-from clusterlab.experiments.cap.worlds import (
+from clusterlab.experiments.cap.models import (
     HALF_WRITTEN,
     ONCE,
     WRITE_THEN_READ,

@@ -20,7 +20,7 @@ from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
 from clusterlab.exercises.searches import STATES_MAX, finding_of, without
 from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_every_case
 from clusterlab.exercises.wants import Want, has, keeps, same, sends, sends_no, sends_only
-from clusterlab.experiments.paxos.worlds import duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
 from clusterlab.protocols.paxos import (
     Accept,
     Accepted,

@@ -15,7 +15,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Case, Crash, Try, in_every_case
 from clusterlab.exercises.wants import has, keeps, same, sends, sets
-from clusterlab.experiments.raft.worlds import (
+from clusterlab.experiments.raft.models import (
     WRITE,
     elect,
     firing,

@@ -21,7 +21,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import ByHand, Try
 from clusterlab.exercises.wants import has, same, sends
-from clusterlab.experiments.raft.worlds import FIGURE_8, firing, server_with, servers, up_to
+from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, servers, up_to
 from clusterlab.fuzz.targets import SUBJECTS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (

@@ -23,7 +23,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try
 from clusterlab.exercises.wants import Want
-from clusterlab.experiments.raft import worlds
+from clusterlab.experiments.raft import models
 from clusterlab.protocols.client import Client, Reply, Request, Workload
 from clusterlab.protocols.raft import LEADER
 from clusterlab.protocols.raft.configuration import Configuration
@@ -45,7 +45,7 @@ def _asking(size: int) -> Callable[[Answer], Any]:
         "read_replies": {"n1"},
         "reads_in_round": {"c1": READ},
     }
-    return worlds.server_with((1, 2), size, role=LEADER, commit_index=2, last_applied=2, **reads)
+    return models.server_with((1, 2), size, role=LEADER, commit_index=2, last_applied=2, **reads)
 
 
 def _of(size: int) -> str:
@@ -93,7 +93,7 @@ PROOF = (
 
 
 def _commits(terms: Sequence[int], index: int, term: int) -> Callable[[Answer], Any]:
-    return worlds.server_with(terms, 3, term, role=LEADER, commit_index=index, last_applied=index)
+    return models.server_with(terms, 3, term, role=LEADER, commit_index=index, last_applied=index)
 
 
 MAY = (
@@ -174,9 +174,9 @@ READ_INDEX = Exercise(
     looks=(
         every_schedule(
             "every interleaving of a write at one leader followed by a read at another",
-            worlds.two_clients,
+            models.two_clients,
             idle="Does your leader ever serve a read?",
-            **worlds.reads(ReadIndex).bounds,
+            **models.reads(ReadIndex).bounds,
         ),
         ByHand(
             "the result depends on the term of the last committed entry",
@@ -196,7 +196,7 @@ PIECES = ()
 
 
 def _following(terms: Sequence[int], committed: int) -> Callable[[Answer], Any]:
-    return worlds.server_with(terms, 3, 4, commit_index=committed, last_applied=committed)
+    return models.server_with(terms, 3, 4, commit_index=committed, last_applied=committed)
 
 
 def _install(index: int, term: int) -> InstallSnapshot:
@@ -272,10 +272,10 @@ SNAPSHOT = Exercise(
             bugs.servers(3, "n1"),
             partly=True,
             after=bugs.LATE,
-            invoke=worlds.WRITE,
+            invoke=models.WRITE,
             properties=(MONOTONIC_ACROSS_RESTARTS, *bugs.HAPPENS),
-            bound=worlds.up_to(1, 2),
-            timers=worlds.firing(1, 2),
+            bound=models.up_to(1, 2),
+            timers=models.firing(1, 2),
             states_max=10_000,
         ),
         every_schedule(
@@ -283,10 +283,10 @@ SNAPSHOT = Exercise(
             bugs.servers(3, "n3"),
             partly=True,
             after=bugs.CONTRADICTED,
-            invoke=worlds.WRITE,
+            invoke=models.WRITE,
             properties=(INDICES_IN_ORDER, *bugs.HAPPENS),
-            bound=worlds.up_to(2, 2),
-            timers=worlds.firing(2, 2),
+            bound=models.up_to(2, 2),
+            timers=models.firing(2, 2),
             states_max=10_000,
         ),
         ByHand("a snapshot is needed only if it goes beyond the commit index", _every_need),
@@ -361,20 +361,20 @@ MEMBERS = Exercise(
     looks=(
         every_schedule(
             "runs in which two successive leaders each remove a server",
-            worlds.servers(4),
+            models.servers(4),
             partly=True,
             after=members.R34_PREFIX,
             invoke=members.TWO_REMOVALS,
             properties=(LEADER_COMPLETENESS, LEADER_ELECTED),
-            bound=worlds.up_to(3, 3),
-            timers={**worlds.firing(1), "RoundDue": 0},
+            bound=models.up_to(3, 3),
+            timers={**models.firing(1), "RoundDue": 0},
             states_max=20_000,
         ),
         every_schedule(
             "runs in which two of the three voters are replaced",
             lambda answer: answer.group(5, voters=("n1", "n2", "n3")),
             partly=True,
-            **worlds.swapped(Membership).bounds,
+            **models.swapped(Membership).bounds,
         ),
         ByHand("joint consensus is used only when it is needed", _every_change),
         ByHand(

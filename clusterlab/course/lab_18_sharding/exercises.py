@@ -14,7 +14,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import every_schedule
 from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_a_step, in_every_case
 from clusterlab.exercises.wants import same
-from clusterlab.experiments.sharding.worlds import BACK, BOUNDS, DIES, THERE, one_slot
+from clusterlab.experiments.sharding.models import BACK, BOUNDS, DIES, THERE, one_slot
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.histories.verdict import count_of
 from clusterlab.protocols.client import Request, counting_writes

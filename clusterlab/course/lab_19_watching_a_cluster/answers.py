@@ -1,6 +1,6 @@
 """Correct answers to the exercises in lab 19. `answers.toml` derives known mistakes from them."""
 
-from clusterlab.protocols.monitoring.alarm import Alarm
+from clusterlab.protocols.monitoring.alerts import Alarm
 from clusterlab.protocols.monitoring.collector import Collector
 
 # --- merging logs --------------------------------------------------------------------------------

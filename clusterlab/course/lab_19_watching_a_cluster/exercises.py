@@ -9,8 +9,14 @@ from clusterlab.core.node import Deliver, Env, restart, run_in_place
 from clusterlab.course.lab_19_watching_a_cluster.faults import QUIZ
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Say
 from clusterlab.exercises.steps import Ask, ByHand
-from clusterlab.experiments.operating.nights import NOTICED, SETTLED, Nights, judged, nights
-from clusterlab.protocols.monitoring.alarm import Alarm, Sample
+from clusterlab.experiments.operations.synthetic_metrics import (
+    NOTICED,
+    SETTLED,
+    Nights,
+    judged,
+    nights,
+)
+from clusterlab.protocols.monitoring.alerts import Alarm, Sample
 from clusterlab.protocols.monitoring.collector import Collector
 
 # --- merging logs --------------------------------------------------------------------------------

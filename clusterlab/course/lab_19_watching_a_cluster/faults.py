@@ -10,7 +10,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.classifying import Classifying
 from clusterlab.exercises.exercise import Quiz
-from clusterlab.protocols.load import Users, behind_balancer
+from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.raft import Raft
 from clusterlab.sim import Simulation
 

@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Table
-from clusterlab.experiments.systems.dial import SERVED
+from clusterlab.experiments.systems.comparison import SERVED
 
 NOTICED_MS = 200
 SHORT_PAUSE_MS, LONG_PAUSE_MS = 500, 10_000

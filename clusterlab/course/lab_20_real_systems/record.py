@@ -15,7 +15,7 @@ from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.experiments.base import Experiment, Outcome
 from clusterlab.experiments.real.fifty_faults import FiftyFaults
 from clusterlab.experiments.real.recorded import PROGRAMS, keep
-from clusterlab.experiments.systems.dial import SERVED, SYSTEMS, Real
+from clusterlab.experiments.systems.comparison import SERVED, SYSTEMS, Real
 
 OPTIONS: Mapping[str, Mapping[str, Any]] = {
     name: {"node_timeout_ms": 3000}

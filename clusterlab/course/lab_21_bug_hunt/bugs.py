@@ -15,9 +15,9 @@ from clusterlab.course.planted_bugs import raft_election as elections
 from clusterlab.course.planted_bugs import raft_replication as replication
 from clusterlab.course.planted_bugs import raft_snapshots as snapshots
 from clusterlab.course.planted_bugs.raft_replication import AcknowledgesUnwritten
-from clusterlab.experiments.paxos.worlds import LEARNERS, duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import LEARNERS, duel, has_heard_nothing, wishes
 from clusterlab.experiments.raft.figure_8 import CountsCopies
-from clusterlab.experiments.raft.worlds import (
+from clusterlab.experiments.raft.models import (
     FIRST,
     WRITE,
     elect,

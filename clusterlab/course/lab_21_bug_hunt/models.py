@@ -13,7 +13,7 @@ from clusterlab.course.lab_21_bug_hunt.bugs import LED, rafts
 from clusterlab.course.lab_21_bug_hunt.hunting import Bug, Place
 from clusterlab.course.planted_bugs.raft_election import NeedsHalf, VotesForAll
 from clusterlab.course.planted_bugs.raft_replication import AlwaysTruncates
-from clusterlab.experiments.raft.worlds import FIRST, WRITE, gets, servers_and_a_client
+from clusterlab.experiments.raft.models import FIRST, WRITE, gets, servers_and_a_client
 from clusterlab.protocols.raft import (
     AppendEntries,
     ElectionTimeout,

@@ -10,7 +10,7 @@ from clusterlab.core.node import Deliver, Send, restart, step
 from clusterlab.core.quorum import majority
 from clusterlab.course.lab_21_bug_hunt import bugs
 from clusterlab.exercises.feedback import Feedback
-from clusterlab.experiments.raft.worlds import server_with
+from clusterlab.experiments.raft.models import server_with
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.protocols.raft import Raft, RequestVote, VoteReply
 

@@ -1,8 +1,8 @@
 """Correct answers to the exercises in lab 23. `answers.toml` derives known mistakes from them."""
 
-from clusterlab.protocols.load import Users
-from clusterlab.protocols.load.asking import RETRY_TOKENS_MAX
-from clusterlab.protocols.load.server import AdmissionControl
+from clusterlab.protocols.load_balancing import Users
+from clusterlab.protocols.load_balancing.retries import RETRY_TOKENS_MAX
+from clusterlab.protocols.load_balancing.server import AdmissionControl
 
 # --- the retry budget ----------------------------------------------------------------------------
 

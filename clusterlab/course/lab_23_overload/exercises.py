@@ -19,9 +19,9 @@ from clusterlab.exercises.steps import (
     in_every_case,
 )
 from clusterlab.exercises.wants import same
-from clusterlab.protocols.load import Done, Users, Visit, Work, behind_balancer
-from clusterlab.protocols.load.asking import RETRY_TOKENS_MAX, Overdue
-from clusterlab.protocols.load.server import AdmissionControl
+from clusterlab.protocols.load_balancing import Done, Users, Visit, Work, behind_balancer
+from clusterlab.protocols.load_balancing.retries import RETRY_TOKENS_MAX, Overdue
+from clusterlab.protocols.load_balancing.server import AdmissionControl
 
 # --- the retry budget ----------------------------------------------------------------------------
 

@@ -14,7 +14,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import sends
-from clusterlab.experiments.computing.coupled_worlds import RING_BOUNDS, ROUNDS, small_ring
+from clusterlab.experiments.computing.coupled_models import RING_BOUNDS, ROUNDS, small_ring
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.computing import EVERY_JOB, JOBS, collective
 from clusterlab.protocols.computing.all_reduce import Computed, Part, Ring

@@ -21,8 +21,8 @@ from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.experiments.raft.worlds import STATES_MAX, firing, up_to
-from clusterlab.experiments.raft.worlds import servers as raft_servers
+from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
+from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.experiments.small_world import Nodes, SmallWorld
 from clusterlab.fuzz.fuzzer import fuzz_trial
 from clusterlab.fuzz.report import Progress as SeedProgress

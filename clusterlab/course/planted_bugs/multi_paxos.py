@@ -17,11 +17,11 @@ from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_world, searched
 from clusterlab.course.planted_bugs.paxos import first_phase_done, hunting
-from clusterlab.experiments.paxos.worlds import (
+from clusterlab.experiments.paxos.models import (
     elections,
     two_slots,
 )
-from clusterlab.experiments.raft.worlds import asks_too_early
+from clusterlab.experiments.raft.models import asks_too_early
 from clusterlab.fuzz.targets import SUBJECTS
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.paxos import CAUGHT_UP

@@ -30,7 +30,7 @@ from clusterlab.check.properties import Answer, Property, always
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Deliver, Node, NodeId, Note, step, volatile
 from clusterlab.course.planted_bugs.hunts import Caught, Hunt, Progress, Wrong, bug, teller, told
-from clusterlab.experiments.paxos.worlds import duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
 from clusterlab.protocols.paxos import (
     ZERO,
     Accept,

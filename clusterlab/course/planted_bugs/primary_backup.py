@@ -16,7 +16,7 @@ from clusterlab.check.properties import Answer, always
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
 from clusterlab.course.planted_bugs.hunts import bug, by_world, searched
-from clusterlab.experiments.split_brain.worlds import (
+from clusterlab.experiments.split_brain.models import (
     ACKED,
     CLIENT_RESTS,
     LEASES,

@@ -31,7 +31,7 @@ from clusterlab.course.planted_bugs.hunts import (
     searched,
     searched_raft,
 )
-from clusterlab.experiments.raft.worlds import (
+from clusterlab.experiments.raft.models import (
     WISH,
     WRITE,
     elect,

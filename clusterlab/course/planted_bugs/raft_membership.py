@@ -18,7 +18,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import bug, by_world, searched_raft
 from clusterlab.experiments.raft.membership import ChangesInOneStep
-from clusterlab.experiments.raft.worlds import (
+from clusterlab.experiments.raft.models import (
     NOOP,
     catches_up,
     elect,

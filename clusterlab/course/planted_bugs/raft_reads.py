@@ -24,13 +24,13 @@ from clusterlab.course.planted_bugs.hunts import (
     by_world,
     searched,
 )
+from clusterlab.experiments.raft.models import firing, reads
 from clusterlab.experiments.raft.reads import ReadsLocally
-from clusterlab.experiments.raft.worlds import firing, reads
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.raft import SKEW_MAX, writer_and_readers
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Command, Raft
-from clusterlab.protocols.raft.contact import CalledElection
+from clusterlab.protocols.raft.leader_contact import CalledElection
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.raft.reads import HeartbeatReply, LeaseReads, ReadIndex

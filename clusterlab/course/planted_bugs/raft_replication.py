@@ -26,8 +26,8 @@ from clusterlab.course.planted_bugs.hunts import (
     searched_raft,
 )
 from clusterlab.experiments.raft.figure_8 import CountsCopies
+from clusterlab.experiments.raft.models import ACKNOWLEDGED_STAYS, damage, figure_8, servers, up_to
 from clusterlab.experiments.raft.storage import CutsDamage
-from clusterlab.experiments.raft.worlds import ACKNOWLEDGED_STAYS, damage, figure_8, servers, up_to
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.raft import CONVERGES
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Entry, Raft

@@ -16,7 +16,7 @@ from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Counter
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, searched, searched_raft
-from clusterlab.experiments.raft.worlds import STATES_MAX, WISH, WRITE, elect, firing, up_to
+from clusterlab.experiments.raft.models import STATES_MAX, WISH, WRITE, elect, firing, up_to
 from clusterlab.experiments.small_world import Nodes
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.workloads import counter_clients

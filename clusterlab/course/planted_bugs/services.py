@@ -18,7 +18,7 @@ from clusterlab.check.invariants.transactions import ALL_OR_NONE
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm, by_world, searched
-from clusterlab.experiments.cap.worlds import (
+from clusterlab.experiments.cap.models import (
     CONVERGED,
     WHOLE,
     AsksTooFew,
@@ -30,8 +30,8 @@ from clusterlab.experiments.cap.worlds import (
     two_writers,
     write_then_read,
 )
-from clusterlab.experiments.computing.coupled_worlds import AsTheyCome
-from clusterlab.experiments.election.worlds import (
+from clusterlab.experiments.computing.coupled_models import AsTheyCome
+from clusterlab.experiments.election.models import (
     HIGHEST_LEADS,
     bully_with_a_death,
     lease_of_a_tick,
@@ -49,7 +49,7 @@ from clusterlab.fuzz.trials.services import ONE_OF_A_NAME, ONE_SERVES_A_SLOT, RI
 from clusterlab.protocols.client import Refused
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.computing.policies import OneByOne
-from clusterlab.protocols.computing.words import Counts
+from clusterlab.protocols.computing.word_count import Counts
 from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.crdt.replica import Shared
 from clusterlab.protocols.crdt.sets import Tag, Tagged, VectorSet
@@ -61,11 +61,11 @@ from clusterlab.protocols.election import Bully, LeaseStore, Ring
 from clusterlab.protocols.election.bully import CoordinatorOverdue
 from clusterlab.protocols.election.lease import DeadlineOver, LeaseCandidate, WriteLease
 from clusterlab.protocols.election.ring import Stand
-from clusterlab.protocols.failover.power import Managed, Serve, Serving
+from clusterlab.protocols.failover.power_fencing import Managed, Serve, Serving
 from clusterlab.protocols.lock_service import Lease
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.membership.swim import MemberUpdate
-from clusterlab.protocols.sharding.careless import CopiesFirst, ForgetsRequests, Unfenced
+from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
 from clusterlab.protocols.systems.kubernetes import ControlPlane, Workload
 
 

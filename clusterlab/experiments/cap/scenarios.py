@@ -9,7 +9,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.cap.dial import KNOWN
+from clusterlab.experiments.cap.comparison import KNOWN
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
 

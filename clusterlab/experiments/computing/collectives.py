@@ -10,8 +10,8 @@ from clusterlab.core.display.tables import Figures
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
-from clusterlab.experiments.computing.coupled_worlds import AsTheyCome, ring
-from clusterlab.experiments.load.service import NEAR
+from clusterlab.experiments.computing.coupled_models import AsTheyCome, ring
+from clusterlab.experiments.load_balancing.service import NEAR
 from clusterlab.fuzz.trials.computing import RIGHT_SUMS
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
 from clusterlab.sim import Simulation

@@ -13,7 +13,7 @@ from statistics import fmean
 
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.experiments.computing.at_scale import FAILS_S, SAVE_S, young
+from clusterlab.experiments.computing.checkpoint_scaling import FAILS_S, SAVE_S, young
 from clusterlab.experiments.computing.collectives import WORK_MS
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree
 from clusterlab.sim import Simulation

@@ -18,7 +18,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
 from clusterlab.experiments.summary import summary
-from clusterlab.protocols.computing.work import Spread, heat, pi, points_inside, words
+from clusterlab.protocols.computing.example_jobs import Spread, heat, pi, points_inside, words
 
 if TYPE_CHECKING:
     from clusterlab.live.pool import Pool

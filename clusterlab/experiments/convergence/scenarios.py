@@ -9,7 +9,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Add
 from clusterlab.experiments.convergence.tickets import EAST, TICKETS, WEST
 from clusterlab.protocols.client import Client
-from clusterlab.protocols.crdt.stock import DividedStock, Stock
+from clusterlab.protocols.crdt.inventory import DividedStock, Stock
 from clusterlab.sim import Simulation
 
 __all__ = ["replica_values", "ticket_sales"]

@@ -2,8 +2,8 @@
 
 | Module | Contents |
 |---|---|
-| `ways` | Four delivery strategies on an unreliable link, and what a timeout means |
+| `strategies` | Four delivery strategies on an unreliable link, and what a timeout means |
 | `crashes` | A bank that crashes on a reliable network, and where to store idempotency keys |
-| `sleeper` | How long a server must keep idempotency keys |
-| `worlds` | Properties and bounded models for the same questions |
+| `key_eviction` | How long a server must keep idempotency keys |
+| `models` | Properties and bounded models for the same questions |
 """

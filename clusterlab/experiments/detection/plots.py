@@ -7,7 +7,7 @@ from clusterlab.core.delays import Exponential
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.experiments.detection.watched import accusations
+from clusterlab.experiments.detection.detection_run import accusations
 from clusterlab.sim import Simulation
 
 __all__ = ["compare_detectors", "suspicions_plot", "wrongly_suspected"]

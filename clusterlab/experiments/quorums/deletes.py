@@ -3,7 +3,7 @@
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
-from clusterlab.experiments.cap.quorum_order import ask
+from clusterlab.experiments.cap.quorum_anomalies import ask
 from clusterlab.protocols.dynamo.tombstones import DeletingStore
 
 KEY = "cart"

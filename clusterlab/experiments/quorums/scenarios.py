@@ -10,7 +10,7 @@ from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.cap.quorum_order import KEY, ask
+from clusterlab.experiments.cap.quorum_anomalies import KEY, ask
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.dynamo import ContextStore, QuorumStore, Shopper
 from clusterlab.protocols.dynamo.contexts import together

@@ -10,9 +10,9 @@ from clusterlab.core.errors import OperationFailed, OperationUnknown
 from clusterlab.core.history import History
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet
-from clusterlab.experiments.asking import linearizable
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.served import Served
+from clusterlab.experiments.client_requests import linearizable
+from clusterlab.experiments.real.base import Served
 from clusterlab.experiments.summary import summary
 from clusterlab.real.cassandra import CassandraCluster, GetAt, PutAt
 from clusterlab.real.cassandra.client import TABLE

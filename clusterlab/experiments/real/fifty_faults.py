@@ -14,9 +14,9 @@ from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Heal, Isolate, Kill, Pause, Restart, Resume
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.asking import linearizable
 from clusterlab.experiments.base import Check, Outcome, Results, RunContext
-from clusterlab.experiments.real.served import Served
+from clusterlab.experiments.client_requests import linearizable
+from clusterlab.experiments.real.base import Served
 from clusterlab.histories.staleness import missing_writes
 from clusterlab.real.cassandra import CassandraCluster
 from clusterlab.real.cassandra.client import TABLE

@@ -4,7 +4,7 @@ import threading
 from contextlib import suppress
 
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.kubernetes_machines import OnKubernetes, home_of
+from clusterlab.experiments.real.kubernetes_nodes import OnKubernetes, home_of
 from clusterlab.protocols.systems.controller import Controller
 from clusterlab.real.kubernetes import Api, ApiError, KubernetesCluster, lean_python, manifests
 

@@ -7,7 +7,7 @@ from typing import Any
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import Read
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.kubernetes_machines import OnKubernetes
+from clusterlab.experiments.real.kubernetes_nodes import OnKubernetes
 from clusterlab.real.kubernetes import KubernetesClient, KubernetesCluster, manifests
 
 START_S = 2

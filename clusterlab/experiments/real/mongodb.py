@@ -6,9 +6,9 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import History
-from clusterlab.experiments.asking import linearizable
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.served import Served
+from clusterlab.experiments.client_requests import linearizable
+from clusterlab.experiments.real.base import Served
 from clusterlab.experiments.summary import summary
 from clusterlab.experiments.systems.mongodb import ORDERS, MongodbRollback
 from clusterlab.protocols.client import counting_writes

@@ -5,7 +5,7 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Figures
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.served import Served
+from clusterlab.experiments.real.base import Served
 from clusterlab.real.slurm import CONTROLLER, SlurmCluster
 
 

@@ -16,10 +16,8 @@ from clusterlab.fuzz.trials.workloads import ANSWERED, client, store_clients
 from clusterlab.protocols.asynchronous import AsynchronousPair
 from clusterlab.protocols.client import Client, RoundRobinClient, mixed_workload
 from clusterlab.protocols.failover import DiskManager, Managed
-from clusterlab.protocols.failover.busy import Busy
-from clusterlab.protocols.failover.elected import Leased as LeasedStore
-from clusterlab.protocols.failover.elected import behind_managers
-from clusterlab.protocols.failover.finding import (
+from clusterlab.protocols.failover.cold_cache import Busy
+from clusterlab.protocols.failover.discovery import (
     Address,
     Announcer,
     NameServer,
@@ -27,6 +25,8 @@ from clusterlab.protocols.failover.finding import (
     OneName,
     Reachable,
 )
+from clusterlab.protocols.failover.raft_managers import Leased as LeasedStore
+from clusterlab.protocols.failover.raft_managers import behind_managers
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.protocols.replicated_log import Replica

@@ -28,6 +28,7 @@ from clusterlab.protocols.clocks import (
     VectorStore,
 )
 from clusterlab.protocols.crdt.counters import Counter, GrowOnlyCounter
+from clusterlab.protocols.crdt.inventory import DividedStock
 from clusterlab.protocols.crdt.operations import NumberedOperationCounter
 from clusterlab.protocols.crdt.replica import Replica
 from clusterlab.protocols.crdt.sets import (
@@ -38,7 +39,6 @@ from clusterlab.protocols.crdt.sets import (
     TwoPhaseSet,
     VectorSet,
 )
-from clusterlab.protocols.crdt.stock import DividedStock
 from clusterlab.protocols.dynamo.contexts import ContextStore, Shopper
 
 OPERATIONS = 15

@@ -13,9 +13,13 @@ from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import target
 from clusterlab.fuzz.trials.services import WORKS_AGAIN, as_declared, users, with_hosts
 from clusterlab.fuzz.trials.workloads import CONVERGES_MS
-from clusterlab.protocols.load import Visit, behind_balancer
-from clusterlab.protocols.load.sessions import MemberServer, SessionServer, StatelessServer
-from clusterlab.protocols.load.versions import Customers, Install, Version, Versioned
+from clusterlab.protocols.load_balancing import Visit, behind_balancer
+from clusterlab.protocols.load_balancing.deployments import Customers, Install, Version, Versioned
+from clusterlab.protocols.load_balancing.sessions import (
+    MemberServer,
+    SessionServer,
+    StatelessServer,
+)
 from clusterlab.protocols.monitoring.collector import Collector
 from clusterlab.protocols.systems.controller import Controller, PodStore
 from clusterlab.protocols.systems.ecs import EcsScheduler, UpdateService

@@ -14,7 +14,7 @@ from clusterlab.fuzz.trial import Clients, Trial
 from clusterlab.fuzz.trials import Trials, target
 from clusterlab.fuzz.trials.raft import only_leader
 from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, counter_clients, store_clients
-from clusterlab.protocols.distinguished import Distinguished
+from clusterlab.protocols.distinguished_proposer import Distinguished
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.paxos import Paxos, Propose
 

@@ -30,8 +30,8 @@ from clusterlab.protocols.client import Client, scramble
 from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.dynamo import AtomicStore, QuorumStore
 from clusterlab.protocols.dynamo.coordinator import ReadRepair
+from clusterlab.protocols.dynamo.merkle import TreeStore
 from clusterlab.protocols.dynamo.tombstones import DeletingStore
-from clusterlab.protocols.dynamo.trees import TreeStore
 from clusterlab.protocols.systems.cassandra import CassandraNode
 
 CLIENTS, OPERATIONS = 4, 25

@@ -21,9 +21,9 @@ from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import Trials, target
 from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, KEYS, store_clients
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
-from clusterlab.protocols.computing.words import count_words
+from clusterlab.protocols.computing.word_count import count_words
 from clusterlab.protocols.delivery import Bank, IdempotentBank, OrderedBank, Shop
-from clusterlab.protocols.load import (
+from clusterlab.protocols.load_balancing import (
     POLICIES,
     Balancer,
     Coordinator,
@@ -32,9 +32,9 @@ from clusterlab.protocols.load import (
     behind_balancer,
     scatter_gather,
 )
-from clusterlab.protocols.load.policies import Weighted
+from clusterlab.protocols.load_balancing.policies import Weighted
 from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer
-from clusterlab.protocols.sharding.hot import SplitKeys
+from clusterlab.protocols.sharding.hot_keys import SplitKeys
 from clusterlab.protocols.sharding.slots import Move
 from clusterlab.protocols.snapshot import Account, TakeSnapshot
 from clusterlab.protocols.systems.hosts import Host

@@ -10,10 +10,10 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.histories.durability import not_in
 from clusterlab.interviews.incidents.scene import NEAR, Happening, Plan, Scene
 from clusterlab.protocols.client import Client, Workload, counting_writes, scramble
-from clusterlab.protocols.load import Users, behind_balancer
-from clusterlab.protocols.load.balancer import Balancer
-from clusterlab.protocols.load.messages import Rejected, Work
-from clusterlab.protocols.load.policies import TwoChoices
+from clusterlab.protocols.load_balancing import Users, behind_balancer
+from clusterlab.protocols.load_balancing.balancer import Balancer
+from clusterlab.protocols.load_balancing.messages import Rejected, Work
+from clusterlab.protocols.load_balancing.policies import TwoChoices
 
 
 class Door(Balancer):

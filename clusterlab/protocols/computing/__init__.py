@@ -6,7 +6,7 @@ The example job is a word count, and the workers actually count the words.
 
 | Module | Contents |
 |---|---|
-| `words` | Splitting text and counting words |
+| `word_count` | Splitting text and counting words |
 | `worker` | A worker that processes pieces, stores the results and sends heartbeats |
 | `leader` | Task assignment, re-execution after failures, and backup tasks |
 | `client` | A client that submits a job |

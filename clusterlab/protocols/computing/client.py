@@ -4,8 +4,8 @@ from typing import Any
 
 from clusterlab.core.history import Outcome
 from clusterlab.core.node import NodeId
-from clusterlab.protocols.load.messages import Work
-from clusterlab.protocols.load.users import Users
+from clusterlab.protocols.load_balancing.messages import Work
+from clusterlab.protocols.load_balancing.users import Users
 
 
 class JobClient(Users):

@@ -18,8 +18,8 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
-from clusterlab.protocols.computing.words import Counts, divide, in_order
-from clusterlab.protocols.load.messages import Done, Work
+from clusterlab.protocols.computing.word_count import Counts, divide, in_order
+from clusterlab.protocols.load_balancing.messages import Done, Work
 
 
 class Silence(Timer):

@@ -1,7 +1,7 @@
 """The messages between a leader and its workers, in addition to `Work` and `Done`."""
 
 from clusterlab.core.node import Message
-from clusterlab.protocols.computing.words import Counts
+from clusterlab.protocols.computing.word_count import Counts
 
 
 class Alive(Message):

@@ -10,9 +10,9 @@ from typing import Any, Self
 from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
-from clusterlab.protocols.computing.words import Counts, count_words
-from clusterlab.protocols.load.messages import Done, Work
-from clusterlab.protocols.load.server import Server
+from clusterlab.protocols.computing.word_count import Counts, count_words
+from clusterlab.protocols.load_balancing.messages import Done, Work
+from clusterlab.protocols.load_balancing.server import Server
 
 
 @formerly("BeatDue")

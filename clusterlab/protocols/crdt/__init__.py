@@ -12,7 +12,7 @@ Commutative Replicated Data Types" and "Conflict-free Replicated Data Types", 20
 | `counters` | A plain number (which doesn't work), the G-counter and the PN-counter |
 | `sets` | Two-phase, last-write-wins and observed-remove sets |
 | `operations` | Operation-based counters, which send updates instead of state |
-| `stock` | An inventory that must not go below zero |
+| `inventory` | An inventory that must not go below zero |
 
 Registers that keep concurrent writes are in `clusterlab.protocols.convergent`.
 """
@@ -23,6 +23,7 @@ from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
     from clusterlab.protocols.crdt.counters import Add, Counter, GrowOnlyCounter, PlainNumber
+    from clusterlab.protocols.crdt.inventory import DividedStock, Stock
     from clusterlab.protocols.crdt.operations import (
         NumberedOperationCounter,
         OperationCounter,
@@ -38,9 +39,8 @@ if TYPE_CHECKING:
         TwoPhaseSet,
         VectorSet,
     )
-    from clusterlab.protocols.crdt.stock import DividedStock, Stock
 else:
-    __getattr__ = lazy_exports(__name__, "counters", "operations", "replica", "sets", "stock")
+    __getattr__ = lazy_exports(__name__, "counters", "operations", "replica", "sets", "inventory")
 
 __all__ = [
     "Add",

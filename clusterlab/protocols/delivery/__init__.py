@@ -6,7 +6,7 @@
 | `bank` | A bank that executes every request, including duplicates |
 | `idempotent` | A bank that deduplicates requests with a small table |
 | `in_order` | A bank that executes payments in order and stores one number per shop |
-| `forgetful` | Broken deduplication: entries that expire, and writes that aren't atomic |
+| `flawed_dedup` | Broken deduplication: entries that expire, and writes that aren't atomic |
 | `counting` | Counts of lost, duplicated and reordered payments in a trace |
 
 The client in `protocols.client` sends one operation at a time. A shop keeps several in flight, so
@@ -15,7 +15,7 @@ that they can be reordered.
 
 from clusterlab.protocols.delivery.bank import Bank
 from clusterlab.protocols.delivery.counting import deliveries
-from clusterlab.protocols.delivery.forgetful import (
+from clusterlab.protocols.delivery.flawed_dedup import (
     BoundedDedupBank,
     MoneyFirst,
     NumberFirst,

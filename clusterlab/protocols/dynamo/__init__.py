@@ -17,7 +17,7 @@ Available Key-value Store", 2007, section 4.
 | `coordinator` | A coordinator with one small method for each quorum decision |
 | `contexts` | Causal contexts, and a shopping cart client that uses them |
 | `tombstones` | Deletes and the grace period for tombstones |
-| `trees` | Anti-entropy with Merkle trees |
+| `merkle` | Anti-entropy with Merkle trees |
 """
 
 from typing import TYPE_CHECKING
@@ -29,6 +29,7 @@ from clusterlab.protocols.dynamo.versions import Siblings, Version, descends
 if TYPE_CHECKING:
     from clusterlab.protocols.dynamo.contexts import ContextStore, Found, PutAfter, Shopper
     from clusterlab.protocols.dynamo.coordinator import Coordinator, ReadRepair
+    from clusterlab.protocols.dynamo.merkle import CompareHashes, ExchangeLeaves, TreeStore
     from clusterlab.protocols.dynamo.messages import (
         Abandon,
         FallBack,
@@ -44,10 +45,9 @@ if TYPE_CHECKING:
     )
     from clusterlab.protocols.dynamo.replica import Replica
     from clusterlab.protocols.dynamo.tombstones import DeletingStore, PurgeDue
-    from clusterlab.protocols.dynamo.trees import CompareHashes, ExchangeLeaves, TreeStore
 else:
     __getattr__ = lazy_exports(
-        __name__, "contexts", "coordinator", "messages", "replica", "tombstones", "trees"
+        __name__, "contexts", "coordinator", "messages", "replica", "tombstones", "merkle"
     )
 
 __all__ = [

@@ -73,7 +73,7 @@ class QuorumStore(Replica):
         write_back: Whether a read waits until w replicas have the value that it returns (Attiya,
             Bar-Noy and Dolev). Without this, a later read may return an older value.
         synchronize_ms: The interval between anti-entropy rounds, in which a replica sends a peer
-            all the keys that they share (section 4.7; `trees` sends less). If None, a replica that
+            all the keys that they share (section 4.7; `merkle` sends less). If None, a replica that
             lost its disk recovers only the keys that are read or written again.
         fall_back_ms: How long a sloppy quorum waits before trying fallback replicas.
         abandon_ms: How long the coordinator waits for a quorum before giving up.

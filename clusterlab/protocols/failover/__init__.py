@@ -8,10 +8,10 @@ acknowledged data may be lost.
 | Module | Contents |
 |---|---|
 | `manager` | Health checks, promotion, switchover and failback for servers with replicated logs |
-| `busy` | A single-threaded server whose cache is cold after a promotion |
-| `elected` | Managers that form a Raft group, with or without a lease for the primary |
-| `finding` | How clients find the new primary: a virtual IP address, a proxy or DNS |
-| `power` | The manager of a shared disk, with or without power fencing (STONITH) |
+| `cold_cache` | A single-threaded server whose cache is cold after a promotion |
+| `raft_managers` | Managers that form a Raft group, with or without a lease for the primary |
+| `discovery` | How clients find the new primary: a virtual IP address, a proxy or DNS |
+| `power_fencing` | The manager of a shared disk, with or without power fencing (STONITH) |
 
 The servers being managed are in `protocols.replication`.
 """
@@ -27,7 +27,7 @@ from clusterlab.protocols.failover.manager import (
     StandbySilent,
     SwitchOver,
 )
-from clusterlab.protocols.failover.power import (
+from clusterlab.protocols.failover.power_fencing import (
     DiskManager,
     IsOff,
     Managed,
@@ -44,14 +44,8 @@ from clusterlab.protocols.failover.power import (
 )
 
 if TYPE_CHECKING:
-    from clusterlab.protocols.failover.busy import Busy, WorkDone
-    from clusterlab.protocols.failover.elected import (
-        ElectedManager,
-        Leased,
-        LeaseOver,
-        LeaseRunsOut,
-    )
-    from clusterlab.protocols.failover.finding import (
+    from clusterlab.protocols.failover.cold_cache import Busy, WorkDone
+    from clusterlab.protocols.failover.discovery import (
         Address,
         Announcer,
         Expired,
@@ -64,8 +58,14 @@ if TYPE_CHECKING:
         Resolve,
         Resolved,
     )
+    from clusterlab.protocols.failover.raft_managers import (
+        ElectedManager,
+        Leased,
+        LeaseOver,
+        LeaseRunsOut,
+    )
 else:
-    __getattr__ = lazy_exports(__name__, "busy", "elected", "finding")
+    __getattr__ = lazy_exports(__name__, "cold_cache", "raft_managers", "discovery")
 
 __all__ = [
     "Address",

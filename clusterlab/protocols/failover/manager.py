@@ -14,9 +14,9 @@ and GitHub, "Availability this week" (2012), for flapping and the hold-down time
 - In a planned change (a switchover), the leader stops accepting requests and hands over once its
   successor has the whole log. No writes are lost, however large the replication lag is.
 
-The manager is a single node, so there is no failover while it is down (see `elected`). It also
-can't distinguish a crashed leader from a partitioned leader that is still serving (see `power` and
-`elected`).
+The manager is a single node, so there is no failover while it is down (see `raft_managers`). It
+also can't distinguish a crashed leader from a partitioned leader that is still serving (see
+`power_fencing` and `raft_managers`).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import Any
 from clusterlab.core.history import Administration, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
-from clusterlab.protocols.failover.power import DiskManager
+from clusterlab.protocols.failover.power_fencing import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd
 
 STARTING = 10

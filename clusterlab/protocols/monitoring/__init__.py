@@ -3,7 +3,7 @@
 | Module | Contents |
 |---|---|
 | `collector` | Merges the logs of many machines in causal order |
-| `alarm` | Decides from per-minute metrics when to page someone |
+| `alerts` | Decides from per-minute metrics when to page someone |
 """
 
 from typing import TYPE_CHECKING
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.protocols.monitoring.alarm import (
+    from clusterlab.protocols.monitoring.alerts import (
         Alarm,
         HighCpu,
         OneBadMinute,
@@ -20,6 +20,6 @@ if TYPE_CHECKING:
     )
     from clusterlab.protocols.monitoring.collector import Collector
 else:
-    __getattr__ = lazy_exports(__name__, "alarm", "collector")
+    __getattr__ = lazy_exports(__name__, "alerts", "collector")
 
 __all__ = ["Alarm", "Collector", "HighCpu", "OneBadMinute", "Sample", "WholeHour"]

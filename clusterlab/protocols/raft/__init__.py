@@ -22,7 +22,7 @@ several. The section numbers below refer to the dissertation.
 |---|---|
 | `prevote` | Pre-Vote: don't start an election that can't be won (§9.6) |
 | `check_quorum` | CheckQuorum: a leader steps down when it can't reach a majority (§6.2) |
-| `contact` | tracking whether the leader was heard from recently (§4.2.3) |
+| `leader_contact` | tracking whether the leader was heard from recently (§4.2.3) |
 | `transfer` | leadership transfer (§3.10) |
 | `reads` | reads that bypass the log: ReadIndex (§6.4) and leases (§6.4.1) |
 | `configuration`, `membership` | cluster membership changes (chapter 4) |

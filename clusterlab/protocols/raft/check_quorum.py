@@ -7,7 +7,7 @@ contact with a leader ignore vote requests, so a disruptive server can't depose 
 """
 
 from clusterlab.core.node import Message, NodeId, Timer, volatile
-from clusterlab.protocols.raft.contact import Contact
+from clusterlab.protocols.raft.leader_contact import Contact
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 
 

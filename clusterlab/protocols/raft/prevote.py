@@ -10,7 +10,7 @@ the cluster: it can't commit anything, yet its heartbeats make the followers den
 """
 
 from clusterlab.core.node import Message, NodeId
-from clusterlab.protocols.raft.contact import Contact
+from clusterlab.protocols.raft.leader_contact import Contact
 from clusterlab.protocols.raft.messages import RequestVote
 
 PRE_CANDIDATE = "pre-candidate"

@@ -7,7 +7,7 @@ from clusterlab.core.history import Administration
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
-from clusterlab.protocols.raft.contact import CalledElection, Contact
+from clusterlab.protocols.raft.leader_contact import CalledElection, Contact
 from clusterlab.protocols.raft.messages import LEADER
 
 

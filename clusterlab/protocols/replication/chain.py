@@ -13,7 +13,7 @@ reports its progress to the head, so that the head can resend lost records.
 """
 
 from clusterlab.core.node import NodeId, volatile
-from clusterlab.protocols.copies import Replicate
+from clusterlab.protocols.log_shipping import Replicate
 from clusterlab.protocols.replicated_log import Lead
 from clusterlab.protocols.replication.modes import Synchronous
 

@@ -20,7 +20,7 @@ from typing import Any
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Client, NotLeader, Reply, Request
-from clusterlab.protocols.copies import Replicate
+from clusterlab.protocols.log_shipping import Replicate
 from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replication.modes import Asynchronous
 

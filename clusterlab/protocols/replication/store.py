@@ -20,8 +20,14 @@ from typing import Any
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
-from clusterlab.protocols.copies import LogGap, Replicate, ReplicateAck, ReplicateDue, Replicator
 from clusterlab.protocols.failover.manager import FailoverManager, HandedOver, HandOver
+from clusterlab.protocols.log_shipping import (
+    LogGap,
+    Replicate,
+    ReplicateAck,
+    ReplicateDue,
+    Replicator,
+)
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record, in_records
 from clusterlab.protocols.replicated_log import Close, Lead, Led, LogEnd
 

@@ -6,8 +6,8 @@
 | `server` | A server that can hand off its slots |
 | `mover` | The controller that migrates slots one at a time |
 | `client` | A client that caches the location of each slot |
-| `careless` | Servers with common migration bugs |
-| `hot` | Splitting a hot key across servers |
+| `buggy_servers` | Servers with common migration bugs |
+| `hot_keys` | Splitting a hot key across servers |
 
 Each server here represents a whole replica group. In production, that group would run its own
 instance of Raft (labs 15 and 16).
@@ -26,8 +26,8 @@ from clusterlab.protocols.sharding.server import SlotServer
 from clusterlab.protocols.sharding.slots import Planner, moves, slot_of
 
 if TYPE_CHECKING:
-    from clusterlab.protocols.sharding.careless import CopiesFirst, ForgetsRequests, Unfenced
-    from clusterlab.protocols.sharding.hot import SplitKeys
+    from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
+    from clusterlab.protocols.sharding.hot_keys import SplitKeys
     from clusterlab.protocols.sharding.messages import (
         Freeze,
         Frozen,
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
         Outdated,
     )
 else:
-    __getattr__ = lazy_exports(__name__, "careless", "hot", "messages")
+    __getattr__ = lazy_exports(__name__, "buggy_servers", "hot_keys", "messages")
 
 __all__ = [
     "Copied",

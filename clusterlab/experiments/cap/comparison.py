@@ -1,0 +1,81 @@
+"""Compare the consistency and availability of six stores under one workload and one partition."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+
+from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.node import Node
+from clusterlab.experiments.base import Check, Comparison, Experiment
+from clusterlab.experiments.cap import models as quorum_models
+from clusterlab.experiments.cap.partition_run import STORES, CapStore, Measures, Store
+
+KNOWN = {store.name: store for store in STORES}
+
+
+class CapDial(Comparison):
+    """Compare the availability, latency and lost updates of several stores during a partition."""
+
+    name = "cap-dial"
+    worlds = (
+        quorum_models.write_then_read(
+            "Two replicas; a read or a write waits for only one", quorum_models.AsksTooFew
+        ),
+        quorum_models.write_then_read(
+            "Two replicas; a write waits for both", quorum_models.WritesAll, None
+        ),
+    )
+
+    def __init__(
+        self,
+        stores: Iterable[str] = tuple(KNOWN),
+        own: Mapping[str, Callable[[], Sequence[Node]]] | None = None,
+    ) -> None:
+        """Choose the stores to compare.
+
+        Args:
+            stores: The names of built-in stores.
+            own: Your own stores, as a mapping from a name to a function that creates the servers.
+                These stores are treated as leaderless, so each client uses its nearest server.
+        """
+        for name in stores:
+            check_name(name, KNOWN, "store")
+        further = (
+            Store(name, "is your own store.", make, leads=False, consistent=None)
+            for name, make in (own or {}).items()
+        )
+        self.stores = [*(KNOWN[name] for name in stores), *further]
+
+    def parts(self) -> Sequence[Experiment]:
+        return [CapStore(store) for store in self.stores]
+
+    @property
+    def measures(self) -> list[Measures]:
+        return [run.measures for run in self.runs if run.measures is not None]
+
+    table = measures  # the old name, from the first release
+
+    def compare(self) -> Iterable[Check]:
+        by_name = {row.store: row for row in self.measures}
+        if not by_name.keys() >= {"raft", "lease", "crdt"}:
+            return
+        raft, lease, crdt = (by_name[name] for name in ("raft", "lease", "crdt"))
+        detail = ", ".join(f"{row.store} {row.read_ms:.0f} ms" for row in (crdt, lease, raft))
+        held = crdt.read_ms < raft.read_ms and lease.read_ms < raft.read_ms
+        yield Check("local reads are faster than quorum reads", held, detail)
+
+
+class CapMinorityClient(CapDial):
+    """Compare what a client on the minority side of a partition gets from Raft and from a CRDT."""
+
+    name = "cap-minority-client"
+
+    def __init__(self) -> None:
+        super().__init__(("raft", "crdt"))
+
+    def compare(self) -> Iterable[Check]:
+        raft, crdt = self.measures
+        detail = f"raft served {raft.minority:.0%} of requests, and crdt served {crdt.minority:.0%}"
+        yield Check(
+            "only the CRDT store is available on the minority side",
+            raft.minority < crdt.minority,
+            detail,
+        )

@@ -1,0 +1,103 @@
+"""Bounded models of a job with crashes and delays. The job must finish and count each task once."""
+
+from typing import Any
+
+from clusterlab.check.global_state import GlobalState
+from clusterlab.check.properties import Ghost, always, sometimes
+from clusterlab.core.node import Node, NodeId
+from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
+from clusterlab.protocols.computing.word_count import Counts, count_words
+
+TEXTS = ("to be", "or not to be")
+ONCE = "EachPieceOnce"
+GOES_ON = "TheJobGoesOn"
+SAID = ("Work", "Done", "Fetch", "Fetched")
+
+
+def _answer(before: Any, node: NodeId, name: str, data: Any) -> Any:  # noqa: ARG001 - for Ghost
+    """Record the result that the client received."""
+    return data[1] if name == "return" else before
+
+
+TOLD = Ghost(None, _answer)
+RIGHT = count_words(" ".join(TEXTS))
+
+
+def _counts_once(world: GlobalState) -> bool | str:
+    if world.ghost in (None, RIGHT):
+        return True
+    result = dict(world.ghost)
+    wrong = next(word for word, _ in RIGHT if result.get(word) != dict(RIGHT)[word])
+    expected = f"“{wrong}” appears {dict(RIGHT)[wrong]} times in the text"
+    return f"{expected}, but {result.get(wrong, 0)} times in the result"
+
+
+def _goes_on(world: GlobalState) -> bool | str:
+    """Return an explanation if the job is stuck although every crash has been detected.
+
+    Otherwise return True.
+    """
+    leader = world["leader"]
+    workers = [node for node in leader.workers if node in world.up]
+    if (
+        not leader.jobs
+        or not (set(workers) - leader.silent)
+        or (set(leader.workers) - world.up) - leader.silent
+        or any(world[node].working for node in workers)
+        or any(type(sent.msg).__name__ in SAID for sent in world.messages)
+    ):
+        return True
+    idle = ", ".join(sorted(set(workers) - leader.silent))
+    return f"the result is incomplete and {idle} is idle, but the leader isn't assigning any tasks"
+
+
+PROPERTIES = (
+    always(ONCE, _counts_once, ghost=TOLD),
+    always(GOES_ON, _goes_on, messages=SAID),
+    sometimes(
+        "a job finishes after a crash",
+        lambda world: len(world.up) < len(world) and world.ghost is not None,
+        ghost=TOLD,
+    ),
+)
+
+
+class AddsWhatComes(JobLeader):
+    """A buggy leader that counts a task's result twice if the result arrives twice."""
+
+    def add(self, piece: int, counts: Counts) -> None:
+        self.missing.discard(piece)
+        for word, count in counts:
+            self.total[word] = self.total.get(word, 0) + count
+
+
+class TrustsWhatWasDone(JobLeader):
+    """A buggy leader that doesn't rerun completed tasks whose results were lost in a crash."""
+
+    def lost(self, worker: NodeId) -> None:
+        self.doing.pop(worker, None)
+
+
+def small_job(leader: type[JobLeader], **options: Any) -> list[Node]:
+    return [*computing_cluster(2, leader=leader, **options), JobClient("user", job=TEXTS)]
+
+
+BOUNDS: dict[str, Any] = {
+    "properties": PROPERTIES,
+    "network": "multiset",
+    "crashes": 1,
+    "crashing": ("n1", "n2"),
+    "restarts": "never",
+    "timers": {"Silence": 1, "HeartbeatDue": 0},
+}
+
+
+def job(leader: type[JobLeader], *, breaks: str | None = None) -> SmallWorld:
+    return SmallWorld(
+        "Two workers run two tasks; one worker can crash, and one can be declared dead",
+        leader,
+        small_job,
+        BOUNDS,
+        breaks=breaks,
+    )

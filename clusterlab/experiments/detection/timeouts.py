@@ -1,0 +1,133 @@
+"""Choosing a failure detector's timeout: detection time versus false positives."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+
+from clusterlab.core.delays import Exponential
+from clusterlab.core.display.tables import Figures
+from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.network import Network
+from clusterlab.core.node import Node
+from clusterlab.experiments.base import Check, Comparison
+from clusterlab.experiments.detection.detection_run import DetectionRun
+from clusterlab.experiments.load_balancing.service import compared
+from clusterlab.protocols.membership import HeartbeatDetector, PhiDetector
+
+SIZE = 6
+BUSY, QUIET = Network(delay_ms=Exponential(50)), Network(delay_ms=Exponential(5))
+"""Networks with a mean delay of 50 ms and 5 ms. Some messages take several times the mean."""
+Detectors = Mapping[str, Callable[[int], Sequence[Node]]]
+"""Maps a detector's name to a function that creates N nodes, such as `MyDetector.group`."""
+
+
+@aliases(patience_ms="timeout_ms")
+def fixed(timeout_ms: int) -> Callable[[int], Sequence[Node]]:
+    """Return a function that creates a group of detectors with a fixed timeout."""
+    return partial(HeartbeatDetector.group, timeout_ms=timeout_ms, timeout_increment_ms=0)
+
+
+class TimeoutTradeoff(Comparison):
+    """Compare several fixed timeouts on the same network."""
+
+    name = "timeout-tradeoff"
+
+    def __init__(self, own: Detectors | None = None) -> None:
+        """`own` contains extra detectors to compare, such as `{"mine": MyDetector.group}`."""
+        self.own = dict(own or {})
+
+    def parts(self) -> Sequence[DetectionRun]:
+        self.timeout_ms = (250, 500) if self.live else (200, 250, 300, 500)
+        detectors: Detectors = {f"{ms} ms": fixed(ms) for ms in self.timeout_ms}
+        ms, crashes = (10_000, 1) if self.live else (40_000, 4)
+        return [
+            DetectionRun(
+                name,
+                partial(make, SIZE),
+                ms=ms,
+                deaths=crashes,
+                network=BUSY,
+                labels={"patience": "my own" if name in self.own else "fixed"} if self.own else {},
+            )
+            for name, make in {**detectors, **self.own}.items()
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        by_ms = dict(zip(self.timeout_ms, self.runs, strict=False))
+        short, long = by_ms[250], by_ms[500]
+        ratio = len(short.wrong) / max(1, len(long.wrong))
+        yield Check(
+            "halving the timeout detects crashes sooner",
+            short.found_ms < 0.75 * long.found_ms,
+            f"after {short.found_ms:.0f} ms with a 250 ms timeout, and after "
+            f"{long.found_ms:.0f} ms with a 500 ms timeout",
+        )
+        yield Check(
+            "halving the timeout causes over ten times as many false positives",
+            ratio > 10,
+            f"{len(short.wrong)} with a 250 ms timeout, {len(long.wrong)} with a 500 ms timeout",
+        )
+
+
+class AdaptiveTimeout(Comparison):
+    """Compare two fixed timeouts with a φ accrual detector, on a quiet network and a busy one."""
+
+    name = "adaptive-timeout"
+    labels = {
+        "found at night, ms": "night: detection (ms)",
+        "found by day, ms": "day: detection (ms)",
+        "false at night, a minute": "night: false positives/min",
+        "false by day, a minute": "day: false positives/min",
+    }
+
+    def parts(self) -> Sequence[DetectionRun]:
+        detectors: Detectors = {
+            "150 ms": fixed(150),
+            "600 ms": fixed(600),
+            "phi 8": partial(PhiDetector.group, threshold=8.0),
+        }
+        ms, crashes = (10_000, 1) if self.live else (20_000, 4)
+        return [
+            DetectionRun(
+                f"{name} {when}", partial(make, SIZE), ms=ms, deaths=crashes, network=network
+            )
+            for name, make in detectors.items()
+            for when, network in (("at night", QUIET), ("by day", BUSY))
+        ]
+
+    def rows(self, figures: dict[str, Figures]) -> dict[str, Figures]:
+        """Return one row per detector, combining its daytime and nighttime results."""
+        return {
+            name: {
+                "found at night, ms": night.found_ms,
+                "found by day, ms": day.found_ms,
+                "false at night, a minute": night.wrong_a_minute,
+                "false by day, a minute": day.wrong_a_minute,
+            }
+            for name, night, day in zip(
+                ("150 ms", "600 ms", "phi 8"), self.runs[::2], self.runs[1::2], strict=True
+            )
+        }
+
+    def compare(self) -> Iterable[Check]:
+        _, short, long_night, _, phi_night, phi_day = self.runs
+        held = short.wrong_a_minute > 20 * phi_day.wrong_a_minute
+        yield compared(
+            "150 ms is too short during the day",
+            held,
+            false_positives_per_minute=short.wrong_a_minute,
+        )
+        held = long_night.found_ms > 500
+        yield compared(
+            "600 ms is needlessly long at night", held, ms_to_detect_a_crash=long_night.found_ms
+        )
+        yield Check(
+            "the phi detector waits longer during the day",
+            phi_day.found_ms > 2 * phi_night.found_ms,
+            f"{phi_night.found_ms:.0f} ms at night, {phi_day.found_ms:.0f} ms during the day",
+        )
+        yield Check(
+            "the phi detector has few false positives, both at night and during the day",
+            phi_night.wrong_a_minute + phi_day.wrong_a_minute < 100,
+            f"{phi_night.wrong_a_minute:.0f} per minute at night, "
+            f"{phi_day.wrong_a_minute:.0f} during the day",
+        )

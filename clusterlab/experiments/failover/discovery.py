@@ -1,0 +1,67 @@
+"""How long it takes clients to find the new primary after a failover."""
+
+from collections.abc import Iterable, Sequence
+
+from clusterlab.core.node import Node
+from clusterlab.experiments.base import Check, Comparison, Experiment
+from clusterlab.experiments.failover.recovery import PATIENCE_MS, TakeOver, Way
+from clusterlab.protocols.client import Client
+from clusterlab.protocols.failover import discovery
+
+TTL_MS = 5_000
+
+
+def found_by(name: str, client: type[Client], *guides: Node) -> Way:
+    """Return a setup with a primary, a hot standby and nodes that point clients to the primary."""
+    listeners = tuple(node.id for node in guides)
+    managing = {"failure_timeout_ms": PATIENCE_MS, "listeners": listeners}
+
+    def nodes() -> list[Node]:
+        return [*discovery.Reachable.group(2, by=discovery.Announcer, managing=managing), *guides]
+
+    return Way(name, nodes, client, listeners)
+
+
+class Found(TakeOver):
+    """Measures how long a client needs to find the new primary."""
+
+    columns = ("without service, ms", "redirect, ms")
+
+
+class FindingThePrimary(Comparison):
+    """Compare a list of all servers, a floating IP address, and DNS."""
+
+    name = "finding-the-primary"
+
+    def __init__(self, ttl_ms: int = TTL_MS) -> None:
+        """`ttl_ms` is the time to live (TTL) of the DNS record."""
+        self.ttl_ms = ttl_ms
+        self.labels = {
+            "names of all servers": "list of all servers",
+            "an address that moves": "floating IP",
+            f"DNS, kept for {ttl_ms / 1000:g} s": f"DNS with a {ttl_ms / 1000:g} s TTL",
+        }
+
+    def parts(self) -> Sequence[Experiment]:
+        dns = f"DNS, kept for {self.ttl_ms / 1000:g} s"
+        return [
+            Found(found_by("names of all servers", Client)),
+            Found(
+                found_by(
+                    "an address that moves", discovery.OneAddress, discovery.Address("address")
+                )
+            ),
+            Found(
+                found_by(dns, discovery.OneName, discovery.NameServer("dns", ttl_ms=self.ttl_ms))
+            ),
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        _, address, dns = (run.recovery for run in self.runs)
+        detail = f"{address.redirect_ms:.0f} ms after the standby took over"
+        yield Check(
+            "with a floating IP, the client reconnects quickly", address.redirect_ms < 500, detail
+        )
+        held = address.redirect_ms < dns.redirect_ms < self.ttl_ms + 500
+        detail = f"{dns.redirect_ms:.0f} ms after the standby took over"
+        yield Check("with DNS, the client uses the cached address until it expires", held, detail)

@@ -1,0 +1,136 @@
+"""Bounded models of servers that replicate a log, and of their failover managers."""
+
+from functools import partial
+from typing import Any
+
+from clusterlab.check.global_state import GlobalState
+from clusterlab.check.invariants.primary_backup import ACKED_IS_KEPT, ONE_PRIMARY
+from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.core.node import Node
+from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.split_brain import models as pairs
+from clusterlab.protocols.client import Client
+from clusterlab.protocols.failover import SwitchOver
+from clusterlab.protocols.failover.raft_managers import behind_managers
+from clusterlab.protocols.records import PRIMARY
+from clusterlab.protocols.replication import Asynchronous, Store
+
+
+def _one_store_serves(world: GlobalState) -> Answer:
+    serving = [node.id for node in world.having("role", "standbys") if node.role == PRIMARY]
+    return len(serving) <= 1 or f"{' and '.join(serving)} are both acting as primary"
+
+
+ONE_STORE_SERVES = always("OneStoreServes", _one_store_serves, reads=("role", "standbys"))
+"""A version of OnePrimary that ignores the managers, because they elect their own leader."""
+
+RAFT_RESTS = dict.fromkeys(("HeartbeatDue", "QuorumDue", "ReplicateDue"), 0)
+MANAGER_RESTS = {"LeaderSilent": 1, "OrderDue": 0, "StandbySilent": 0, "ReplicateDue": 0}
+
+
+def servers_and_client(size: int, store: type[Store], **options: Any) -> list[Node]:
+    return [*store.group(size, **options), Client("c1", servers=("n1",))]
+
+
+def pair_and_client(store: type[Store]) -> list[Node]:
+    return servers_and_client(2, store)
+
+
+def replaced_before_it_answered(world: GlobalState) -> bool:
+    """Prune states in which the primary is replaced while running, or crashes before replying."""
+    client = world["c1"]
+    waits = client.reserved == 0 or client.operation is not None
+    return bool("n1" in world.up and world["m"].epoch > 1) or bool(waits and "n1" not in world.up)
+
+
+DEATH: dict[str, Any] = {
+    "properties": (ACKED_IS_KEPT, pairs.ACKED, pairs.TWO_SERVED),
+    "network": "fifo",
+    "invoke": pairs.WRITE,
+    "crashes": 1,
+    "crashing": ("n1",),
+    "restarts": "never",
+    "timers": {**MANAGER_RESTS, **pairs.CLIENT_RESTS},
+    "bound": pairs.epochs_up_to(2, 4),
+    "prune": replaced_before_it_answered,
+}
+
+
+def death_of_the_leader(
+    store: type[Store], *, size: int = 2, breaks: bool = False, **options: Any
+) -> SmallWorld:
+    return SmallWorld(
+        f"{size} servers ({store.__name__.lower()}), a manager and one write; the primary can "
+        "crash",
+        store,
+        partial(servers_and_client, size, **options),
+        DEATH,
+        breaks=ACKED_IS_KEPT.name if breaks else None,
+    )
+
+
+def _copies_agree(world: GlobalState) -> Answer:
+    for leader in world.having("copied", "log"):
+        for name, length in leader.copied.items():
+            copy = world[name]
+            if leader.role != PRIMARY or copy.epoch != leader.epoch:
+                continue
+            if copy.log[:length] != leader.log[:length]:
+                return (
+                    f"{name} has acknowledged {length} of {leader.id}'s records, but its own log "
+                    "contains different ones"
+                )
+    return True
+
+
+COPIES_AGREE = always("CopiesAgree", _copies_agree, reads=("role", "epoch", "log", "copied"))
+"""The records that a standby has acknowledged match the primary's log."""
+
+CAUGHT_UP = sometimes(
+    "the old leader has caught up",
+    lambda world: world["n2"].role == PRIMARY and "n1" in world["n2"].standbys,
+    reads=("role", "standbys"),
+)
+
+
+def returned_before_another_served(world: GlobalState) -> bool:
+    """Prune states in which the old primary is up while its successor is still taking over."""
+    return bool("n1" in world.up and world["m"].epoch > 1 and world["n2"].role != PRIMARY)
+
+
+def return_of_the_leader(store: type[Store]) -> SmallWorld:
+    return SmallWorld(
+        "Two servers, a manager and one write; the primary crashes, restarts and catches up",
+        store,
+        pair_and_client,
+        DEATH,
+        properties=(COPIES_AGREE, CAUGHT_UP),
+        restarts="keep",
+        prune=returned_before_another_served,
+    )
+
+
+def planned_change(store: type[Store]) -> SmallWorld:
+    return SmallWorld(
+        f"Two servers ({store.__name__.lower()}), one write and a planned switchover",
+        store,
+        pair_and_client,
+        properties=(ACKED_IS_KEPT, ONE_PRIMARY, pairs.ACKED, pairs.TWO_SERVED),
+        network="multiset",
+        invoke=(*pairs.WRITE, ("m", SwitchOver("n2"))),
+        timers={**MANAGER_RESTS, "LeaderSilent": 0, **pairs.CLIENT_RESTS},
+        bound=pairs.epochs_up_to(2, 4),
+    )
+
+
+def elected_manager(store: type[Asynchronous]) -> SmallWorld:
+    return SmallWorld(
+        "Two servers and one manager, which represents a group of managers that always agree",
+        store,
+        lambda server: behind_managers(server, managers=1),
+        properties=ONE_STORE_SERVES,
+        network="multiset",
+        timers={"ElectionTimeout": 1, "OrderDue": 2, "LeaderSilent": 1, **RAFT_RESTS},
+        bound=pairs.epochs_up_to(2, 3),
+        breaks=ONE_STORE_SERVES.name,
+    )

@@ -1,0 +1,108 @@
+"""Load balancer failures, and the difference between layer 4 and layer 7 balancing."""
+
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.delays import Exponential
+from clusterlab.core.display.tables import Figures
+from clusterlab.core.faults import Kill, Restart
+from clusterlab.core.node import Node
+from clusterlab.experiments.base import Check, Comparison
+from clusterlab.experiments.load_balancing.balancing import SERVICE_MS, users
+from clusterlab.experiments.load_balancing.service import ServiceRun
+from clusterlab.protocols.load_balancing import Users, behind_balancer
+from clusterlab.protocols.load_balancing.policies import TwoChoices
+
+DIES_MS = 2_000
+PATIENCE_MS = 500
+"""The timeout after which a user retries."""
+
+
+class WithDeadBalancer(ServiceRun):
+    """Measure the requests that are sent after a load balancer has crashed."""
+
+    labels = {
+        **ServiceRun.labels,
+        "no answer, %": "failed (%)",
+        "at the second attempt, %": "succeeded on retry (%)",
+    }
+
+    def figures(self, cluster: BaseCluster) -> Figures:
+        all_, first_attempt = self.served(DIES_MS), self.served(DIES_MS, within_ms=PATIENCE_MS)
+        return {
+            "no answer, %": round(100 * (1 - all_.share)),
+            "at the second attempt, %": round(100 * (all_.share - first_attempt.share)),
+        }
+
+
+class BalancerDies(Comparison):
+    """Crash a load balancer in three setups: alone, with a standby, and as one of four."""
+
+    name = "balancer-dies"
+    labels = {"one, and a standby after 2 s": "one balancer, failover after 2 s"}
+
+    def parts(self) -> Sequence[ServiceRun]:
+        def run(name: str, balancers: int, *faults: Any) -> ServiceRun:
+            _, *servers = behind_balancer(service_ms=Exponential(SERVICE_MS))
+            names = tuple(f"lb{number}" for number in range(1, balancers + 1))
+            all_ = tuple(node.id for node in servers)
+            nodes: list[Node] = [*(TwoChoices(name, servers=all_) for name in names), *servers]
+            retrying_users = Users("users", to=names, per_s=100, timeout_ms=PATIENCE_MS, attempts=2)
+            return WithDeadBalancer(
+                name, nodes, retrying_users, 7_000, [(DIES_MS, Kill("lb1")), *faults]
+            )
+
+        return [
+            run("one balancer", 1),
+            # The balancer is stateless, so a standby that takes over its address is equivalent to a
+            # restart.
+            run("one, and a standby after 2 s", 1, (DIES_MS + 2_000, Restart("lb1"))),
+            run("four balancers", 4),
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        one, standby, four = (run.served(DIES_MS).share for run in self.runs)
+        yield Check("with one balancer, all requests fail", one == 0, f"{one:.0%} succeed")
+        yield Check(
+            "with a standby balancer, some requests fail",
+            0.4 < standby < 0.9,
+            f"{standby:.0%} succeed",
+        )
+        yield Check("with four balancers, no requests fail", four > 0.99, f"{four:.0%} succeed")
+
+
+class ConnectionsOrRequests(Comparison):
+    """Compare balancing per connection (layer 4) with balancing per request (layer 7)."""
+
+    name = "connections-or-requests"
+
+    def parts(self) -> Sequence[ServiceRun]:
+        workload, service_ms = users(150, keys=10, popular=0.4), Exponential(SERVICE_MS)
+        policies = {
+            "layer 4: by connection": "sticky sessions",
+            "layer 7: by request": "two choices",
+        }
+        return [
+            ServiceRun(
+                name,
+                behind_balancer(policy, service_ms=service_ms),
+                workload,
+                8_000,
+                rest_ms=20_000,
+            )
+            for name, policy in policies.items()
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        four, seven = (
+            max(len(state["queue"]) for name, state in run.states.items() if name[0] == "n")
+            for run in self.runs
+        )
+        detail = f"{four} requests are queued at the busiest server"
+        yield Check("balancing per connection overloads one server", four > 50, detail)
+        yield Check(
+            "balancing per request doesn't overload any server",
+            seven < 20,
+            f"the longest queue has {seven} requests",
+        )

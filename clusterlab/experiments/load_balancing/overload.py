@@ -1,0 +1,150 @@
+"""Why overload can outlast its trigger, and how retry budgets and load shedding help."""
+
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from clusterlab.core.delays import Exponential
+from clusterlab.core.faults import Kill, Pause, Restart, Resume
+from clusterlab.experiments.base import Check, Comparison
+from clusterlab.experiments.load_balancing.service import ServiceRun
+from clusterlab.protocols.load_balancing import Server, Users, behind_balancer
+from clusterlab.protocols.load_balancing.retries import Tier
+from clusterlab.protocols.load_balancing.server import FailsFast
+
+
+class MetastableRetries(Comparison):
+    """Compare recovery from a brief outage with unlimited retries and with a retry budget."""
+
+    name = "metastable-retries"
+    labels = {"a budget for retries": "retry budget", "free retries": "no retry budget"}
+
+    def parts(self) -> Sequence[ServiceRun]:
+
+        def run(name: str, budget: float | None) -> ServiceRun:
+            nodes = behind_balancer(
+                "two choices", servers=2, service_ms=Exponential(20), balancer={"check_ms": 250}
+            )
+            users = Users("users", to=("lb",), per_s=75, attempts=4, budget=budget)
+            outage = [(3_000, Kill("n1")), (8_000, Restart("n1"))]
+            return ServiceRun(name, nodes, users, 25_000, outage)
+
+        return [run("a budget for retries", 0.1), run("free retries", None)]
+
+    def compare(self) -> Iterable[Check]:
+        budget, free = (run.served(20_000).share for run in self.runs)
+        before = self.runs[1].served(0, 2_000).share
+        yield Check("requests succeed before the fault", before > 0.95, f"{before:.0%} succeed")
+        yield Check(
+            "without a retry budget, the service stays down", free < 0.3, f"{free:.0%} succeed"
+        )
+        yield Check(
+            "with a retry budget, the service recovers", budget > 0.9, f"{budget:.0%} succeed"
+        )
+
+
+class GoodputCollapse(Comparison):
+    """Compare queueing policies when the queue is full of requests that have already timed out."""
+
+    name = "goodput-collapse"
+    labels = {
+        "what is old is thrown away": "drop expired requests",
+        "newest first": "newest first (LIFO)",
+        "first come, first served": "oldest first (FIFO)",
+    }
+
+    def parts(self) -> Sequence[ServiceRun]:
+        policies: dict[str, dict[str, Any]] = {
+            "what is old is thrown away": {"queue_timeout_ms": 500},
+            "newest first": {"newest_first": True},
+            "first come, first served": {},
+        }
+        stall = [(2_000, Pause("s")), (6_000, Resume("s"))]
+        workload, service_ms = Users("users", to=("s",), per_s=90), Exponential(10)
+        return [
+            ServiceRun(
+                name, [Server("s", service_ms=service_ms, **settings)], workload, 16_000, stall
+            )
+            for name, settings in policies.items()
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        shedding, newest, first = (run.served(8_000, 15_000).share for run in self.runs)
+        yield Check("with FIFO, goodput collapses", first < 0.1, f"{first:.0%} succeed")
+        yield Check(
+            "dropping expired requests restores goodput", shedding > 0.85, f"{shedding:.0%} succeed"
+        )
+        yield Check("LIFO also restores goodput", newest > 0.85, f"{newest:.0%} succeed")
+
+
+class RetryBudget(Comparison):
+    """Compare retries with and without a budget, when one server fails and when all fail."""
+
+    name = "retry-budget"
+    labels = {
+        "no retries": "one server down, no retries",
+        "a budget": "one server down, retry budget",
+        "a budget, and all is down": "all down, retry budget",
+        "free retries, and all is down": "all down, no retry budget",
+    }
+
+    def parts(self) -> Sequence[ServiceRun]:
+
+        def run(name: str, *, all_fail: bool, **options: Any) -> ServiceRun:
+            lb, *servers = behind_balancer("random", servers=20, service_ms=5)
+            fails = [FailsFast(node.id) for node in (servers if all_fail else servers[:1])]
+            users = Users("users", to=("lb",), per_s=200, **options)
+            return ServiceRun(name, [lb, *fails, *servers[len(fails) :]], users, 4_000)
+
+        return [
+            run("no retries", all_fail=False),
+            run("a budget", all_fail=False, attempts=4, budget=0.1),
+            run("a budget, and all is down", all_fail=True, attempts=4, budget=0.1),
+            run("free retries, and all is down", all_fail=True, attempts=4),
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        none, some = (run.served().share for run in self.runs[:2])
+        counts = [run.states["users"] for run in self.runs[2:]]
+        bounded, free = (1 + count["retries"] / count["number"] for count in counts)
+        detail = f"1 of 20 servers down, no retries: {none:.1%} of requests succeed"
+        yield Check("without retries, 1 request in 20 fails", 0.9 < none < 0.985, detail)
+        detail = f"1 of 20 servers down, retry budget: {some:.1%} of requests succeed"
+        yield Check(
+            "with a retry budget, retries hide almost all errors from the failed server",
+            some > 0.985,
+            detail,
+        )
+        detail = f"all servers down, retry budget: {bounded:.2f} attempts per request"
+        yield Check(
+            "in a total outage, budgeted retries add almost no load", bounded < 1.05, detail
+        )
+        detail = f"all servers down, no retry budget: {free:.2f} attempts per request"
+        yield Check("without a budget, retries quadruple the load", free > 3.9, detail)
+
+
+class RetriesMultiply(Comparison):
+    """Compare retrying at one layer with retrying at every layer (retry amplification)."""
+
+    name = "retries-multiply"
+
+    def parts(self) -> Sequence[ServiceRun]:
+
+        def run(name: str, attempts: int) -> ServiceRun:
+            layers = [Tier(f"t{i}", to=(f"t{i + 1}",), attempts=attempts) for i in (1, 2)]
+            last = Tier("t3", to=("db",), attempts=attempts)
+            one = Users("user", to=("t1",), per_s=100, attempts=3, requests_max=1)
+            return ServiceRun(name, [*layers, last, FailsFast("db")], one, 1_000)
+
+        runs = [run("at one layer", 1), run("at every layer", 3)]
+        runs[0].record = True
+        return runs
+
+    def compare(self) -> Iterable[Check]:
+        one, every = (run.calls["db"] for run in self.runs)
+        detail = f"the database gets {every} calls if every layer retries"
+        yield Check("retrying at every layer multiplies the load", every == 81, detail)
+        yield Check(
+            "retrying at a single layer avoids retry amplification",
+            one == 3,
+            f"the database gets {one} calls if only one layer retries",
+        )

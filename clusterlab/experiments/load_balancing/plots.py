@@ -1,0 +1,82 @@
+"""Short simulations of a scatter-gather cluster, and plots of them for `explorable`."""
+
+from collections.abc import Sequence
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.plot import Plot
+from clusterlab.core.node import Node
+from clusterlab.experiments.load_balancing.service import NEAR
+from clusterlab.protocols.load_balancing import Users
+from clusterlab.sim import Simulation
+
+__all__ = ["latency_plot", "send_requests", "slow_share", "throughput", "throughput_plot"]
+
+DURATION_MS = 4_000
+
+
+def send_requests(nodes: Sequence[Node], per_s: float) -> BaseCluster:
+    """Simulate four seconds in which users send the leader `per_s` requests per second."""
+    cluster = Simulation(nodes, network=NEAR, record=False)
+    cluster.add_client(Users("users", to=("leader",), per_s=per_s, timeout_ms=None))
+    cluster.run(DURATION_MS)
+    return cluster
+
+
+def _latencies(cluster: BaseCluster) -> list[tuple[float, float]]:
+    """Return the start time (s) and the latency (ms) of each completed request."""
+    return [(op.invoked_ms / 1000, op.latency_ms or 0.0) for op in cluster.history.ok()]
+
+
+def throughput(cluster: BaseCluster) -> float:
+    """Return the number of requests that were completed per second."""
+    return len(cluster.history.ok()) / (cluster.now_ms / 1000)
+
+
+def slow_share(cluster: BaseCluster, slow_ms: float) -> float:
+    """Return the fraction of the responses that took longer than `slow_ms`."""
+    latencies = _latencies(cluster)
+    return sum(ms > slow_ms for _, ms in latencies) / max(1, len(latencies))
+
+
+def throughput_plot(cluster: BaseCluster) -> Plot:
+    """Plot how many requests have been sent and completed, and report where the others wait."""
+    sent = sorted(op.invoked_ms / 1000 for op in cluster.history)
+    completed = sorted(start + ms / 1000 for start, ms in _latencies(cluster))
+    queues = {node: len(cluster.state(node)["queue"]) for node in cluster.servers}
+    at_leader = queues.pop("leader")
+    return Plot(
+        {
+            name: [(at, count) for count, at in enumerate(times, 1)]
+            for name, times in (("Submitted", sent), ("Completed", completed))
+        },
+        x_label="Time (s)",
+        y_label="Jobs",
+        caption=(
+            f"The cluster completes {throughput(cluster):.0f} jobs per second. At the end, the "
+            f"leader's queue holds {at_leader} jobs, and the busiest worker's holds "
+            f"{max(queues.values())}."
+        ),
+    )
+
+
+def latency_plot(cluster: BaseCluster, slow_ms: float) -> Plot:
+    """Plot the latency of each response, and report how many took longer than `slow_ms`."""
+    latencies = _latencies(cluster)
+    caption = (
+        f"{slow_share(cluster, slow_ms):.0%} of the {len(latencies)} responses took longer than "
+        f"{slow_ms:g} ms."
+    )
+    leader = cluster.state("leader")
+    if leader["hedges"]:
+        parts = leader["gathered"] * (len(cluster.servers) - 1)
+        caption += f" The leader hedged {leader['hedges'] / parts:.1%} of the parts."
+    return Plot(
+        dots={
+            "Fast": [(at, ms) for at, ms in latencies if ms <= slow_ms],
+            "Slow": [(at, ms) for at, ms in latencies if ms > slow_ms],
+        },
+        x_label="Time of the request (s)",
+        y_label="Latency (ms)",
+        caption=caption,
+        y_max=4.5 * slow_ms,
+    )

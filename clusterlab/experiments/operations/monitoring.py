@@ -1,0 +1,153 @@
+"""Monitoring: failures that health checks miss, and alert rules that catch real outages."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
+from typing import Any
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figures
+from clusterlab.core.network import Network
+from clusterlab.core.node import Node, Timer, volatile
+from clusterlab.core.trace import Trace
+from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
+from clusterlab.experiments.load_balancing.balancing import users
+from clusterlab.experiments.load_balancing.service import ServiceRun, compared
+from clusterlab.experiments.operations.synthetic_metrics import NOTICED, Rung, judged, nights
+from clusterlab.protocols.load_balancing import behind_balancer
+from clusterlab.protocols.monitoring import alerts
+
+
+class GrayFailure(Comparison):
+    """Compare health checks with outlier detection when one server has a slow disk."""
+
+    name = "gray-failure"
+    labels = {
+        "errors are counted, too": "with outlier detection",
+        "health checks": "health checks only",
+    }
+
+    def parts(self) -> Sequence[ServiceRun]:
+
+        def run(name: str, **balancer: Any) -> ServiceRun:
+            nodes = behind_balancer(
+                service_ms=(5, 15),
+                speeds=(0.01,),
+                queue_max=5,
+                balancer={"check_ms": 200, **balancer},
+            )
+            return ServiceRun(name, nodes, users(100, timeout_ms=500), 8_000)
+
+        return [
+            run("errors are counted, too", eject_after=5, eject_ms=30_000),
+            run("health checks"),
+        ]
+
+    def compare(self) -> Iterable[Check]:
+        counted, checks = self.runs
+        up = len(checks.states["lb"]["up"])
+        share, better = checks.served(2_000).share, counted.served(2_000).share
+        yield compared("all five servers pass their health checks", up == 5, healthy_servers=up)
+        held = 0.7 < share < 0.85
+        yield compared("one request in five fails anyway", held, succeed=f"{share:.0%}")
+        held = better > 0.98
+        yield compared("outlier detection ejects the slow server", held, succeed=f"{better:.0%}")
+
+
+class NextMinute(Timer):
+    """The timer for sending the next sample."""
+
+
+class Metrics(Node):
+    """A node that sends a series of metric samples to its listeners."""
+
+    listeners: tuple[str, ...]
+    samples: tuple[alerts.Sample, ...]
+    sent: int = volatile(0)
+
+    def on_start(self) -> None:
+        self.set_timer(NextMinute(), 2)
+
+    def on_next_minute(self, t: NextMinute) -> None:
+        now = self.samples[self.sent]
+        self.note("measured", (now.minute, now.requests, now.errors))
+        self.broadcast(now, self.listeners)
+        self.sent += 1
+        if self.sent < len(self.samples):
+            self.set_timer(t, 2)
+
+
+class AlertRules(Experiment):
+    """Compare alert rules on the same ten nights of metrics.
+
+    Args:
+        own: Additional rules by name, for example `own={"mine": MyAlarm}`.
+    """
+
+    name = "alert-rules"
+    labels = {
+        "one bad minute": "1-minute error rate",
+        "busy processors": "high CPU",
+        "the whole hour": "1-hour error rate",
+        "five minutes": "5-minute error rate",
+        "outages noticed": "outages detected",
+        "after, minutes": "time to alert (min)",
+    }
+    network = Network(delay_ms=(1, 1))
+
+    def __init__(self, own: Mapping[str, type[alerts.Alarm]] | None = None) -> None:
+        self.rules: dict[str, type[alerts.Alarm]] = {
+            "one bad minute": alerts.OneBadMinute,
+            "busy processors": alerts.HighCpu,
+            "the whole hour": alerts.WholeHour,
+            "five minutes": alerts.Alarm,
+            **(own or {}),
+        }
+
+    def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
+        self.nights = nights(seed)
+        return super().start(engine, seed, **options)
+
+    def nodes(self) -> list[Node]:
+        alarms = [rule(name) for name, rule in self.rules.items()]
+        return [Metrics("metrics", listeners=(*self.rules,), samples=self.nights.samples), *alarms]
+
+    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+        last = len(self.nights.samples)
+        cluster.run_until(lambda: cluster.state("metrics")["sent"] == last, what="the last minute")
+        cluster.run(100)
+        self.rung = {name: self._judged(cluster.trace, name) for name in self.rules}
+        for name, rung in self.rung.items():
+            story.say(f"{self.labels.get(name, name)}: {len(rung.false)} false alarms")
+        minute, busy, hour, five = list(self.rung.values())[:4]
+        outages = len(self.nights.outages)
+        late = min((minutes for minutes in hour.noticed if minutes is not None), default=0)
+        soon = [minutes for minutes in five.noticed if minutes is not None and minutes <= NOTICED]
+        held = len(minute.false) > outages
+        yield compared("a 1-minute window is too noisy", held, false_alarms=len(minute.false))
+        held = not any(busy.noticed)
+        yield compared("CPU usage doesn't reveal outages", held, outages_detected=0)
+        yield compared("a 1-hour window is too slow", late > NOTICED, minutes_to_alert=late)
+        yield compared(
+            "a 5-minute window alerts quickly, with no false alarms",
+            len(soon) == outages and not five.false,
+            false_alarms=len(five.false),
+        )
+
+    def _judged(self, trace: Trace, name: str) -> Rung:
+        changes = [event.data["data"] for event in trace.of("note", node=name)]
+        if len(changes) % 2:
+            changes.append(len(self.nights.samples))
+        rings = [range(*pair) for pair in list(pairwise(changes))[::2]]
+        return judged(rings, self.nights.outages)
+
+    def rows(self, figures: dict[str, Figures]) -> dict[str, Figures]:
+        return {name: _row(rung) for name, rung in self.rung.items()}
+
+
+def _row(rung: Rung) -> Figures:
+    noticed = [minutes for minutes in rung.noticed if minutes is not None]
+    return {
+        "false alarms": len(rung.false),
+        "outages noticed": f"{len(noticed)} of {len(rung.noticed)}",
+        "after, minutes": sum(noticed) / len(noticed) if noticed else "never",
+    }

@@ -1,0 +1,248 @@
+"""Run the `cap-dial` workload and partition on production systems, and compare their trade-offs.
+
+etcd, Redis Cluster (Valkey) and MongoDB run as real servers if the engine can start processes.
+Otherwise their rows come from recordings. Cassandra is simulated with the small model in
+`protocols.systems`. clusterlab's own stores are simulated too. `MODELS` contains a simulated
+MongoDB, which the tests compare with real MongoDB.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from typing import Any
+
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.display.tables import Figure, Figures
+from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.node import Node, NodeId
+from clusterlab.experiments.base import Check, Comparison, Experiment, Outcome, Say
+from clusterlab.experiments.cap.partition_run import KEYS, STORES, CapStore, Pace, Store
+from clusterlab.experiments.real.recorded import run_or_recall
+from clusterlab.protocols.systems.cassandra import CassandraNode
+from clusterlab.protocols.systems.mongodb import ReplicaSetMember
+from clusterlab.real import EtcdCluster, MongodbCluster, ValkeyCluster
+
+SERVED = "smaller side served, % of the cut"
+UNSEEN = "no stale read seen"
+ELECTION_MS = 1500
+"""The failure timeout for Redis and MongoDB. Their defaults are 15 s and 10 s."""
+
+
+class OnTheDial(CapStore):
+    """Partition a store, and measure how long the minority side stays available."""
+
+    kind: str = "model"
+    labels = {
+        "is": "type",
+        "ours": "clusterlab",
+        "write, ms": "write latency (ms)",
+        "read, ms": "read latency (ms)",
+        "smaller side served, % of the cut": "minority available (% of partition)",
+    }
+
+    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+        return super().carry_out("sim", seed, say, **options)
+
+    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+        """Choose the minority as `CapStore` does, and remove the delay on loopback messages."""
+        for name in cluster.servers:
+            cluster.link(name, name, delay_ms=(0, 0))
+        return super().smaller_side(cluster)
+
+    def figures(self, cluster: BaseCluster) -> Figures:
+        m = self.measures
+        return {
+            "is": self.kind,
+            "write, ms": m.write_ms,
+            "read, ms": m.read_ms,
+            SERVED: self.served(cluster),
+            "linearizable": self.is_linearizable(m.linearizable),
+            "lost updates": m.lost,
+        }
+
+    def is_linearizable(self, seen: bool | None) -> Figure:
+        """Return `seen`, except that a true result for a real system becomes `UNSEEN`.
+
+        A single run can't prove that a system is linearizable.
+        """
+        return UNSEEN if seen and self.kind != "ours" else seen
+
+    def served(self, cluster: BaseCluster) -> int:
+        """Return the percentage of the partition during which the minority side was available."""
+        begin_ms = self.cut_ms + self.measures.write_ms  # in-flight requests may still succeed
+        ended = [
+            op.returned_ms or 0.0
+            for op in cluster.history.ok()
+            if op.client == "c1" and begin_ms < op.invoked_ms < self.stop_ms
+        ]
+        served_ms = max(ended, default=self.cut_ms) - self.cut_ms
+        return round(100 * min(1.0, served_ms / self.store.pace.cut_ms))
+
+    def checks(self, cluster: BaseCluster) -> Iterable[Check]:
+        served, lost = self.served(cluster), self.measures.lost
+        consistent = self.store.consistent
+        detail = f"available for {served}% of the partition, {lost} updates lost"
+        if consistent is None:
+            yield Check("no acknowledged write is lost", lost == 0, detail)
+            return
+        if consistent:
+            yield Check(
+                "the minority is unavailable, and no updates are lost", served < 5 > lost, detail
+            )
+            return
+        yield Check("the minority stays available", served > 15, detail)
+
+
+class Ours(OnTheDial):
+    """One of clusterlab's own stores from lab 12."""
+
+    kind = "ours"
+
+
+class Real(OnTheDial):
+    """Real servers, with the same network delay as the simulated stores (2 to 8 ms)."""
+
+    kind = "real"
+
+    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+        """Run on real servers. If the servers can't be started, use a recording."""
+
+        def run_real() -> Outcome:
+            return Experiment.carry_out(self, "real", seed, say, **options)
+
+        return run_or_recall(self.recording, run_real, say, engine)
+
+    @property
+    def recording(self) -> str:
+        """The recording's file name, without its extension."""
+        return f"{self.name.replace(' ', '-').replace(':', '')}-dial"
+
+
+class Etcd(Real):
+    """A real three-member etcd cluster whose leader is partitioned."""
+
+    def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
+        return EtcdCluster(3, network=self.network, **options)
+
+    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+        return [cluster.run_until_leader()]
+
+
+class Redis(Real):
+    """Three masters with one replica each. The master that owns all the keys is partitioned."""
+
+    readers: tuple[NodeId, NodeId] = ("v1", "v2")  # r1 and r2 are replicas
+
+    def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
+        return ValkeyCluster(3, node_timeout_ms=ELECTION_MS, network=self.network, **options)
+
+    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+        """Return the first master as the minority side, and route all keys to that master.
+
+        The keys are routed with a hash tag, which is a key prefix in braces.
+        """
+        assert isinstance(cluster, ValkeyCluster)
+        master = cluster.masters[0]
+        tag = cluster.key_of(master)
+        self.keys = tuple(f"{{{tag}}}{key}" for key in KEYS)
+        return [master]
+
+
+class Mongodb(Real):
+    """A real three-member MongoDB replica set whose primary is partitioned."""
+
+    def __init__(
+        self, store: Store, w: int | str | None = None, read_concern: str | None = None
+    ) -> None:
+        super().__init__(store)
+        self.concerns: dict[str, Any] = {"w": w, "read_concern": read_concern}
+
+    def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
+        return MongodbCluster(
+            3, election_timeout_ms=ELECTION_MS, network=self.network, **self.concerns, **options
+        )
+
+    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+        return [cluster.run_until_leader()]
+
+
+SERVERS = Pace(cut_ms=4000, mended_ms=1500, patience_ms=400)
+MEMBERS = Pace(whole_ms=2500, cut_ms=4000, mended_ms=1500, patience_ms=400)
+"""A slower pace, because MongoDB clients need extra time to connect to every member."""
+NODES = Pace(4000, 8000, 40_000, patience_ms=1000, every_ms=(50, 150))
+"""A slower pace, because Cassandra delivers hints only every 10 s."""
+
+
+def _set(**options: Any) -> Callable[[], Sequence[Node]]:
+    pace = {"election_timeout_ms": (ELECTION_MS, ELECTION_MS * 1.15), "heartbeat_ms": 300}
+    return lambda: ReplicaSetMember.group(3, **pace, **options)
+
+
+def _table(level: str) -> Callable[[], Sequence[Node]]:
+    return lambda: CassandraNode.group(3, write=level, read=level)
+
+
+def _nothing() -> Sequence[Node]:
+    return ()
+
+
+_CONCERNS: dict[str, dict[str, Any]] = {
+    "mongodb majority": {"w": "majority"},
+    "mongodb linearizable": {"w": "majority", "read_concern": "linearizable"},
+    "mongodb w:1": {"w": 1},
+}
+MODELS: dict[str, OnTheDial] = {
+    name: OnTheDial(Store(name, chose, _set(**_CONCERNS[name]), True, consistent, SERVERS))
+    for name, chose, consistent in (
+        ("mongodb majority", "waits for a majority.", None),
+        ("mongodb linearizable", "contacts a majority for reads too.", True),
+        ("mongodb w:1", "responds without waiting for replicas, until it steps down.", False),
+    )
+}
+"""Models of real systems. Each must show the same trade-offs as the real system."""
+
+SYSTEMS: dict[str, OnTheDial] = {
+    **{store.name: Ours(store) for store in STORES if store.name in ("raft", "sloppy", "crdt")},
+    **{
+        name: Mongodb(replace(model.store, nodes=_nothing, pace=MEMBERS), **_CONCERNS[name])
+        for name, model in MODELS.items()
+    },
+    "cassandra QUORUM": OnTheDial(
+        Store("cassandra QUORUM", "waits for a majority.", _table("QUORUM"), False, True, NODES)
+    ),
+    "cassandra ONE": OnTheDial(
+        Store(
+            "cassandra ONE",
+            "responds without waiting for replicas.",
+            _table("ONE"),
+            False,
+            False,
+            NODES,
+        )
+    ),
+    "etcd": Etcd(Store("etcd", "waits for a majority.", _nothing, False, True, SERVERS)),
+    "redis": Redis(
+        Store(
+            "redis",
+            "responds without waiting for replicas, until the node timeout.",
+            _nothing,
+            False,
+            False,
+            SERVERS,
+        )
+    ),
+}
+
+
+class SystemsDial(Comparison):
+    """Compare real systems and models under the same partition."""
+
+    name = "systems-dial"
+
+    def __init__(self, systems: Iterable[str] = tuple(SYSTEMS)) -> None:
+        """Choose the systems to compare, by their keys in `SYSTEMS`."""
+        for name in systems:
+            check_name(name, SYSTEMS, "system")
+        self.systems = tuple(systems)
+
+    def parts(self) -> Sequence[Experiment]:
+        return [SYSTEMS[name] for name in self.systems]
