@@ -22,6 +22,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.error_messages import format_annotation
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.replay.story import Story
+from clusterlab.core.result import Result, Violation
 
 Answer: TypeAlias = type[Any]
 """The class that a learner wrote."""
@@ -113,7 +114,7 @@ class Mistake(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Finding:
+class Finding(Result):
     """The result of running one check on an answer."""
 
     covered: str = ""
@@ -131,6 +132,16 @@ class Finding:
     def ok(self) -> bool:
         """Whether the answer passed this check."""
         return self.broken is None
+
+    @property
+    def violation(self) -> Violation | None:
+        """The violated property. An answer that can't be checked fails the exercise too."""
+        return None if self.broken is None else Violation(self.broken, self.explanation)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """What the check covered."""
+        return (self.covered,) if self.covered else ()
 
 
 Look: TypeAlias = Callable[[Answer, Say], Finding]

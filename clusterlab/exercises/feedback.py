@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.trace import Trace
 from clusterlab.replay.story import Story
+from clusterlab.core.result import Result, Violation
+from clusterlab.core.naming.aliases import aliases
 
 _BOX = (
     "border-left:4px solid {color};padding:2px 0 2px 12px;margin:4px 0;"
@@ -44,8 +46,9 @@ class Help(NamedTuple):
         return html
 
 
+@aliases(passed="ok", covered="coverage")
 @dataclass(frozen=True)
-class Feedback:
+class Feedback(Result):
     """The result of checking an answer. In an `if` or `assert`, it is true if the answer passed.
 
     A notebook displays the message. If there is a counterexample, the notebook also displays a
@@ -53,10 +56,10 @@ class Feedback:
     """
 
     exercise: str
-    passed: bool
+    ok: bool
     sentence: str
     """What is wrong and how to fix it, or "" if the answer passed."""
-    covered: tuple[str, ...] = ()
+    coverage: tuple[str, ...] = ()
     """The checks that were run."""
     mistake: str = ""
     """If the answer behaves like a known mistake, the feedback for that mistake."""
@@ -79,6 +82,13 @@ class Feedback:
         for name in ("sentence", "mistake"):
             object.__setattr__(self, name, ended(getattr(self, name)))
 
+    @builtins.property
+    def violation(self) -> Violation | None:
+        """The violated property. If the failure has no property, it is named after the exercise."""
+        if self.ok or self.interrupted:
+            return None
+        return Violation(self.property or self.exercise, self.explanation or self.sentence)
+
     def __bool__(self) -> bool:
         return self.passed
 
@@ -94,6 +104,10 @@ class Feedback:
         return f"{self.exercise}: {'stopped' if self.interrupted else 'not passed yet'}."
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the verdict, what was checked, and any counterexample."""
         lines = [f"{'✓' if self.passed else '✗'} {self.headline}"]
         if self.sentence:
             lines.append(self.sentence)
@@ -101,8 +115,8 @@ class Feedback:
             lines.append(self.mistake)
         if self.warning:
             lines.append(f"Warning. {self.warning}")
-        if self.covered:
-            lines += ["Checked:", *(f"  {what}" for what in self.covered)]
+        if self.coverage:
+            lines += ["Checked:", *(f"  {what}" for what in self.coverage)]
         if self.told is not None:
             lines += ["Counterexample:", *self.told.lines()]
         if self.printed:
@@ -120,8 +134,8 @@ class Feedback:
         if self.warning:
             parts.append(f"<div><b>Warning.</b> {escape(self.warning)}</div>")
         parts.append(self.help.html())
-        if self.covered:
-            items = "".join(f"<li>{escape(what)}</li>" for what in self.covered)
+        if self.coverage:
+            items = "".join(f"<li>{escape(what)}</li>" for what in self.coverage)
             parts.append(f"<ul style='margin:2px 0'>{items}</ul>")
         if self.told is not None:
             parts.append(_folded("Counterexample, step by step", self.told.lines()))

@@ -33,6 +33,8 @@ from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.question import Question, of_experiments
 from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.core.result import Result, Violation
+from clusterlab.core.naming.aliases import aliases
 
 CHECKER = "check"
 """The name of the model-checking engine."""
@@ -50,17 +52,31 @@ def nobody(_: str) -> None:
     """Discard a progress message."""
 
 
+@aliases(holds="ok")
 @dataclass(frozen=True)
-class Check:
+class Check(Result):
     """An expectation about a run, whether the run met it, and the supporting measurements."""
 
     name: str
-    holds: bool
+    ok: bool
     explanation: str
+    inconclusive: bool = field(default=False, kw_only=True, repr=False)
+    """Whether the check failed only because a checker reached no verdict."""
+
+    @property
+    def violation(self) -> Violation | None:
+        """The expectation, if the run didn't meet it."""
+        return None if self.ok or self.inconclusive else Violation(self.name, self.explanation)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The expectation."""
+        return (self.name,)
 
 
+@aliases(passed="ok")
 @dataclass
-class Outcome:
+class Outcome(Result):
     """The result of a run: its checks, metrics and trace."""
 
     experiment: str
@@ -83,9 +99,23 @@ class Outcome:
     """The labels that `table` displays for the keys of `figures`. See `Experiment.labels`."""
 
     @property
-    def passed(self) -> bool:
+    def ok(self) -> bool:
         """Whether every check passed."""
-        return all(check.holds for check in self.checks)
+        return all(check.ok for check in self.checks)
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first expectation that the run didn't meet."""
+        return next((check.violation for check in self.checks if check.violation), None)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The names of the checks."""
+        return tuple(check.name for check in self.checks)
+
+    def explain(self) -> str:
+        """Return the checks and their measurements, one per line."""
+        return self.findings or super().explain()
 
     @property
     def table(self) -> Table:
@@ -120,7 +150,10 @@ class Outcome:
             "engine": self.engine,
             "seed": self.seed,
             "passed": self.passed,
-            "checks": [vars(check) for check in self.checks],
+            "checks": [
+                {"name": check.name, "holds": check.ok, "explanation": check.explanation}
+                for check in self.checks
+            ],
             "faults": self.fired,
             "operations": self.operations,
             "duration_ms": round(self.duration_ms, 1),
@@ -325,8 +358,9 @@ class Experiment(ABC):
                 for line in report.story().lines():
                     say(f"  {line}")
                 found = report if found is None else found
+            is_undecided = not as_expected and report.inconclusive
             name = f"{world.breaks} can be violated" if world.breaks else "all properties hold"
-            checks.append(Check(name, as_expected, detail))
+            checks.append(Check(name, as_expected, detail, inconclusive=is_undecided))
         trace = Trace() if found is None or found.trace is None else found.trace
         return Outcome(
             self.name, CHECKER, 0, checks, trace.fired(), {}, 0.0, trace, states=states, found=found

@@ -26,16 +26,11 @@ from clusterlab.core.values import FIXED, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Host
+from clusterlab.core.result import Violation
 
 MISSING = object()
 
 
-class Violation(NamedTuple):
-    """A violated property, with an explanation and the simulated time of the violation."""
-
-    property: str
-    explanation: str
-    at_ms: float
 
 
 class ViolationError(Exception):

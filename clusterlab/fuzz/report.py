@@ -25,6 +25,7 @@ from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 from clusterlab.histories.verdict import count_of
 from clusterlab.replay.diagnosis import Diagnosis
+from clusterlab.core.result import Result, Violation
 
 SHOWN, LETTERS_MAX = 8, 300
 PAIRS_SHOWN = 5
@@ -68,7 +69,7 @@ class Broken(NamedTuple):
 
 @aliases(hygiene="determinism_problems")
 @dataclass
-class FuzzReport:
+class FuzzReport(Result):
     """The result of fuzzing. Print it for a summary. It is truthy if the check passed."""
 
     seeds: int
@@ -129,7 +130,22 @@ class FuzzReport:
             or self.undecided
             or self.determinism_problems
         )
-        return not (wrong or self.interrupted) and self.counterexample is None
+        return self.seeds > 0 and not (wrong or self.interrupted) and self.counterexample is None
+
+    @builtins.property
+    def violation(self) -> Violation | None:
+        """The first violation of the first failing seed, or the model checker's violation."""
+        if self.counterexample is not None:
+            return self.counterexample.violation
+        if self.run is not None and self.run.violations:
+            return self.run.violation
+        return Violation(self.broken[0].property, self.explanation) if self.broken else None
+
+    @builtins.property
+    def coverage(self) -> tuple[str, ...]:
+        """The number of seeds and faults, and each bounded model that was explored."""
+        faults = sum(self.fired.values())
+        return (f"{count_of(self.seeds, 'seed')} with {count_of(faults, 'fault')}", *self.models)
 
     @builtins.property
     def seed(self) -> int | None:
@@ -203,6 +219,10 @@ class FuzzReport:
         return self.ok
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the verdict, the violated properties, and the statistics of all seeds."""
         lines = [self._headline()]
         for violation in self.broken:
             seeds = f"{violation.seeds:,} of {self.seeds:,} seeds, first at seed {violation.first}"
@@ -304,16 +324,30 @@ class FuzzReport:
 
     def as_json(self) -> dict[str, Any]:
         """The report without its trace, for `--json`."""
-        left_out = {"counterexample", "run", "trials", "broken", "met"}
-        facts = {name: getattr(self, name) for name in FuzzReport.__dataclass_fields__}
         return {
             "ok": self.ok,
             "broken": [violation._asdict() for violation in self.broken],
-            **{name: value for name, value in facts.items() if name not in left_out},
+            "seeds": self.seeds,
+            "of": self.of,
+            "reached": self.reached,
+            "never": self.never,
+            "fired": self.fired,
+            "operations": self.operations,
+            "undecided": self.undecided,
+            "failed": self.failed,
+            "events": self.events,
+            "seconds": round(self.seconds, 3),
+            "names": self.names,
+            "unrun": self.unrun,
+            "hygiene": self.determinism_problems,
+            "work_s": self.work_s,
+            "places": self.places,
+            "interrupted": self.interrupted,
+            "unchecked": self.unchecked,
             "effort": self.effort._asdict(),
+            "models": self.models,
             "counterexample": None if self.counterexample is None else str(self.counterexample),
             "met": [[*pair, seeds] for pair, seeds in self.met.items()],
-            "seconds": round(self.seconds, 3),
         }
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
@@ -352,7 +386,7 @@ class ReportBuilder:
     def add(self, verdict: SeedVerdict) -> None:
         """Add the next seed's result, and report progress if an update is due."""
         self._verdicts.append(verdict)
-        self._failed += not verdict.ok
+        self._failed += bool(verdict.violations)
         done, seconds = len(self._verdicts), self._progress.seconds
         self._progress.tell(Progress(done, self._of, self._failed, seconds, self._of_seconds))
 
@@ -384,7 +418,7 @@ class ReportBuilder:
             fired=dict(sorted(fired.items())),
             operations=dict(operations),
             undecided=[verdict.seed for verdict in self._verdicts if verdict.undecided],
-            failed=[verdict.seed for verdict in self._verdicts if not verdict.ok],
+            failed=[verdict.seed for verdict in self._verdicts if verdict.violations],
             events=sum(verdict.events for verdict in self._verdicts),
             seconds=seconds,
             names=tuple(sorted(names)),

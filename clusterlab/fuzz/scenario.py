@@ -41,8 +41,10 @@ from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.naming.lookup import LISTED, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitor import Violation
+from clusterlab.core.result import Violation
 from clusterlab.fuzz.shrinker.step_replay import Letter, Step, StepReplayer, guarded, retold
+from clusterlab.histories.verdict import count_of
+from clusterlab.core.result import Result
 from clusterlab.histories.verdict import count_of
 
 INPUTS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")
@@ -59,13 +61,23 @@ _CODE = re.compile(r"""(?:'[^']*'|"[^"]*"|[^#'"])*""")
 
 
 @dataclass
-class Scenario:
+class Scenario(Result):
     """The result of playing a scenario."""
 
     steps: tuple[Step, ...]
     violation: Violation | None
     trace: Trace = field(repr=False)
     """The run as a trace, which you can replay or open in the player."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether the scenario ran to its end without a violation."""
+        return self.violation is None
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The length of the scenario."""
+        return (count_of(len(self.steps), "step"),)
 
     @property
     def path(self) -> tuple[Move, ...]:

@@ -35,7 +35,8 @@ from clusterlab.fuzz.guided.adversary import Adversary, Limits
 from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import root_of
 from clusterlab.fuzz.line_coverage import Line
-from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, Violation, ViolationError
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.core.result import Violation
 from clusterlab.fuzz.nemesis import (
     Swarm,
     draw_damage,
@@ -48,6 +49,7 @@ from clusterlab.fuzz.nemesis import (
 )
 from clusterlab.fuzz.targeted_faults import LOOK_MS, DelayedMessages, LeaderIsolation
 from clusterlab.histories.linearizability import check_linearizability
+from clusterlab.core.result import Result
 
 FAULT_PHASE_MS = 3_000.0
 RECOVERY_PHASE_MS = 500.0
@@ -70,7 +72,7 @@ clients to use for every seed.
 
 
 @dataclass
-class SeedVerdict:
+class SeedVerdict(Result):
     """The result of one seed."""
 
     seed: int
@@ -100,8 +102,18 @@ class SeedVerdict:
 
     @property
     def ok(self) -> bool:
-        """Whether no property was violated."""
-        return not self.violations
+        """Whether no property was violated, and the history wasn't too complex to check."""
+        return not self.violations and not self.undecided
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first of `violations`."""
+        return self.violations[0] if self.violations else None
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The seed and the length of its run."""
+        return (f"seed {self.seed}, {self.events:,} events",)
 
 
 @dataclass

@@ -58,6 +58,7 @@ from clusterlab.replay.agreement import (
     words,
 )
 from clusterlab.replay.choices import ScriptEnv, all_ways, clock_at
+from clusterlab.core.result import Result, Violation
 
 CANDIDATES_MAX = 64
 """The maximum number of possible states to track for a node whose choices are unknown."""
@@ -82,10 +83,11 @@ class Disagreement:
 
 
 @dataclass
-class Replay:
+class Replay(Result):
     """The result of `replay`, with at most one disagreement per node, in trace order.
 
-    You can use it like a list of disagreements. In particular, it is false if the replay matched.
+    Use `ok` to test whether the replay matched. The result also acts as a list of disagreements, so
+    in an `if` it is false after a match.
     """
 
     disagreements: list[Disagreement] = field(default_factory=list)
@@ -101,6 +103,26 @@ class Replay:
     """Each node's pending timers at the end."""
     choices: dict[int, tuple[int, ...]] = field(default_factory=dict)
     """The option indexes for `choose` that reproduce the trace, keyed by each step's seq."""
+    trace: Trace | None = field(default=None, kw_only=True, repr=False, compare=False)
+    """The trace that was replayed."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether steps were replayed, and all of them matched the trace."""
+        return not self.disagreements and any(self.steps.values())
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first disagreement."""
+        if not self.disagreements:
+            return None
+        first = self.disagreements[0]
+        return Violation("the replay matches the trace", str(first), first.event.at_ms)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The number of steps that matched on each node."""
+        return tuple(f"{steps:,} steps on {node}" for node, steps in self.steps.items())
 
     def __iter__(self) -> Iterator[Disagreement]:
         return iter(self.disagreements)
@@ -109,6 +131,10 @@ class Replay:
         return len(self.disagreements)
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the number of steps that were replayed, and the disagreements."""
         total = sum(self.steps.values())
         text = f"Replayed {total} steps on {len(self.steps)} nodes. "
         if self.disagreements:
@@ -160,7 +186,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
             "replay needs at least one node. Pass the nodes that the cluster was created with."
         )
     given = {node.id for node in nodes}
-    found = Replay(left_out=tuple(sorted(known - given)))
+    found = Replay(left_out=tuple(sorted(known - given)), trace=trace)
     record = Record(trace, until)
     for node in nodes:
         replayed = _Replayed(node, record)

@@ -8,7 +8,8 @@ from operator import getitem
 from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.search.counterexample import ScriptedSimulation
-from clusterlab.check.search.evaluator import PropertyEvaluator, Violation
+from clusterlab.check.search.evaluator import PropertyEvaluator
+from clusterlab.core.result import Violation
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressTeller, Report, VerdictName

@@ -11,15 +11,11 @@ from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import Tables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.values import freeze
+from clusterlab.core.result import Violation
 
 ABSENT = "no such field"
 
 
-class Violation(NamedTuple):
-    """A property that does not hold, with an explanation."""
-
-    property: str
-    explanation: str
 
 
 def _numbered(key: Callable[[int], Hashable]) -> LazyTable[int, int]:

@@ -16,12 +16,14 @@ from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import count_of
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
 from clusterlab.replay.story import Story, tell
+from clusterlab.core.result import Result, Violation
 
 PROGRESS_S = 1.0
 UNASKED_S = 5.0
 """The progress interval, in seconds, if the caller didn't set `progress`."""
 LINE_S = 10.0
 """The number of seconds between progress lines when stderr is not a terminal."""
+_UNREACHABLE = "no state of this bounded model satisfies the goal"
 
 VerdictName: TypeAlias = Literal["holds", "violated", "not finished", "reached", "unreachable"]
 
@@ -89,7 +91,7 @@ class ProgressTeller:
 
 @aliases(hygiene="determinism_problems")
 @dataclass
-class Report:
+class Report(Result):
     """The result of `explore`. Print it for a summary, or use it in an `if` or `assert`.
 
     A report is truthy if the search visited every reachable state, no property was violated, and
@@ -180,6 +182,20 @@ class Report:
         return (self.verdict == "holds" and not wrong) or self.verdict == "reached"
 
     @builtins.property
+    def violation(self) -> Violation | None:
+        """The violated property. A goal that no state satisfies counts as a violation too."""
+        if self.verdict == "unreachable":
+            return Violation("the goal is reachable", _UNREACHABLE)
+        if self.verdict == "violated":
+            return Violation(self.property or "", self.explanation)
+        return None
+
+    @builtins.property
+    def coverage(self) -> tuple[str, ...]:
+        """How much of the model was explored. `not_covered` lists what the bounds left out."""
+        return (f"{self.states:,} states up to depth {self.depth}",)
+
+    @builtins.property
     def vacuous(self) -> bool:
         """Whether the check passed only because an expected condition never occurred."""
         return self.verdict == "holds" and bool(self.never or self.unchecked)
@@ -198,6 +214,10 @@ class Report:
         return self.ok
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the verdict, any counterexample, and the statistics of the search."""
         lines = [self._headline()]
         lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
         if self.path:
@@ -243,7 +263,7 @@ class Report:
         return {
             "holds": "HOLDS in every reachable state of this bounded model.",
             "reached": "REACHED: a state satisfies the goal.",
-            "unreachable": "UNREACHABLE: no state of this bounded model satisfies the goal.",
+            "unreachable": f"UNREACHABLE: {_UNREACHABLE}.",
         }[self.verdict]
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:

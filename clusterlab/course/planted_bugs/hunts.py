@@ -30,6 +30,8 @@ from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.replay.replay import replay
+from clusterlab.core.result import Result, Violation
+import builtins
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
 Wrong = TypeVar("Wrong", bound=type[Node])
@@ -40,7 +42,7 @@ COMMITS = (LEADER_ELECTED, ENTRY_COMMITTED)
 
 
 @dataclass(frozen=True)
-class Caught:
+class Caught(Result):
     """The result of running a hunt on one class."""
 
     property: str | None
@@ -61,6 +63,23 @@ class Caught:
     """The shrunk counterexample, verified with `check.replay`."""
     covered: str
     """What the hunt covered, such as "81,234 states, the whole model" or "200 seeds"."""
+    inconclusive: bool = field(default=False, kw_only=True, repr=False)
+    """Whether the hunt found nothing, but stopped at a limit."""
+
+    @builtins.property  # the `property` field shadows the built-in
+    def ok(self) -> bool:
+        """Whether the hunt ran to its end and found nothing."""
+        return self.property is None and not self.inconclusive
+
+    @builtins.property
+    def violation(self) -> Violation | None:
+        """The violation that the hunt found."""
+        return None if self.property is None else Violation(self.property, self.explanation)
+
+    @builtins.property
+    def coverage(self) -> tuple[str, ...]:
+        """What the hunt covered."""
+        return (self.covered,)
 
 
 Progress: TypeAlias = Callable[[str], object]
@@ -249,6 +268,7 @@ def told(
         seconds=seconds,
         trace=report.trace,
         covered=f"{report.states:,} states{where}, {what}",
+        inconclusive=report.inconclusive,
     )
 
 
@@ -325,6 +345,7 @@ def by_seeds(
             seconds=time.process_time() - begun,
             trace=run.trace if run else None,
             covered=f"{report.seeds:,} seed{'s' * (report.seeds > 1)}",
+            inconclusive=report.inconclusive,
         )
 
     return hunt

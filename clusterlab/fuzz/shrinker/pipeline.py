@@ -40,7 +40,7 @@ from clusterlab.core.files.text import writing
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.monitor import Violation
+from clusterlab.core.result import Violation
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.shrinker.passes import Reduction, Say
@@ -48,10 +48,11 @@ from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
 from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, tell
+from clusterlab.core.result import Result, Violation
 
 
 @dataclass
-class Counterexample:
+class Counterexample(Result):
     """The shortest counterexample found, and a record of how it was found."""
 
     property: str
@@ -75,6 +76,16 @@ class Counterexample:
     cut_short: bool = False
     """Whether shrinking stopped because it reached its limit."""
 
+    @builtins.property
+    def ok(self) -> bool:
+        """Always False."""
+        return False
+
+    @builtins.property
+    def violation(self) -> Violation:
+        """The violation at the end of the counterexample."""
+        return Violation(self.property, self.explanation)
+
     @builtins.property  # the `property` field shadows the built-in
     def events(self) -> int:
         """The number of events, counting a crash and its restart as one."""
@@ -96,13 +107,17 @@ class Counterexample:
         return _saved(Path(folder), name, self.scenario(), self.trace)
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the violation, how the run was shrunk, and the numbered moves."""
         lines = [f"{self.property}: {self.explanation}", *self.how]
         lines += [f"{number:>4}. {move}" for number, move in enumerate(self.path, 1)]
         return "\n".join(lines)
 
 
 @dataclass
-class FewestFaults:
+class FewestFaults(Result):
     """A shrunk fault schedule that violates a liveness property.
 
     A liveness violation belongs to the whole run rather than to a single event.
@@ -115,6 +130,22 @@ class FewestFaults:
     """The number of faults in the original run."""
     end_ms: float = 0.0
     """The time at which the run ended."""
+    property: str = field(default="liveness", kw_only=True, repr=False)
+    """The name of the violated property."""
+
+    @builtins.property
+    def ok(self) -> bool:
+        """Always False."""
+        return False
+
+    @builtins.property
+    def violation(self) -> Violation:
+        """The violation at the end of the run."""
+        return Violation(self.property, self.explanation, self.end_ms)
+
+    def explain(self) -> str:
+        """Return the remaining faults and the violation."""
+        return self.story()
 
     def story(self) -> str:
         """Return the fault schedule and the explanation of the violation, as text."""
