@@ -90,7 +90,7 @@ def judge(cluster: BaseCluster) -> None:
     ]
     for check in checks:
         say(f"  {check.name}: {check.explanation}")
-    if not all(check.holds for check in checks):
+    if not all(check.ok for check in checks):
         raise SystemExit("not everything held that must")
 
 

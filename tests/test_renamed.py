@@ -87,7 +87,7 @@ def test_an_answer_written_with_old_names_passes_its_exercise():
                 self.waits_ms[src] += self.more_ms
             self.set_timer(HeartbeatTimeout(src), self.waits_ms[src])
 
-    assert check_exercise("04/detector", OldAnswer).passed
+    assert check_exercise("04/detector", OldAnswer).ok
 
 
 def test_an_answer_cannot_call_the_solution_by_its_old_name():
@@ -101,7 +101,7 @@ def test_an_answer_cannot_call_the_solution_by_its_old_name():
                 self.waits_ms[src] += self.more_ms
             self.set_timer(HeartbeatTimeout(src), self.waits_ms[src])
 
-    assert not check_exercise("04/detector", Borrowed).passed
+    assert not check_exercise("04/detector", Borrowed).ok
 
 
 def test_an_experiment_and_its_options_can_be_given_by_their_old_names():

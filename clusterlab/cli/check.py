@@ -131,7 +131,7 @@ def run(options: argparse.Namespace) -> int:
     trials = targets.find(options.what, options.like, options.nodes)
     console = Console(quiet=options.json, highlight=False)
     report = _search(options, trials)
-    color = "green" if report.ok else "yellow" if report.property is None else "bold red"
+    color = "green" if report.ok else "yellow" if report.inconclusive else "bold red"
     text = f"{report}\n{report.table()}" if options.pairs else str(report)
     headline, _, rest = text.partition("\n")
     # Let the terminal wrap long lines, so that commands in the report can still be copied.

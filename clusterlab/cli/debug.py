@@ -56,7 +56,7 @@ def run(options: argparse.Namespace) -> int:
     with skipping_breakpoints():
         failure = rerun()
     has_breakpoint = skipped_breakpoints() > skipped
-    if failure.ok:
+    if failure.violation is None:
         sys.stdout.write(
             f"Seed {options.seed} violates no property, so there is nothing to debug.\n"
         )

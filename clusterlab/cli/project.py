@@ -102,7 +102,7 @@ def _test(options: argparse.Namespace, console: Console) -> int:
     selections = [find_tests(name) for name in options.stages or [s.number for s in STAGES]]
     failures: list[ProjectResult] = []
     for tests in selections:
-        failures += [result for result in _test_stage(options, tests, console) if not result.passed]
+        failures += [result for result in _test_stage(options, tests, console) if not result.ok]
         if failures and not options.stages:
             break
     if not failures:
@@ -136,7 +136,7 @@ def _test_stage(
         task = bar.add_task("Testing", total=len(tests))
         for test, result in zip(tests, running, strict=True):
             results.append(result)
-            verdict = "[green]pass[/]" if result.passed else "[bold red]FAIL[/]"
+            verdict = "[green]pass[/]" if result.ok else "[bold red]FAIL[/]"
             text = result.summary or result.message
             text = text if len(text) <= 160 else f"{text[:157]}..."
             console.print(f"  {verdict}  {test.name:<25} {escape(text)}")
@@ -146,7 +146,7 @@ def _test_stage(
     save_results(options.folder, results, code)
     skipped = len(tests) - len(results)
     facts = [
-        f"{sum(result.passed for result in results)} of {len(tests)} tests passed",
+        f"{sum(result.ok for result in results)} of {len(tests)} tests passed",
         f"{skipped} not run" if skipped else "",
         f"{sum(result.points for result in results)} of {sum(t.points for t in tests)} points",
         borrowed_note(results),
@@ -170,7 +170,7 @@ def _status(options: argparse.Namespace, console: Console) -> int:
     for stage in STAGES:
         rows = [saved[test.id] for test in stage.tests if test.id in saved]
         results = [result for result, _ in rows]
-        passed, points = sum(r.passed for r in results), sum(r.points for r in results)
+        passed, points = sum(r.ok for r in results), sum(r.points for r in results)
         is_outdated = any(tested != code for _, tested in rows)
         notes = ["edited since the test" if is_outdated else "", borrowed_note(results)]
         table.add_row(
@@ -208,14 +208,14 @@ def _replay(options: argparse.Namespace, console: Console) -> int:
         return _debug(options, test, console)
     with console.status("Replaying"):
         result = replay_seed(options.folder, test.id, options.seed, options.effort)
-    if result.passed:
+    if result.ok:
         lines = [*result.printed, f"{test.id} passes with seed {options.seed}."]
         console.print("\n".join(lines), markup=False)
     else:
         console.print(failure_report(options.folder, result, in_full=True), markup=False)
     if not result.blocks_stage and has_breakpoint(options.folder):
         _stop_at_breakpoints(options, test, console)
-    return 0 if result.passed else FAILED
+    return 0 if result.ok else FAILED
 
 
 def _rerun(

@@ -100,7 +100,7 @@ def _run_one(options: argparse.Namespace) -> int:
     if options.json:
         results = [outcome.as_json() for outcome in outcomes]
         sys.stdout.write(json.dumps(results if is_brief else results[0], indent=2) + "\n")
-    return 0 if all(outcome.passed for outcome in outcomes) else FAILED
+    return 0 if all(outcome.ok for outcome in outcomes) else FAILED
 
 
 def _run_all(options: argparse.Namespace) -> int:
@@ -123,8 +123,8 @@ def _run_all(options: argparse.Namespace) -> int:
         passed = 0
         for seed in seeds:
             outcome = experiment().run(engine=options.engine, seed=seed, **address)
-            passed += outcome.passed
-            if not outcome.passed:
+            passed += outcome.ok
+            if not outcome.ok:
                 printing.tell(console, outcome, brief=True)
             results.append(outcome.as_json())
         console.print(f"{name}: {passed} of {len(seeds)} passed")

@@ -35,10 +35,10 @@ def check(name: str | Exercise | Quiz, answer: Any) -> Any:
         return Asked(exercise)
     else:
         feedback = _check_class(exercise, answer)
-        _verdicts.setdefault(answer, {})[name] = feedback.passed
+        _verdicts.setdefault(answer, {})[name] = feedback.ok
     if not isinstance(feedback, Feedback) or feedback.interrupted:
         return feedback
-    if feedback.passed:
+    if feedback.ok:
         progress.note("passed", name)
         return replace(feedback, warning=warning_in_notebook(name))
     is_attempt = isinstance(exercise, Quiz) or not unwritten(exercise, answer)

@@ -17,12 +17,12 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from clusterlab.core.node import Node
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.error_messages import format_annotation
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.replay.story import Story
-from clusterlab.core.result import Result, Violation
 
 Answer: TypeAlias = type[Any]
 """The class that a learner wrote."""

@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 from html import escape
 from typing import Any, NamedTuple
 
+from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.replay.story import Story
-from clusterlab.core.result import Result, Violation
-from clusterlab.core.naming.aliases import aliases
 
 _BOX = (
     "border-left:4px solid {color};padding:2px 0 2px 12px;margin:4px 0;"
@@ -90,7 +90,7 @@ class Feedback(Result):
         return Violation(self.property or self.exercise, self.explanation or self.sentence)
 
     def __bool__(self) -> bool:
-        return self.passed
+        return self.ok
 
     def story(self) -> Story:
         """Return a step-by-step explanation of the counterexample."""
@@ -99,7 +99,7 @@ class Feedback(Result):
     @builtins.property  # the `property` field shadows the builtin
     def headline(self) -> str:
         """The verdict in a few words."""
-        if self.passed:
+        if self.ok:
             return f"{self.exercise} passed."
         return f"{self.exercise}: {'stopped' if self.interrupted else 'not passed yet'}."
 
@@ -108,7 +108,7 @@ class Feedback(Result):
 
     def explain(self) -> str:
         """Return the verdict, what was checked, and any counterexample."""
-        lines = [f"{'✓' if self.passed else '✗'} {self.headline}"]
+        lines = [f"{'✓' if self.ok else '✗'} {self.headline}"]
         if self.sentence:
             lines.append(self.sentence)
         if self.mistake:
@@ -124,8 +124,8 @@ class Feedback(Result):
         return "\n".join(lines)
 
     def _html(self) -> str:
-        color = _GREEN if self.passed else _ORANGE
-        mark = "✓" if self.passed else "✗"
+        color = _GREEN if self.ok else _ORANGE
+        mark = "✓" if self.ok else "✗"
         parts = [f"<b style='color:{color}'>{mark}</b> <b>{escape(self.headline)}</b>"]
         if self.sentence:
             parts.append(f"<div>{escape(self.sentence)}</div>")

@@ -28,13 +28,13 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Schedule
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.question import Question, of_experiments
 from clusterlab.experiments.small_world import SmallWorld
-from clusterlab.core.result import Result, Violation
-from clusterlab.core.naming.aliases import aliases
 
 CHECKER = "check"
 """The name of the model-checking engine."""
@@ -129,7 +129,7 @@ class Outcome(Result):
         for check, after in zip_longest(self.checks, self.checks[1:]):
             shared = after is not None and after.explanation == check.explanation
             detail = "" if shared or not check.explanation else f": {check.explanation}"
-            lines.append(f"{'' if check.holds else 'not in this run: '}{check.name}{detail}")
+            lines.append(f"{'' if check.ok else 'not in this run: '}{check.name}{detail}")
         return "\n".join(lines)
 
     @property
@@ -141,7 +141,7 @@ class Outcome(Result):
 
     def failures(self) -> list[Check]:
         """Return the checks that failed."""
-        return [check for check in self.checks if not check.holds]
+        return [check for check in self.checks if not check.ok]
 
     def as_json(self) -> dict[str, Any]:
         """Return the outcome without its trace, as printed by `--json`."""
@@ -149,7 +149,7 @@ class Outcome(Result):
             "experiment": self.experiment,
             "engine": self.engine,
             "seed": self.seed,
-            "passed": self.passed,
+            "passed": self.ok,
             "checks": [
                 {"name": check.name, "holds": check.ok, "explanation": check.explanation}
                 for check in self.checks

@@ -103,7 +103,7 @@ def run_experiment(
         ScenarioError: A count or a duration is negative.
 
     Example:
-        >>> run_experiment("delivery-timeout", engine="sim", say=None).passed
+        >>> run_experiment("delivery-timeout", engine="sim", say=None).ok
         True
     """
     name = experiment_name(name)

@@ -26,13 +26,13 @@ def ask(console: Console, prediction: Prediction) -> None:
 
 def tell(console: Console, outcome: Outcome, *, brief: bool) -> None:
     """Print a run's checks and metrics. If the run failed, also print a command to reproduce it."""
-    if brief and outcome.passed:
+    if brief and outcome.ok:
         console.print(f"  seed {outcome.seed}: passed; operations: {_counts(outcome.operations)}")
         return
     title = "model checking" if outcome.states else f"seed {outcome.seed}"
     table = Table(title=title, title_justify="left", show_header=False)
     for check in outcome.checks:
-        mark = "[green]passed[/]" if check.holds else "[bold red]FAILED[/]"
+        mark = "[green]passed[/]" if check.ok else "[bold red]FAILED[/]"
         table.add_row(mark, check.name, escape(check.explanation))
     console.print(table)
     if outcome.states:
@@ -44,7 +44,7 @@ def tell(console: Console, outcome: Outcome, *, brief: bool) -> None:
         f"Operations: {_counts(outcome.operations)}; "
         f"{outcome.duration_ms:.0f} ms, {len(outcome.trace)} events"
     )
-    if not outcome.passed:
+    if not outcome.ok:
         command = (
             f"clusterlab run {outcome.experiment} --engine {outcome.engine} --seed {outcome.seed}"
         )
@@ -56,7 +56,7 @@ def tell_total(console: Console, outcomes: Sequence[Outcome]) -> None:
     fired: Counter[str] = Counter()
     for outcome in outcomes:
         fired.update(outcome.fired)
-    failed = [outcome.seed for outcome in outcomes if not outcome.passed]
+    failed = [outcome.seed for outcome in outcomes if not outcome.ok]
     console.print(f"Faults injected in {len(outcomes)} runs: {_counts(fired)}")
     console.print(
         f"[bold red]{len(failed)} of {len(outcomes)} seeds failed: {failed}[/]"

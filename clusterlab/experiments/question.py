@@ -140,7 +140,7 @@ class Question(NamedTuple):
         """Return the index of the option that matches a run, or None if no option does."""
         if self.seen is not None:
             return self.seen(run)
-        return self.answer if run.passed else None
+        return self.answer if run.ok else None
 
 
 def read(path: Path) -> dict[str, Question]:

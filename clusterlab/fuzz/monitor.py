@@ -11,7 +11,7 @@ after every step.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -21,16 +21,14 @@ from clusterlab.check.vacuity import needs_of
 from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
+from clusterlab.core.result import Violation
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import FIXED, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Host
-from clusterlab.core.result import Violation
 
 MISSING = object()
-
-
 
 
 class ViolationError(Exception):

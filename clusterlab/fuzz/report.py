@@ -17,6 +17,7 @@ from clusterlab.check.search.report import ProgressTeller, Report
 from clusterlab.check.vacuity import refuse_inapplicable, unchecked
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
 from clusterlab.fuzz.effort import Effort
@@ -25,7 +26,6 @@ from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
 from clusterlab.histories.verdict import count_of
 from clusterlab.replay.diagnosis import Diagnosis
-from clusterlab.core.result import Result, Violation
 
 SHOWN, LETTERS_MAX = 8, 300
 PAIRS_SHOWN = 5

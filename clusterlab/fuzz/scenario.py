@@ -40,11 +40,9 @@ from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.naming.lookup import LISTED, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.core.result import Violation
 from clusterlab.fuzz.shrinker.step_replay import Letter, Step, StepReplayer, guarded, retold
-from clusterlab.histories.verdict import count_of
-from clusterlab.core.result import Result
 from clusterlab.histories.verdict import count_of
 
 INPUTS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")

@@ -29,6 +29,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
 from clusterlab.fuzz.guided.adversary import Adversary, Limits
@@ -36,7 +37,6 @@ from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import root_of
 from clusterlab.fuzz.line_coverage import Line
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
-from clusterlab.core.result import Violation
 from clusterlab.fuzz.nemesis import (
     Swarm,
     draw_damage,
@@ -49,7 +49,6 @@ from clusterlab.fuzz.nemesis import (
 )
 from clusterlab.fuzz.targeted_faults import LOOK_MS, DelayedMessages, LeaderIsolation
 from clusterlab.histories.linearizability import check_linearizability
-from clusterlab.core.result import Result
 
 FAULT_PHASE_MS = 3_000.0
 RECOVERY_PHASE_MS = 500.0

@@ -132,8 +132,8 @@ class ProgramOrdering:
 
     The search is depth first and tries the operation with the earliest return first. It memoizes
     each (operations done, state) with the unknown outcomes that were used to reach it. As in
-    `linearization`, it skips a visit whose unknown outcomes are a superset of those used by an earlier
-    visit.
+    `linearization`, it skips a visit whose unknown outcomes are a superset of those used by an
+    earlier visit.
 
     If some read still needs a value and no remaining operation writes that value again, the value
     must not be overwritten. Pruning those dead ends early is what makes long register histories

@@ -10,9 +10,9 @@ from clusterlab.check.invariants import named
 from clusterlab.check.properties import Property, sometimes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
+from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.monitor import MonitoredSimulation
-from clusterlab.core.result import Violation
 
 Goal: TypeAlias = Callable[[GlobalState], object] | Property | str
 M = TypeVar("M")

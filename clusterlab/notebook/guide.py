@@ -116,7 +116,8 @@ def exercise_ahead(source: str, value: Any) -> str:
     """
     cells = [one.source for one in cells_around(source)]
     below = cells[cells.index(source) + 1 :][:1] if source in cells else []
-    near = below if getattr(value, "passed", False) else [source, *below]
+    has_passed = hasattr(value, "exercise") and getattr(value, "ok", False)
+    near = below if has_passed else [source, *below]
     return next((found[1] for one in near if (found := CHECK.search(one))), "")
 
 

@@ -15,11 +15,11 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
+from clusterlab.core.result import Violation
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import equal
 from clusterlab.core.values.frozen import immutable
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
-from clusterlab.core.result import Violation
 from clusterlab.notebook import message_forms
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
 from clusterlab.protocols.byzantine.faulty import Defect, Tell, Traitor

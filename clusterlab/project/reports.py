@@ -24,7 +24,7 @@ def borrowed_note(results: list[ProjectResult]) -> str:
     if any(result.borrowed == "protocols" for result in results):
         return "uses clusterlab.protocols, which earns no points"
     provided = [result for result in results if result.borrowed == "provided"]
-    if any(result.passed and not result.points for result in provided):
+    if any(result.ok and not result.points for result in provided):
         return "uses the provided Replica, which earns no points in this stage"
     return "runs on the provided Replica" if provided else ""
 
@@ -91,5 +91,5 @@ def require_pass(folder: str | Path, test: str) -> None:
     """
     __tracebackhide__ = True
     for result in score_project(folder, [test]):
-        if not result.passed:
+        if not result.ok:
             raise AssertionError(failure_report(folder, explained(folder, result)))

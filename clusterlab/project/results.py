@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
+
 from clusterlab.core.result import Result, Violation
 
 Borrowed: TypeAlias = Literal["", "provided", "protocols"]

@@ -185,7 +185,7 @@ def replay_seed(folder: str | Path, test: str, seed: int, effort: int = 1) -> Pr
 
 def explained(folder: str | Path, result: ProjectResult) -> ProjectResult:
     """Return a failed result with its counterexample, if it has one."""
-    if result.passed or result.seed is None or result.blocks_stage:
+    if result.ok or result.seed is None or result.blocks_stage:
         return result
     again = replay_seed(folder, result.test, result.seed, result.effort)
     return replace(result, explanation=again.explanation)

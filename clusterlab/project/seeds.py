@@ -191,9 +191,9 @@ def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) ->
         search.learn(run.verdict())
     if run.undecided:
         return Outcome("The history was too complex to check for linearizability.")
-    if run.ok:
+    if run.violation is None:
         return Outcome(operations=run.operations["ok"])
-    name, explanation, _ = run.violations[0]
+    name, explanation, _ = run.violation
     explain = partial(diagnose, trial, run, steps_max=SHRINK_STEPS_MAX)
     return Outcome(_first_sentence(name, explanation), explain)
 

@@ -201,7 +201,7 @@ def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
     is_own_work = not result.borrowed or (
         result.borrowed == "provided" and find_stage(test.stage).builds_on_log
     )
-    result.points = test.points if result.passed and is_own_work else 0
+    result.points = test.points if result.ok and is_own_work else 0
     return result
 
 

@@ -43,6 +43,7 @@ from clusterlab.core.node import (
     step,
     write,
 )
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace, TraceEvent, showing
 from clusterlab.core.values import Patch, apply_change
 from clusterlab.replay.agreement import (
@@ -58,7 +59,6 @@ from clusterlab.replay.agreement import (
     words,
 )
 from clusterlab.replay.choices import ScriptEnv, all_ways, clock_at
-from clusterlab.core.result import Result, Violation
 
 CANDIDATES_MAX = 64
 """The maximum number of possible states to track for a node whose choices are unknown."""

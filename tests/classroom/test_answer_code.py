@@ -167,7 +167,7 @@ def test_check_exercise_shows_the_warning_in_a_notebook(tmp_path, monkeypatch):
         for extra, is_warned in (("", False), ("import socket\nsaid = socket and said", True)):
             cell = f"from clusterlab import check_exercise\n{extra}\nresult = {CHECK}"
             assert shell.run_cell(cell, store_history=True).success
-            assert shell.user_ns["result"].passed
+            assert shell.user_ns["result"].ok
             assert ("`import socket`" in str(shell.user_ns["result"])) is is_warned
     finally:
         InteractiveShell.clear_instance()

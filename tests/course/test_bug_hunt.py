@@ -96,7 +96,7 @@ def test_a_property_that_is_too_weak_or_too_strong_is_told_so(name):
     """The correct answers are in the solution notebook."""
     weak, finds, strong = ANSWERS[name]
     told = check_exercise(name, weak)
-    assert f"finds {finds} of {len(told.covered)} bugs" in told.sentence
+    assert f"finds {finds} of {len(told.coverage)} bugs" in told.sentence
     assert told.trace is not None
     told = check_exercise(name, strong)
     assert "too strict" in told.sentence
@@ -304,7 +304,7 @@ def test_an_unfinished_scenario_is_told_about_double_and_rejected_votes():
 )
 def test_a_bug_can_be_named_by_number_or_by_its_current_or_earlier_description(answer):
     feedback = check_exercise("21/runs", {"A": answer})
-    assert feedback.covered == ("A shows that half of the servers count as a majority",)
+    assert feedback.coverage == ("A shows that half of the servers count as a majority",)
 
 
 @pytest.mark.parametrize("letter", RUNS)

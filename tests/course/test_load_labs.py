@@ -212,7 +212,7 @@ def test_there_is_a_way_back_that_nobody_notices(
     plan: list[tuple[int, int]], is_noticed: bool
 ) -> None:
     outcome = run_experiment("half-upgraded", engine="sim", plan=plan, seed=2, say=None)
-    assert outcome.passed is not is_noticed
+    assert outcome.ok is not is_noticed
 
 
 def test_right_alarms_are_right_in_any_nights() -> None:
@@ -226,7 +226,7 @@ def test_right_alarms_are_right_in_any_nights() -> None:
 
 def test_the_faults_are_found_and_a_wrong_guess_is_answered_from_the_logs() -> None:
     assert check_exercise("19/faults") is LOGS
-    assert check_exercise("19/faults", RIGHT).passed
+    assert check_exercise("19/faults", RIGHT).ok
     well = check_exercise("19/faults", {**RIGHT, "C": "n1 is slow"})
     assert "C does not show that n1 is slow" in well.sentence
     near = check_exercise("19/faults", {"C": "n5 is slow"})
@@ -236,7 +236,7 @@ def test_the_faults_are_found_and_a_wrong_guess_is_answered_from_the_logs() -> N
 
 
 def test_a_fault_is_understood_however_it_is_typed_and_a_misspelt_one_is_answered_briefly() -> None:
-    assert check_exercise("19/faults", {**RIGHT, "A": " N4  crashes "}).passed
+    assert check_exercise("19/faults", {**RIGHT, "A": " N4  crashes "}).ok
     with pytest.raises(ScenarioError, match="Did you mean n4 crashes") as raised:
         check_exercise("19/faults", {"A": "n4 crashed"})
     assert len(str(raised.value)) < 200
@@ -253,5 +253,5 @@ def test_nothing_found_is_a_no_and_a_forgotten_self_is_named() -> None:
         def is_ready(line):  # noqa: N805 - that is the mistake
             return True
 
-    assert check_exercise("19/merge", Finds).passed
+    assert check_exercise("19/merge", Finds).ok
     assert "Write `def is_ready(self, line):`" in check_exercise("19/merge", ForgetsSelf).sentence

@@ -94,7 +94,7 @@ def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
         return all(writes[home] > done + reads[home][0] for home in first)
 
     found = ReadsAfterWrites(r, w)
-    assert found.run().passed
+    assert found.run().ok
     for later_ms in LATER_MS:
         expected = 100 * statistics.fmean(is_old(later_ms) for _ in range(5_000))
         assert found.share(later_ms) == pytest.approx(expected, abs=10)
@@ -103,7 +103,7 @@ def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
 @pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
 def test_hash_trees_send_little_where_little_differs(differ, seen):
     trees = run_experiment("hash-trees", engine="sim", differ=differ, say=None)
-    assert trees.passed
+    assert trees.ok
     assert questions()["11/missed"].seen(trees) == seen
 
 
@@ -180,7 +180,7 @@ def test_a_rule_that_fails_says_so_although_its_row_is_missing(capsys):
 @pytest.mark.parametrize(("law", "seen"), [("idempotent", 1), ("commutative", None)])
 def test_each_law_has_a_shortest_run_that_breaks_it(law, seen):
     search = run_experiment("counting-likes", engine="check", law=law, say=None)
-    assert search.passed
+    assert search.ok
     assert questions()["13/sum"].seen(search) == seen
 
 
@@ -201,7 +201,7 @@ def test_a_divided_stock_sends_people_away_and_sells_nothing_twice(west, east, l
         sale = run_experiment(
             "last-tickets", engine="sim", seed=seed, say=None, west=west, east=east
         )
-        assert sale.passed
+        assert sale.ok
         assert questions()["13/tickets"].seen(sale) == {-2: 1}.get(left[0])
         whole, divided = sale.table.rows.values()
         assert (whole["left"], divided["left"]) == left

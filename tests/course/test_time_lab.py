@@ -73,7 +73,7 @@ def test_a_hybrid_clock_is_judged_by_the_write_that_it_hears_of_however_late_it_
     cluster = Cluster(experiment.nodes(), engine="sim", network=experiment.network)
     cluster.run(1_900)  # the longest time that live nodes take to start
     checks, _ = experiment.results(cluster, RunContext(Random(1)))
-    assert all(check.holds for check in checks)
+    assert all(check.ok for check in checks)
 
 
 def test_before_is_a_way_along_machines_and_messages():

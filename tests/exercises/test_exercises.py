@@ -32,8 +32,8 @@ def test_return_annotations_are_unevaluated(name):
 @pytest.mark.slow
 def test_a_correct_answer_passes_and_the_checks_are_listed():
     feedback = check_exercise("14/acceptor", acceptor())
-    assert feedback.passed, str(feedback)
-    assert any("states" in what for what in feedback.covered)
+    assert feedback.ok, str(feedback)
+    assert any("states" in what for what in feedback.coverage)
     assert feedback.trace is None
 
 

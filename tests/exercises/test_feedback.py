@@ -140,6 +140,6 @@ def test_a_set_never_reads_like_a_list(found, told):
 
 def test_every_message_ends_with_punctuation():
     said = ["follow each vote", "follow each vote.", "who leads?", "write `def f():`", ""]
-    feedback = [Feedback("21/runs", passed=False, sentence=one, mistake=one) for one in said]
+    feedback = [Feedback("21/runs", ok=False, sentence=one, mistake=one) for one in said]
     assert [one.sentence for one in feedback] == [one.mistake for one in feedback]
     assert [one.sentence[-2:] for one in feedback] == ["e.", "e.", "s?", "`.", ""]

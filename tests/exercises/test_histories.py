@@ -22,8 +22,8 @@ def test_every_model_is_the_strongest_for_some_history():
     assert {name: strongest(q.history) for name, q in HISTORIES.items()} == RIGHT
     assert set(RIGHT.values()) == set(LEVELS)
     judged = classify(RIGHT)
-    assert judged.passed
-    assert "C is causal" in judged.covered
+    assert judged.ok
+    assert "C is causal" in judged.coverage
 
 
 def test_a_label_that_is_too_strong_shows_the_offending_operation():
@@ -56,7 +56,7 @@ def test_the_picture_of_a_question_does_not_give_the_answer(name):
 def test_lab_20_uses_every_label_and_explains_every_wrong_one():
     found = {name: real.broken(one.history) for name, one in real.HISTORIES.items()}
     assert set(found.values()) == set(real.WORDS)
-    assert real.classify(found).passed
+    assert real.classify(found).ok
     for name, right in found.items():
         for word in set(real.WORDS) - {right}:
             judged = real.classify({name: word})

@@ -40,7 +40,7 @@ def test_runs_do_not_share_nodes() -> None:
 def test_every_experiment_passes_its_checks(name: str) -> None:
     outcome = CATALOGUE[name]().run(seed=SEED)
     assert outcome.checks
-    assert outcome.passed, outcome.failures()
+    assert outcome.ok, outcome.failures()
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_an_invalid_option_gets_a_clear_error(
 
 
 def test_a_clock_may_be_behind() -> None:
-    assert run_experiment("hybrid-clock", engine="sim", say=None, ahead_ms=-500).passed
+    assert run_experiment("hybrid-clock", engine="sim", say=None, ahead_ms=-500).ok
 
 
 def test_a_quiet_run_shows_the_elapsed_time(

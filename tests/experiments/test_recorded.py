@@ -23,7 +23,7 @@ def said_by(name: str) -> tuple[list[str], recorded.Outcome]:
 def test_a_recorded_run_shows_what_its_experiment_expects(name, monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
     said, outcome = said_by(name)
-    assert outcome.passed
+    assert outcome.ok
     assert outcome.engine == "recorded"
     assert outcome.table.rows[name]
     assert "recorded run" in said[0]

@@ -21,7 +21,7 @@ def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()
     told = []
     outcome = experiment.run(engine="check", say=told.append)
-    assert outcome.passed, outcome.failures()
+    assert outcome.ok, outcome.failures()
     assert outcome.states > 0
     assert len(outcome.checks) == len(experiment.worlds)
     broken = any(world.breaks for world in experiment.worlds)
@@ -34,7 +34,7 @@ def test_an_unexpected_result_fails_the_check():
         worlds = (figure_8(CountsCopies), figure_8(CountsCopies, "ElectionSafety"))
 
     outcome = Mistaken().run(engine="check")
-    assert [check.holds for check in outcome.checks] == [False, False]
+    assert [check.ok for check in outcome.checks] == [False, False]
     assert "but n2, the leader of term 4, doesn't have" in outcome.checks[0].explanation
 
 
@@ -96,7 +96,7 @@ def test_a_violation_in_a_larger_model_fails_the_check():
     class Once(RaftFailover):
         worlds = (once,)
 
-    assert Once().run(engine="check").passed
+    assert Once().run(engine="check").ok
     outcome = Once().run(engine="check", further_s=20)
-    assert not outcome.passed
+    assert not outcome.ok
     assert "raised by 1, there is a violation" in outcome.checks[0].explanation

@@ -35,8 +35,8 @@ def test_a_fork_at_any_event_is_a_valid_run(at: int) -> None:
     found = replay(sim.trace, NODES)
     assert not found, str(found)
     assert sum(found.steps.values()) > 100
-    assert one_leader_a_term(sim.trace).holds
-    assert committed_logs_agree(sim).holds
+    assert one_leader_a_term(sim.trace).ok
+    assert committed_logs_agree(sim).ok
     assert [event.seq for event in sim.trace] == list(range(len(sim.trace)))
     arrivals = [event.cause for event in sim.trace.of("deliver", "drop") if event.cause is not None]
     assert len(arrivals) == len(set(arrivals)), "nothing arrives twice"
@@ -172,7 +172,7 @@ def test_a_counterexample_can_be_forked() -> None:
     sim = fork(report.trace, Raft.group(3), len(report.trace) - 1)
     assert sim.leader() is not None
     sim.run(1_000)
-    assert one_leader_a_term(sim.trace).holds
+    assert one_leader_a_term(sim.trace).ok
     assert sim.state(sim.leader() or "")["commit_index"] > 0
     assert not replay(sim.trace, Raft.group(3))
 

@@ -27,7 +27,7 @@ def test_a_healthy_store_is_not_accused() -> None:
     cluster.run(1_000)
     assert lost_writes(cluster) == []
     check = no_acknowledged_write_lost(cluster)
-    assert check.holds, check.explanation
+    assert check.ok, check.explanation
 
 
 def test_no_like_that_is_given_meanwhile_looks_lost() -> None:

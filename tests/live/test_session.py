@@ -586,7 +586,7 @@ def test_clusters_continue_in_the_simulator_and_ray_is_tried_once(
 @pytest.mark.usefixtures("unnamed")
 def test_an_experiment_continues_in_the_simulator() -> None:
     outcome = run_experiment("delivery-timeout", say=None)
-    assert (outcome.engine, outcome.passed) == ("sim", True)
+    assert (outcome.engine, outcome.ok) == ("sim", True)
 
 
 def test_a_ray_that_hangs_is_given_less_time_if_the_simulator_can_replace_it(

@@ -113,7 +113,7 @@ def test_the_exercise_that_is_checked_next_is_known_before(shell, tmp_path):
     ahead = [exercise_ahead(one, None) for one in sources]
     assert ahead == ["", "14/acceptor", "14/acceptor", ""]
     assert exercise_ahead(task.replace("...", "pass  # tried"), None) == "14/acceptor"
-    assert exercise_ahead(task, Feedback("14/acceptor", passed=True, sentence="")) == ""
+    assert exercise_ahead(task, Feedback("14/acceptor", ok=True, sentence="")) == ""
 
 
 def test_in_a_browser_no_thread_is_started(shell, monkeypatch):

@@ -45,7 +45,7 @@ def first_failure(bug, effort):
     with tempfile.TemporaryDirectory() as folder:
         plant(bug, folder)
         jobs = (Job(folder, t.id, seeds_of(t, effort), effort) for t in find_tests(bug["stage"]))
-        return next((result for result in map(run_job, jobs) if not result.passed), None)
+        return next((result for result in map(run_job, jobs) if not result.ok), None)
 
 
 def main():

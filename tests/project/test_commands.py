@@ -70,7 +70,7 @@ def test_an_endless_loop_is_reported_with_its_line(edited):
 def test_code_that_ends_its_process_gets_a_message(tmp_path):
     (tmp_path / "store.py").write_text("import os\nos._exit(7)")
     (result,) = score_project(tmp_path, ["1/basic_operations"])
-    assert not result.passed
+    assert not result.ok
     assert "exit code 7" in result.message
 
 
@@ -83,7 +83,7 @@ def test_the_provided_replica_earns_points_only_in_stages_that_build_on_it(edite
     store = folder / "store.py"
     store.write_text(store.read_text().replace("from raft import Replica", provided))
     results = score_project(folder, ["4/basic_agreement", "9/independent_groups"], secret="term")
-    assert [(r.passed, r.borrowed, r.points) for r in results] == [
+    assert [(r.ok, r.borrowed, r.points) for r in results] == [
         (True, "provided", 0),
         (True, "provided", 1),
     ]

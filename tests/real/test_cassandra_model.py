@@ -38,7 +38,7 @@ def test_the_model_gives_the_same_results_as_the_real_server(name, seed):
     real = run_experiment(name, engine="sim", say=None).figures[name]  # a recorded run
     with Model(seed, hint_window_ms=1000 * CassandraHandoff.window_s) as cluster:
         checks, model = ON_REAL_SERVERS[name]().results(cluster, RunContext(Random(0)))
-    assert all(check.holds for check in checks)
+    assert all(check.ok for check in checks)
     # The model has no Unavailable error, so its clients time out.
     assert model == {key: TIMED_OUT if one == REJECTED else one for key, one in real.items()}
 

@@ -79,4 +79,4 @@ class TestOneCluster:
 def test_fifty_faults_lose_no_acknowledged_write_and_leave_nothing_running():
     outcome = CassandraFiftyFaults().run()
     print(outcome.findings, outcome.figures, outcome.fired, outcome.operations)  # noqa: T201
-    assert outcome.passed, outcome.findings
+    assert outcome.ok, outcome.findings

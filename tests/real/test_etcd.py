@@ -129,4 +129,4 @@ def test_a_path_that_there_is_not_is_told_as_an_error(etcd: EtcdCluster) -> None
 
 def test_the_histories_are_judged_as_etcd_promises() -> None:
     outcome = ON_REAL_SERVERS["etcd-partition"]().run()
-    assert outcome.passed, outcome.failures()
+    assert outcome.ok, outcome.failures()

@@ -31,8 +31,8 @@ def test_the_model_does_with_a_primary_that_is_cut_off_what_the_real_one_does() 
     real, model = MongodbLostWrites(), MongodbRollback()
     real.timeout_ms = model.timeout_ms = ELECTION_MS
     seen, expected = real.run(), model.run()
-    assert seen.passed, seen.findings
-    assert expected.passed, expected.findings
+    assert seen.ok, seen.findings
+    assert expected.ok, expected.findings
     assert roles(seen) == roles(expected) == ["primary", "secondary"]
 
 

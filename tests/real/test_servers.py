@@ -109,4 +109,4 @@ def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() 
 @pytest.mark.slow
 def test_what_a_lonely_master_acknowledges_is_lost() -> None:
     outcome = RedisLostWrites(node_timeout_ms=1000).run()
-    assert outcome.passed, outcome.failures()
+    assert outcome.ok, outcome.failures()

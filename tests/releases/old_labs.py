@@ -23,7 +23,7 @@ def _check_exercise(name, *answer, _check=clusterlab.check_exercise, **options):
     feedback = _check(name, *answer, **options)
     if answer:
         is_wrong = getattr(answer[0], "__name__", "") == "OneWinner"  # on purpose, in lab 12
-        assert feedback.passed != is_wrong, f"{name} has a different verdict now: {feedback}"
+        assert feedback.ok != is_wrong, f"{name} has a different verdict now: {feedback}"
     return feedback
 
 clusterlab.check_exercise = _check_exercise

@@ -92,7 +92,7 @@ def test_a_project_keeps_its_progress_and_its_files(release, command):
 def test_a_project_passes_and_fails_the_same_tests(release, command):
     def outcomes():
         results = load_results(release / "project").values()
-        return {result.test: (result.passed, result.points) for result, _ in results}
+        return {result.test: (result.ok, result.points) for result, _ in results}
 
     before = outcomes()
     (release / "project" / ".progress.json").unlink()

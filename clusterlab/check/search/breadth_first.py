@@ -9,13 +9,13 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.search.counterexample import ScriptedSimulation
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.core.result import Violation
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressTeller, Report, VerdictName
 from clusterlab.check.search.tables import Tables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
+from clusterlab.core.result import Violation
 
 CHUNK = 2_048
 """The number of states to explore between checks of the limits."""

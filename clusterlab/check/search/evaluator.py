@@ -3,19 +3,17 @@
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from operator import getitem
-from typing import Any, NamedTuple
+from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.properties import Property, call, said, why
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import Tables
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.values import freeze
 from clusterlab.core.result import Violation
+from clusterlab.core.values import freeze
 
 ABSENT = "no such field"
-
-
 
 
 def _numbered(key: Callable[[int], Hashable]) -> LazyTable[int, int]:

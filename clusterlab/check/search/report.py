@@ -12,11 +12,11 @@ from clusterlab.check.search.state_graph import StateGraph
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import count_of
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
 from clusterlab.replay.story import Story, tell
-from clusterlab.core.result import Result, Violation
 
 PROGRESS_S = 1.0
 UNASKED_S = 5.0

@@ -96,7 +96,7 @@ def _tasks(grades: Sequence[Grade], *, names: bool) -> Iterable[str]:
     yield "".join(f"<th>{escape(name)}</th>" for name in tasks) + "</tr><tr><th>passed</th>"
     for name in tasks:
         begun = [one.tasks[name] for one in grades if name in one.tasks]
-        passed = sum(found.passed for found in begun)
+        passed = sum(found.ok for found in begun)
         yield _cell(passed / max(1, len(begun)), f"{passed} of {len(begun)} who attempted it")
     yield "</tr>"
     for one in grades:
@@ -104,9 +104,7 @@ def _tasks(grades: Sequence[Grade], *, names: bool) -> Iterable[str]:
         for name in tasks:
             found = one.tasks.get(name)
             yield (
-                "<td class='n'>–</td>"
-                if found is None
-                else _cell(found.passed, "✓" if found else "✗")
+                "<td class='n'>–</td>" if found is None else _cell(found.ok, "✓" if found else "✗")
             )
         yield "</tr>"
     yield "</table>"

@@ -80,14 +80,14 @@ def verdict_on_words(quiz: Quiz, source: Source) -> dict[str, Any]:
                 )
             answer = stand_in(base, process, ENGINES)
         found = quiz.judge(answer)
-        problem = process.again() if found.passed else ""
+        problem = process.again() if found.ok else ""
     if problem:
         return failed(problem)
     story = found.told
     return {
-        "passed": found.passed,
+        "passed": found.ok,
         "sentence": found.sentence,
-        "covered": list(found.covered),
+        "covered": list(found.coverage),
         "property": found.property,
         "explanation": found.explanation,
         "story": None if story is None else [list(story.sentences), story.end],

@@ -161,10 +161,10 @@ def _task_as_json(points: float, feedback: Feedback | None) -> dict[str, Any]:
         feedback = Feedback("", False, "Not attempted.")
     return {
         "points": points,
-        "passed": feedback.passed,
+        "passed": feedback.ok,
         "sentence": feedback.sentence,
         "mistake": feedback.mistake,
-        "tried": list(feedback.covered),
+        "tried": list(feedback.coverage),
     }
 
 

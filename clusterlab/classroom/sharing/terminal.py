@@ -53,8 +53,8 @@ def run(
                 console.print(f"{count:4} {escape(option)}")
             checks, _ = experiment.results(cluster, RunContext(Random(seed), say))
             for check in checks:
-                console.print(f"{'' if check.holds else 'Not this time: '}{escape(check.name)}")
-            if all(check.holds for check in checks):
+                console.print(f"{'' if check.ok else 'Not this time: '}{escape(check.name)}")
+            if all(check.ok for check in checks):
                 console.print(f"Correct answer: {escape(room.reveal())}")
             else:
                 console.print("This run had an unusual result, so no option is marked as correct.")

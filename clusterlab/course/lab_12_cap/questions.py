@@ -54,7 +54,7 @@ def far_replicas(latencies: Plot) -> str | None:
 
 
 def one_winner(feedback: Feedback) -> str:
-    if feedback.passed:
+    if feedback.ok:
         return "correct"
     return "never-converges" if feedback.property == "ReplicasConverge" else "write-lost"
 

@@ -70,7 +70,7 @@ def _run(experiment: Experiment) -> tuple[Outcome, list[str]]:
     if times == 1:
         return runs[0], output[0]
     sys.stdout.writelines(f"  {run.figures}\n" for run in runs)
-    outcome = typical([run for run in runs if run.passed] or runs)
+    outcome = typical([run for run in runs if run.ok] or runs)
     middle = next(lines for run, lines in zip(runs, output, strict=True) if run is outcome)
     return outcome, [*middle, f"This is the median of {times} runs; the table shows the medians."]
 
@@ -85,10 +85,8 @@ def main(names: list[str]) -> int:
         if names and name not in names:
             continue
         outcome, output = _run(experiment)
-        failed += not outcome.passed
-        kept = (
-            f"{keep(name, outcome, output).stat().st_size:,} bytes" if outcome.passed else "failed"
-        )
+        failed += not outcome.ok
+        kept = f"{keep(name, outcome, output).stat().st_size:,} bytes" if outcome.ok else "failed"
         sys.stdout.write(f"{name}: {kept}\n{outcome.findings}\n")
     return failed
 

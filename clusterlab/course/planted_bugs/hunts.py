@@ -3,6 +3,7 @@
 Budgets are counts of states, steps or seeds, so a hunt gives the same result on every machine.
 """
 
+import builtins
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
@@ -20,6 +21,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
 from clusterlab.experiments.raft.models import servers as raft_servers
@@ -30,8 +32,6 @@ from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.replay.replay import replay
-from clusterlab.core.result import Result, Violation
-import builtins
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
 Wrong = TypeVar("Wrong", bound=type[Node])

@@ -104,7 +104,7 @@ def keep(name: str, outcome: Outcome, said: list[str]) -> Path:
             "experiment": outcome.experiment,
             "engine": "recorded",
             "seed": outcome.seed,
-            "checks": [(check.name, check.holds, check.explanation) for check in outcome.checks],
+            "checks": [(check.name, check.ok, check.explanation) for check in outcome.checks],
             "fired": outcome.fired,
             "operations": outcome.operations,
             "duration_ms": outcome.duration_ms,

@@ -14,9 +14,9 @@ from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.result import Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.core.result import Violation
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.shrinker.step_profile import Profile
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, Step, StepReplayer, guarded, steps_of

@@ -38,9 +38,9 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.files.text import writing
 from clusterlab.core.node import Node
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.core.result import Violation
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.shrinker.passes import Reduction, Say
@@ -48,7 +48,6 @@ from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
 from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, tell
-from clusterlab.core.result import Result, Violation
 
 
 @dataclass
@@ -141,7 +140,8 @@ class FewestFaults(Result):
     @builtins.property
     def violation(self) -> Violation:
         """The violation at the end of the run."""
-        return Violation(self.property, self.explanation, self.end_ms)
+        reason = self.explanation.removeprefix(f"{self.property}: ")
+        return Violation(self.property, reason, self.end_ms)
 
     def explain(self) -> str:
         """Return the remaining faults and the violation."""
@@ -269,7 +269,9 @@ def shortest(
         violation.explanation for violation in again.violations if violation.property == wanted
     )
     summary = f"{wanted}: {explanation}"
-    return FewestFaults(summary, again.schedule, again.trace, len(run.schedule), again.duration_ms)
+    return FewestFaults(
+        summary, again.schedule, again.trace, len(run.schedule), again.duration_ms, property=wanted
+    )
 
 
 def _is_liveness(trial: Trial, name: str) -> bool:

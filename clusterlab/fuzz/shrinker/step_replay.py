@@ -30,9 +30,9 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.naming.aliases import as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
+from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
-from clusterlab.core.result import Violation
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
 from clusterlab.sim.host import Host, Line

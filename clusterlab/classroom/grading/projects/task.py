@@ -125,7 +125,7 @@ class ProjectTask(Task):
 
 
 def _line(result: ProjectResult, points: float) -> str:
-    if result.passed:
+    if result.ok:
         return f"{result.test} passed, {points * bool(result.points):g} of {points:g}"
     message = printable(" ".join(result.message.split())[:MESSAGE_MAX])
     replay = "" if result.seed is None else f" To see the run: {replay_command(result)}"
