@@ -21,8 +21,8 @@ CHUNK = 2_048
 """The number of states to explore between checks of the limits."""
 NO_PARENT = -1
 
-Broken: TypeAlias = tuple[int, Move, tuple[str, str]]
-"""A step that violates a property, as (state, move, (property, explanation))."""
+Broken: TypeAlias = tuple[int, Move, Violation]
+"""A step that violates a property, as (state, move, violation)."""
 
 
 class Limits(NamedTuple):
@@ -123,8 +123,8 @@ class Search:
                 if stop is not None and broken is None:
                     return stop
             if broken is not None:
-                state, move, (name, sentence) = broken
-                return self._violated(state, Violation(name, sentence), move)
+                state, move, violation = broken
+                return self._violated(state, violation, move)
             if not later:
                 break
             frontier = later
@@ -337,9 +337,10 @@ class Search:
             else:
                 self.tables.broken.clear()
                 list(self.tables.all_possible(fields))  # fills in tables.broken
-                wrong = (step for step in self.tables.broken if step[1][0] == violation.property)
-                last, (name, sentence) = next(wrong)
-                violation = Violation(name, sentence)
+                wrong = (
+                    step for step in self.tables.broken if step[1].property == violation.property
+                )
+                last, violation = next(wrong)
         run = (start, path if last is None else (*path, last))
         return self._report("violated", violation, run=run)
 
@@ -373,7 +374,7 @@ class Search:
     def _report(
         self,
         verdict: VerdictName,
-        wrong: tuple[str, str] | None = None,
+        wrong: Violation | None = None,
         *,
         explanation: str = "",
         run: tuple[tuple[Move, ...], tuple[Move, ...]] | None = None,
@@ -381,7 +382,7 @@ class Search:
         interrupted: bool = False,
     ) -> Report:
         """Build the report. `run` holds the start moves and the moves that follow them."""
-        name, explanation = wrong or (None, explanation)
+        name, explanation = (None, explanation) if wrong is None else wrong[:2]
         reached = {name: at for name, at in self.judge.reached.items() if at is not None}
         clock = self.tables.locals.clock
         return Report(

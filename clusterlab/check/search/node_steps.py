@@ -33,6 +33,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
+from clusterlab.core.result import Violation
 from clusterlab.core.values import freeze
 from clusterlab.replay.choices import ScriptEnv, all_ways
 
@@ -69,8 +70,8 @@ class Outcome(NamedTuple):
     """The messages sent, in order, as (receiver index, message ID)."""
     notes: tuple[NoteKey, ...]
     move: Move
-    wrong: tuple[str, str] | None = None
-    """The name of the property that this step violates, and the explanation."""
+    wrong: Violation | None = None
+    """The violation that this step causes, if any."""
 
 
 HANDLERS = "every handler succeeds"
@@ -260,7 +261,7 @@ class StepTable:
         for choices, result in self.runs(i, lid, trigger):
             move = base._replace(choices=choices)
             if isinstance(result, NodeError):
-                outcomes.append(Outcome(-1, (), (), move, (HANDLERS, str(result))))
+                outcomes.append(Outcome(-1, (), (), move, Violation(HANDLERS, str(result))))
                 continue
             node, effects = result
             if self.bound is not None and not self._within(node):
@@ -277,7 +278,7 @@ class StepTable:
             try:
                 sends, notes = self._leaving(i, effects)
             except NodeError as error:
-                outcomes.append(Outcome(-1, (), (), move, (HANDLERS, str(error))))
+                outcomes.append(Outcome(-1, (), (), move, Violation(HANDLERS, str(error))))
                 continue
             if has_replica_state(node):
                 before = replica_of(local.node) if local.up else None
@@ -336,14 +337,14 @@ class StepTable:
                 sends.append((self.index[effect.dst], letter))
         return tuple(sends), tuple(notes) if self.hears_notes else ()
 
-    def died(self, i: int, lid: int) -> tuple[str, str] | None:
+    def died(self, i: int, lid: int) -> Violation | None:
         """Return the step property violated by a crash between steps, with its explanation."""
         node = self.states[i][lid].node
         return self._judge(node, restart(node), death=True)
 
     def _judge(
         self, before: Node, after: Node, *, birth: bool = False, death: bool = False
-    ) -> tuple[str, str] | None:
+    ) -> Violation | None:
         """Return the first step property that this change violates, with its explanation."""
         for prop in self.step_properties:
             if (birth or death) and not prop.across_crashes:
@@ -352,10 +353,10 @@ class StepTable:
             answer = call(prop.name, prop.predicate, *views)
             if not said(prop.name, answer):
                 if isinstance(answer, str):
-                    return prop.name, answer
+                    return Violation(prop.name, answer)
                 if prop.explain is not None:
-                    return prop.name, prop.explain(*views)
-                return prop.name, _difference(before, after, prop)
+                    return Violation(prop.name, prop.explain(*views))
+                return Violation(prop.name, _difference(before, after, prop))
         return None
 
     def _within(self, node: Node) -> bool:

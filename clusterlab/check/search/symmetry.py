@@ -35,6 +35,7 @@ from clusterlab.check.search.rows import LazyTable
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId, restart, snake_case
+from clusterlab.core.result import Violation
 from clusterlab.core.values import FIXED, freeze, rebuild
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
@@ -318,8 +319,8 @@ class AlikeLocals(StepTable):
         )
 
 
-def _name(wrong: tuple[str, str] | None) -> str | None:
-    return None if wrong is None else wrong[0]
+def _name(wrong: Violation | None) -> str | None:
+    return None if wrong is None else wrong.property
 
 
 def _covers(one: Outcome, other: Outcome) -> bool:

@@ -33,6 +33,7 @@ from clusterlab.check.search.rows import (
 )
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD
+from clusterlab.core.result import Violation
 from clusterlab.core.values import freeze
 
 CELL_BITS, GHOST_BITS = 26, 24
@@ -75,7 +76,7 @@ class Tables:
         )
         self.cells: list[list[Cell]] = [[] for _ in locals_.ids]
         self.ghost_values: list[tuple[Any, ...]] = []
-        self.broken: list[tuple[Move, tuple[str, str]]] = []
+        self.broken: list[tuple[Move, Violation]] = []
         """The violating steps in the rows computed since this list was last cleared."""
         self.keep: Keep | None = None
         """Selects the moves of a cell to explore. If None, all moves are explored."""
