@@ -15,7 +15,7 @@ from clusterlab.classroom.grading.reports import Grade, Work
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import paragraphs, save_text
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from clusterlab.live.hosted import disk_path, file_stem, journal_path
 from clusterlab.workspace import progress
 
@@ -43,7 +43,7 @@ def _trace() -> str:
 
 
 def _judged(file: Path) -> Any:
-    return str(judge_file(file, "register"))
+    return str(check_file(file, "register"))
 
 
 def _progress(file: Path) -> Any:
@@ -55,7 +55,7 @@ READERS: dict[str, tuple[str, Callable[[Path], Any]]] = {
     "a history as EDN": (EDN, _judged),
     "a history as JSON": (JSON_LINES, _judged),
     "a trace": (_trace(), lambda file: Trace.load(file).digest()),
-    "a trace to judge": (_trace(), lambda file: judge_file(file, "kv").sentence),
+    "a trace to judge": (_trace(), lambda file: check_file(file, "kv").message),
     "a scenario": (SCENARIO, lambda file: play_scenario(file, Raft.group(3)).trace.digest()),
     "progress": ('{"did": "passed", "name": "a", "value": 1}', _progress),
 }

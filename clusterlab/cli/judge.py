@@ -70,9 +70,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Check the history and print the verdict."""
-    from clusterlab.histories.checks import judge_file
+    from clusterlab.histories.checks import check_file
 
-    verdict = judge_file(
+    verdict = check_file(
         options.file,
         options.model,
         check=options.check,

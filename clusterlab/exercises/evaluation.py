@@ -29,7 +29,7 @@ from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.searches import IDLE, UNBOUNDED, UNREACHED, Storms
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.steps import BY_HAND, ByHand
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
 SEARCH_AFTER_FAILURE_S = 0.8
@@ -134,7 +134,7 @@ def _run_checks(exercise: Exercise, answer: Answer, say: Say, search_s: float) -
         if problem:
             where = f"Test {number} of {len(exercise.tries)} (“{test.says}”) failed"
             return failed(f"{where}: {problem}")
-    covered = [count_of(number, "unit test")] if number else []
+    covered = [pluralize(number, "unit test")] if number else []
     found: dict[Look, Finding] = {
         check: check(answer, say) for check in exercise.looks if isinstance(check, ByHand)
     }

@@ -34,4 +34,4 @@ def linearizable(
     """Check that the client history is linearizable. With `expected=False`, check that it isn't."""
     history = cluster if isinstance(cluster, History) else cluster.history
     verdict = check_linearizability(history, KeyValue())
-    return Check(name, verdict.valid is expected, verdict.in_short())
+    return Check(name, verdict.valid is expected, verdict.summary())

@@ -11,7 +11,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.failover.recovery import first_note, recovery_of
 from clusterlab.histories.durability import lost_writes
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 
 __all__ = [
     "describe_failover",
@@ -30,7 +30,7 @@ RECENT_S = 3
 
 def mean_latency_ms(cluster: BaseCluster) -> float:
     """Return the mean latency of the requests that have been answered."""
-    return Served.of(cluster.history).mean_ms
+    return ServiceStats.of(cluster.history).mean_ms
 
 
 def failovers(cluster: BaseCluster) -> int:
@@ -114,8 +114,8 @@ def goodput_plot(cluster: BaseCluster, settle_s: int = 1) -> Plot:
     """
     end = int(cluster.now_ms / 1000) - settle_s
 
-    def served(since_s: int, until_s: int) -> Served:
-        return Served.of(cluster.history, since_ms=since_s * 1000, until_ms=until_s * 1000)
+    def served(since_s: int, until_s: int) -> ServiceStats:
+        return ServiceStats.of(cluster.history, since_ms=since_s * 1000, until_ms=until_s * 1000)
 
     seconds = {second + 0.5: served(second, second + 1) for second in range(end)}
     recent = served(end - RECENT_S, end)

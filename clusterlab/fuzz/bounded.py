@@ -17,7 +17,7 @@ from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.faults import Kill
 from clusterlab.core.node import Node
 from clusterlab.fuzz.trial import Trial
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 
 CALLS_MIN = 5_000
 """A model may make this many handler calls, or one per state. A `choose` multiplies the calls."""
@@ -33,7 +33,7 @@ class Bounds(NamedTuple):
 
     def __str__(self) -> str:
         parts = (self.clients, "client"), (self.timers, "timer"), (self.crashes, "restart")
-        return ", ".join(count_of(*part) for part in parts)
+        return ", ".join(pluralize(*part) for part in parts)
 
 
 MODELS = (Bounds(0, 1, 1), Bounds(0, 2, 0), Bounds(0, 2, 1), Bounds(0, 3, 0), Bounds(1, 2, 0))
@@ -56,7 +56,7 @@ def check_models(trials: Sequence[Trial], states_max: int) -> ModelChecks:
     models, lines = list(dict.fromkeys(_models(trial, len(clients)))), []
     for position, bounds in enumerate(models):
         share = max(1, states_max // (len(models) - position))
-        title = f"{count_of(len(servers), 'server')}, {bounds}"
+        title = f"{pluralize(len(servers), 'server')}, {bounds}"
         try:
             report = _explore(trial, [*servers, *clients[: bounds.clients]], bounds, share)
             if report.verdict == "violated" and bounds.clients < len(clients):

@@ -21,7 +21,7 @@ from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, FewestF
 from clusterlab.fuzz.shrinker.step_replay import retold
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.histories.linearizability import check_linearizability
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.changes import in_short
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 
@@ -77,7 +77,7 @@ def diagnose_shrunk(
         faults = [
             f"Faults in seed {run.seed} (shrunk from {small.of} to {len(small.schedule)}):",
             *_fault_lines(small.schedule),
-            f"Then the network heals, and at most {count_of(trial.spare, 'server')} may stay down."
+            f"Then the network heals, and at most {pluralize(trial.spare, 'server')} may stay down."
             if trial.spare
             else "Then the network heals, and all servers are up.",
         ]
@@ -95,15 +95,15 @@ def diagnose_minimal(
     explanation, wrong_return = small.explanation, None
     if small.property == LINEARIZABLE and spec is not None:
         verdict = check_linearizability(History.of(small.trace), spec)
-        if (misfit := verdict.misfit) is not None:
+        if (misfit := verdict.failing_operation) is not None:
             wrong_return = misfit.return_seq
             explanation = (
                 f"{misfit.client} received {misfit.value!r} for {misfit.call!r}, but after the "
-                f"other operations, the result should be {verdict.instead!r}"
+                f"other operations, the result should be {verdict.expected_result!r}"
             )
     limit = ", until the limit was reached" if small.cut_short else ""
     title = (
-        f"Counterexample ({count_of(len(small.path), 'step')}, shrunk from {small.of:,} in seed "
+        f"Counterexample ({pluralize(len(small.path), 'step')}, shrunk from {small.of:,} in seed "
         f"{seed}{limit}; messages that never arrive are not shown)"
     )
     summary = summary_of(small.property, explanation)

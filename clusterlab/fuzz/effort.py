@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from clusterlab.fuzz.guided.seeds import branches_of
 from clusterlab.fuzz.trial import SeedVerdict
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 
 LEADER_CHANGES = (1, 2, 3, 4)
 
@@ -56,7 +56,7 @@ class Effort(NamedTuple):
             )
         if self.guided:
             lines.append(
-                f"Guided search: {count_of(self.guided, 'seed')} had event-triggered faults, and "
+                f"Guided search: {pluralize(self.guided, 'seed')} had event-triggered faults, and "
                 f"{self.branched:,} of them continued an earlier run. They reached {self.states:,} "
                 "distinct abstract states and handler paths."
             )

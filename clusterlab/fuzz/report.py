@@ -24,7 +24,7 @@ from clusterlab.fuzz.effort import Effort
 from clusterlab.fuzz.line_coverage import Line, told
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis
 
 SHOWN, LETTERS_MAX = 8, 300
@@ -244,7 +244,7 @@ class FuzzReport(Result):
         if self.unrun:
             lines.append(f"Lines never executed (sampling 1 seed in 10): {_some(self.unrun)}.")
         lines.append(
-            f"Ran {count_of(self.seeds, 'seed')} and {self.events:,} events in {self.seconds:.1f} "
+            f"Ran {pluralize(self.seeds, 'seed')} and {self.events:,} events in {self.seconds:.1f} "
             f"s ({self.seeds_per_s:.0f} seeds/s)."
         )
         if self.places:
@@ -257,7 +257,7 @@ class FuzzReport(Result):
 
     def _speedup_line(self) -> str:
         kinds = Counter(place.split()[0] for place in self.places)
-        workers = " and ".join(count_of(number, kind) for kind, number in kinds.items())
+        workers = " and ".join(pluralize(number, kind) for kind, number in kinds.items())
         summary = f"{workers} used {self.work_s:.1f} s of CPU time in {self.seconds:.1f} s"
         if self.work_s < self.seconds:
             return f"{summary}. A single process on an idle core would be faster."
@@ -318,7 +318,7 @@ class FuzzReport(Result):
         if self.undecided:
             return (
                 "INCONCLUSIVE: nothing was violated, but the histories of "
-                f"{count_of(len(self.undecided), 'seed')} were too complex to check.{suffix}"
+                f"{pluralize(len(self.undecided), 'seed')} were too complex to check.{suffix}"
             )
         return f"All properties HELD in all {self.seeds:,} seeds.{suffix}"
 

@@ -43,7 +43,7 @@ from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.shrinker.step_replay import Letter, Step, StepReplayer, guarded, retold
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 
 INPUTS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")
 """The kinds of moves that a scenario lists. A lost message is simply never delivered."""
@@ -286,7 +286,7 @@ class _Player:
             ]
             raise self._error(
                 at,
-                f"found {count_of(len(found), 'matching message')} in flight from {src} to {dst} "
+                f"found {pluralize(len(found), 'matching message')} in flight from {src} to {dst} "
                 f"(all messages in flight: {', '.join(flying[:LISTED]) or 'none'})",
             )
         return found[place - 1]

@@ -1,7 +1,7 @@
 """Checkers for histories, the records of clients' requests and the responses to them.
 
 Each checker tests one consistency model and returns a `Verdict`. A history can come from any
-engine (`cluster.history`) or from a file that another tool recorded (`judge_file`).
+engine (`cluster.history`) or from a file that another tool recorded (`check_file`).
 """
 
 from typing import TYPE_CHECKING
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.histories.checks import judge_file
+    from clusterlab.histories.checks import check_file
     from clusterlab.histories.convergence import check_final_reads
     from clusterlab.histories.durability import lost_writes
     from clusterlab.histories.isolation.checker import IsolationVerdict, check_isolation
@@ -38,6 +38,7 @@ __all__ = [
     "IsolationVerdict",
     "Verdict",
     "check_counter",
+    "check_file",
     "check_final_reads",
     "check_ids",
     "check_isolation",
@@ -46,6 +47,5 @@ __all__ = [
     "check_sessions",
     "check_set",
     "check_staleness",
-    "judge_file",
     "lost_writes",
 ]

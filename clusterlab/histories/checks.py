@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Register, Spec
 from clusterlab.core.trace import no_garbage_collection
@@ -36,19 +37,19 @@ from clusterlab.histories.recorded.edn import read_edn
 from clusterlab.histories.recorded.initial import (
     UNKNOWN,
     initial_of,
-    started,
-    was_there,
-    with_the_past,
+    unwritten_value,
+    with_initial_state,
+    with_setup_operations,
 )
 from clusterlab.histories.recorded.models import NS_PER_MS
 from clusterlab.histories.recorded.reader import MODELS, model_of, read_history
 from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.recorded.timed import NOBODY
+from clusterlab.histories.recorded.timed import ANONYMOUS_PREFIX
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
 from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
 from clusterlab.histories.staleness import check_staleness
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.verdict import Verdict, pluralize
 
 SET_MAX = 5_000
 """The maximum number of operations on one set that the search accepts.
@@ -59,11 +60,12 @@ INITIAL_CHARS_MAX = 80
 """A hint suggests `--initial unknown` instead of a value that is longer than this."""
 
 
-class Check(NamedTuple):
+@aliases(judge="checker")
+class ConsistencyCheck(NamedTuple):
     """A consistency checker."""
 
     question: str
-    judge: Callable[..., Verdict] | None
+    checker: Callable[..., Verdict] | None
     """The function that checks a history.
 
     It is None for the search-based checks, which also need a spec.
@@ -78,20 +80,22 @@ _REGISTERS = ("register", "cas-register", "kv")
 _WORKLOADS = {prefix + name: name for name in (LISTS, REGISTERS) for prefix in ("", "txn-")}
 """The names that Elle and Maelstrom give to transactional workloads."""
 
-CHECKS: dict[str, Check] = {
-    "linearizable": Check("does it behave like a single copy?", None, _OBJECTS),
-    "sequential": Check("does one order explain what every client saw?", None, _OBJECTS),
-    "sessions": Check("do the session guarantees hold?", check_sessions, _REGISTERS),
-    "staleness": Check("how stale are the reads?", check_staleness, _REGISTERS),
-    "set": Check("was an element lost?", check_set, ("set",)),
-    "ids": Check("was an ID generated twice?", check_ids, ("ids",)),
-    "counter": Check("is every read within bounds?", check_counter, ("counter",)),
-    "final-reads": Check("did the replicas converge?", check_final_reads, ("counter", "set")),
+CHECKS: dict[str, ConsistencyCheck] = {
+    "linearizable": ConsistencyCheck("does it behave like a single copy?", None, _OBJECTS),
+    "sequential": ConsistencyCheck("does one order explain what every client saw?", None, _OBJECTS),
+    "sessions": ConsistencyCheck("do the session guarantees hold?", check_sessions, _REGISTERS),
+    "staleness": ConsistencyCheck("how stale are the reads?", check_staleness, _REGISTERS),
+    "set": ConsistencyCheck("was an element lost?", check_set, ("set",)),
+    "ids": ConsistencyCheck("was an ID generated twice?", check_ids, ("ids",)),
+    "counter": ConsistencyCheck("is every read within bounds?", check_counter, ("counter",)),
+    "final-reads": ConsistencyCheck(
+        "did the replicas converge?", check_final_reads, ("counter", "set")
+    ),
 }
 
 
 class _Settings(NamedTuple):
-    """The arguments of `judge_file` that matter after the file has been read."""
+    """The arguments of `check_file` that matter after the file has been read."""
 
     check: str
     model: str
@@ -100,7 +104,7 @@ class _Settings(NamedTuple):
     bounds: dict[str, Any]
 
 
-def judge_file(
+def check_file(
     path: str | Path,
     model: str | None = None,
     *,
@@ -150,7 +154,9 @@ def judge_file(
         path, name, nil_is_unknown=nil_is_unknown, ignored=ignored, empty=initial is None,
         report=report,
     )  # fmt: skip
-    if check in ("sequential", "sessions") and any(op.client.startswith(NOBODY) for op in history):
+    if check in ("sequential", "sessions") and any(
+        op.client.startswith(ANONYMOUS_PREFIX) for op in history
+    ):
         raise ScenarioError(f"--check {check} needs the client of each operation: add `client`.")
     if report.unitless_times:
         history = _with_readable_times(history, report, has_bound=stale_ms is not None)
@@ -161,9 +167,9 @@ def judge_file(
     settings = _Settings(check, name, initial, states_max, bounds)
     verdict = _check_keys(history, settings)
     if report.ambiguous_reads and not nil_is_unknown:
-        verdict = _despite_ambiguous_reads(verdict, history, settings, report)
+        verdict = _check_with_ambiguous_reads(verdict, history, settings, report)
     if verdict.valid is False:
-        verdict = replace(verdict, sentence=verdict.sentence + _hint(verdict, settings, report))
+        verdict = replace(verdict, message=verdict.message + _hint(verdict, settings, report))
     notes = report.lines(operations, uses_real_time=check not in ("sequential", "ids"))
     return replace(verdict, notes=tuple(notes))
 
@@ -184,12 +190,12 @@ def _check_transactions(
             transactions, report, level, initial=value, model=_WORKLOADS.get(model or "")
         )
     if initial is None and (hint := initial_hint(transactions, report, verdict, _initial_option)):
-        return replace(verdict, sentence=f"{verdict.sentence} {hint}")
+        return replace(verdict, message=f"{verdict.message} {hint}")
     return verdict
 
 
 def _initial_option(value: Any) -> str:
-    text = _edn(value)
+    text = _to_edn(value)
     return f"--initial {shlex.quote(text) if len(text) <= INITIAL_CHARS_MAX else UNKNOWN}"
 
 
@@ -208,7 +214,8 @@ def _model_for(check: str, models: Sequence[str], model: str | None) -> str:
     model_of(name)  # raises if there is no such model
     if name not in models:
         raise ScenarioError(
-            f"--check {check} supports only {', '.join(models)}. For {name}, use {_for(name)}."
+            f"--check {check} supports only {', '.join(models)}. For {name}, use "
+            f"{_checks_for(name)}."
         )
     return name
 
@@ -253,7 +260,7 @@ def _with_only_final_reads(history: History, report: Report) -> History:
     return History(kept, history.faults)
 
 
-def _despite_ambiguous_reads(
+def _check_with_ambiguous_reads(
     verdict: Verdict, history: History, settings: _Settings, report: Report
 ) -> Verdict:
     """Return a verdict only if it doesn't depend on how the ambiguous reads are interpreted.
@@ -270,8 +277,8 @@ def _despite_ambiguous_reads(
     if without.valid is False:
         report.remarks["A read that either failed or found no value was not checked"] = count
         return without
-    misfit = verdict.misfit.invoke_seq if verdict.misfit else -1
-    cause = report.ambiguous_reads.get(misfit, next(iter(report.ambiguous_reads.values())))
+    failing_seq = verdict.failing_operation.invoke_seq if verdict.failing_operation else -1
+    cause = report.ambiguous_reads.get(failing_seq, next(iter(report.ambiguous_reads.values())))
     raise TraceError(
         f"{cause}, and the verdict depends on whether such reads failed or found no value: "
         'give each a field `status` that is "timeout" or "not found".'
@@ -293,48 +300,52 @@ def _check_keys(history: History, settings: _Settings) -> Verdict:
             break
     else:
         # A key with nothing to check doesn't affect the verdict, but a search that gave up does.
-        searched = (k for k, one in verdicts.items() if one.states and History(by_key[k]).ok())
+        searched = (
+            k
+            for k, key_verdict in verdicts.items()
+            if key_verdict.states and History(by_key[k]).ok()
+        )
         undecided = [k for k in searched if verdicts[k].valid is None]
         if not undecided and any(verdicts.values()):
-            return _all_keys_pass(verdicts, history, settings.check)
+            return _passing_verdict(verdicts, history, settings.check)
         key = (undecided or list(verdicts))[0]
-    sentence = f"key {key!r}: {verdicts[key].sentence}"
-    return replace(verdicts[key], sentence=sentence, part=key, parts=len(by_key))
+    message = f"key {key!r}: {verdicts[key].message}"
+    return replace(verdicts[key], message=message, part=key, parts=len(by_key))
 
 
-def _all_keys_pass(verdicts: dict[Any, Verdict], history: History, check: str) -> Verdict:
+def _passing_verdict(verdicts: dict[Any, Verdict], history: History, check: str) -> Verdict:
     passed = [key for key, verdict in verdicts.items() if verdict]
     if check == "sequential" and len(passed) > 1:
-        sentence = (
+        message = (
             "unknown: each key is sequentially consistent, but that doesn't imply that all keys "
             "together are. Use --check linearizable, which can be checked per key."
         )
-        return Verdict(None, sentence, parts=len(verdicts), history=history)
-    sentence = f"{count_of(len(passed), 'key')} passed, each checked separately"
+        return Verdict(None, message, parts=len(verdicts), history=history)
+    message = f"{pluralize(len(passed), 'key')} passed, each checked separately"
     if len(passed) < len(verdicts):
-        sentence += f"; {len(verdicts) - len(passed)} more had nothing to check"
-    sentence += f". Key {passed[0]!r}: {verdicts[passed[0]].sentence}"
-    judged = sum(verdict.judged for verdict in verdicts.values())
-    return Verdict(True, sentence, parts=len(verdicts), judged=judged, history=history)
+        message += f"; {len(verdicts) - len(passed)} more had nothing to check"
+    message += f". Key {passed[0]!r}: {verdicts[passed[0]].message}"
+    checked = sum(verdict.checked for verdict in verdicts.values())
+    return Verdict(True, message, parts=len(verdicts), checked=checked, history=history)
 
 
 def _check_object(history: History, settings: _Settings) -> Verdict:
     """Check the history of one object, starting from its initial value."""
     check, model, initial = settings.check, settings.model, settings.initial
-    spec = _object_of(history, model_of(model).spec)
+    spec = _spec_for(history, model_of(model).spec)
     if initial is not None:
         if spec is None or isinstance(spec, VersionedStore):
             why = f"{model} has no state" if spec is None else "a versioned store starts empty"
             raise ScenarioError(f"{why}: remove --initial.")
         if initial == UNKNOWN and check == "final-reads":
             raise ScenarioError("--check final-reads needs the initial value, such as --initial 0.")
-        given = UNKNOWN if initial == UNKNOWN else next(read_edn(initial, "--initial"), None)
-        before = initial_of(history, spec, given)
-        if CHECKS[check].judge is None:
-            spec = started(spec, before)
+        parsed = UNKNOWN if initial == UNKNOWN else next(read_edn(initial, "--initial"), None)
+        before = initial_of(history, spec, parsed)
+        if CHECKS[check].checker is None:
+            spec = with_initial_state(spec, before)
         else:
-            history = with_the_past(history, spec, before)
-    verdict = _judged(check, history, spec, settings.bounds, settings.states_max)
+            history = with_setup_operations(history, spec, before)
+    verdict = _run_checker(check, history, spec, settings.bounds, settings.states_max)
     if verdict.valid is False and initial is None and spec is not None and check != "final-reads":
         return _with_initial_value_hint(verdict, history, spec)
     return verdict if history.ok() or not verdict.valid else replace(verdict, valid=None)
@@ -342,8 +353,8 @@ def _check_object(history: History, settings: _Settings) -> Verdict:
 
 def _hint(verdict: Verdict, settings: _Settings, report: Report) -> str:
     """Suggest an option that the user may have forgotten, if that could explain the violation."""
-    misfit = verdict.misfit
-    if misfit is not None and _is_read(misfit) and misfit.value is None:
+    failing = verdict.failing_operation
+    if failing is not None and _is_read(failing) and failing.value is None:
         return (
             " A read of nil was taken to mean that there was no value. If your test also records "
             "nil for reads that got no answer (Knossos accepts any read of nil), add --nil-unknown."
@@ -356,28 +367,28 @@ def _hint(verdict: Verdict, settings: _Settings, report: Report) -> str:
 
 def _with_initial_value_hint(verdict: Verdict, history: History, spec: Spec) -> Verdict:
     """Add a hint to the verdict if the object seems to have had a value before recording began."""
-    before = was_there(history, spec)
+    before = unwritten_value(history, spec)
     if before is None:
         return verdict
     hint = (
-        f" If the value was {_edn(before)} before recording began, add "
-        f"--initial '{_edn(before)}' or --initial unknown."
+        f" If the value was {_to_edn(before)} before recording began, add "
+        f"--initial '{_to_edn(before)}' or --initial unknown."
     )
-    return replace(verdict, sentence=verdict.sentence + hint)
+    return replace(verdict, message=verdict.message + hint)
 
 
-def _edn(value: Any) -> str:
+def _to_edn(value: Any) -> str:
     if isinstance(value, dict):
-        return f"{{{', '.join(f'{_edn(key)} {_edn(one)}' for key, one in value.items())}}}"
+        return f"{{{', '.join(f'{_to_edn(key)} {_to_edn(item)}' for key, item in value.items())}}}"
     if isinstance(value, (tuple, frozenset)):
         inside = " ".join(
-            sorted(map(_edn, value)) if isinstance(value, frozenset) else map(_edn, value)
+            sorted(map(_to_edn, value)) if isinstance(value, frozenset) else map(_to_edn, value)
         )
         return f"[{inside}]" if isinstance(value, tuple) else f"#{{{inside}}}"
     return json.dumps(value, default=str)
 
 
-def _object_of(history: History, spec: Spec | None) -> Spec | None:
+def _spec_for(history: History, spec: Spec | None) -> Spec | None:
     """Return the spec for these operations.
 
     A register history may turn out to have keys or versions, which need a different spec.
@@ -388,12 +399,12 @@ def _object_of(history: History, spec: Spec | None) -> Spec | None:
     return TextStore() if isinstance(spec, Register) and calls & {Get, Put, CompareAndSet} else spec
 
 
-def _judged(
+def _run_checker(
     check: str, history: History, spec: Spec | None, bounds: dict[str, Any], states_max: int | None
 ) -> Verdict:
-    judge = CHECKS[check].judge
-    if judge is not None:
-        return judge(history, **bounds)
+    checker = CHECKS[check].checker
+    if checker is not None:
+        return checker(history, **bounds)
     assert spec is not None
     if isinstance(spec, Set) and len(history) > SET_MAX:
         raise ScenarioError(
@@ -405,5 +416,5 @@ def _judged(
     return search(history, spec, **limit)
 
 
-def _for(model: str) -> str:
-    return " or ".join(f"--check {name}" for name, one in CHECKS.items() if model in one.models)
+def _checks_for(model: str) -> str:
+    return " or ".join(f"--check {name}" for name, check in CHECKS.items() if model in check.models)

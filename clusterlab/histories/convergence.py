@@ -14,7 +14,7 @@ from clusterlab.core.spec import Add, Read
 from clusterlab.core.values import freeze, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Breach, Verdict, count_of, verdict_on
+from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
 
 MAX_SUMS = 200_000
 """The check gives up if a counter has more than this many possible values."""
@@ -35,39 +35,49 @@ def check_final_reads(history: Iterable[Operation]) -> Verdict:
     reads = [
         s for s in spans if isinstance(s.operation.call, (Read, ReadSet)) and s.end is not None
     ]
-    breaches = []
+    violations = []
     for read in reads:
         certain = [span.operation for span in updates if span.latest < read.begin]
         possible = [s.operation for s in updates if s.begin < read.latest and s.latest > read.begin]
-        explain = _wrong_count if isinstance(read.operation.call, Read) else _wrong_elements
+        explain = (
+            _explain_wrong_count
+            if isinstance(read.operation.call, Read)
+            else _explain_wrong_elements
+        )
         if problem := explain(read, certain, possible):
-            sentence = f"the final read of {read.operation.client} {problem}."
-            breaches.append(Breach("convergence", sentence, (read.operation,)))
-    fine = f"converged: {count_of(len(reads), 'final read')} saw every acknowledged update."
+            message = f"the final read of {read.operation.client} {problem}."
+            violations.append(Violation("convergence", message, (read.operation,)))
+    valid_message = (
+        f"converged: {pluralize(len(reads), 'final read')} saw every acknowledged update."
+    )
     if not reads:
-        fine = "unknown: no final read succeeded."
-    return verdict_on(history, breaches, fine=fine, judged=len(reads))
+        valid_message = "unknown: no final read succeeded."
+    return make_verdict(history, violations, valid_message=valid_message, checked=len(reads))
 
 
-def _wrong_count(read: Span, certain: Sequence[Operation], possible: Sequence[Operation]) -> str:
+def _explain_wrong_count(
+    read: Span, certain: Sequence[Operation], possible: Sequence[Operation]
+) -> str:
     """Explain why a counter can't have the value that was read. Return "" if it can."""
     total = sum(op.call.amount for op in certain if isinstance(op.call, Add))
     sums = {total}
     for amount in (op.call.amount for op in possible if isinstance(op.call, Add)):
-        sums |= {one + amount for one in sums}
+        sums |= {total + amount for total in sums}
         if len(sums) > MAX_SUMS:
             raise ScenarioError(
                 f"the adds with an unknown outcome allow more than {MAX_SUMS:,} final values, "
                 "which is too many to check: use smaller amounts."
             )
     value = read.operation.value
-    if value in sums or (type(value) is float and any(isclose(value, one) for one in sums)):
+    if value in sums or (type(value) is float and any(isclose(value, total) for total in sums)):
         return ""
-    unknown = f", and no subset of {count_of(len(possible), 'other add')} makes up the difference"
+    unknown = f", and no subset of {pluralize(len(possible), 'other add')} makes up the difference"
     return f"returned {value!r}, but the acknowledged adds sum to {total}{unknown * bool(possible)}"
 
 
-def _wrong_elements(read: Span, certain: Sequence[Operation], possible: Sequence[Operation]) -> str:
+def _explain_wrong_elements(
+    read: Span, certain: Sequence[Operation], possible: Sequence[Operation]
+) -> str:
     """Explain why a set can't have the elements that were read. Return "" if it can."""
     if any(isinstance(op.call, RemoveElement) for op in (*certain, *possible)):
         raise ScenarioError("--check final-reads is for sets that only grow: use --check set.")
@@ -78,7 +88,7 @@ def _wrong_elements(read: Span, certain: Sequence[Operation], possible: Sequence
     )
     if missing := [required[key] for key in required.keys() - seen.keys()]:
         first = min(missing, key=sort_key)
-        return f"is missing {count_of(len(missing), 'acknowledged element')}, such as {first!r}"
+        return f"is missing {pluralize(len(missing), 'acknowledged element')}, such as {first!r}"
     if extra := [seen[key] for key in seen.keys() - required.keys() - optional.keys()]:
         return f"contains {min(extra, key=sort_key)!r}, which was never added"
     return ""

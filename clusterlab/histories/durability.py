@@ -6,6 +6,7 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import CompareAndSet, Put
 
 
@@ -25,27 +26,30 @@ def lost_writes(
     if isinstance(cluster, History):
         if kept is None:
             raise ScenarioError("Call lost_writes(cluster) or lost_writes(history, log).")
-        return not_in(kept() if callable(kept) else kept, cluster)
-    told = cluster.history  # read this first, or writes acknowledged in between would look lost
+        return missing_from_log(kept() if callable(kept) else kept, cluster)
+    history = cluster.history  # read this first, or writes acknowledged in between would look lost
     if kept is None:
         last_leader = None if cluster.is_running else cluster.leader()
-        return not_in(cluster.state(last_leader or cluster.run_until_leader())["log"], told)
-    return not_in(kept() if callable(kept) else kept, told)
+        return missing_from_log(
+            cluster.state(last_leader or cluster.run_until_leader())["log"], history
+        )
+    return missing_from_log(kept() if callable(kept) else kept, history)
 
 
-def not_in(log: Iterable[Any], told: History) -> list[Operation]:
+@aliases(told="acknowledged")
+def missing_from_log(log: Iterable[Any], acknowledged: History) -> list[Operation]:
     """Return the acknowledged writes that aren't in a log. For a cluster, use `lost_writes`."""
-    kept = {(one.client, one.operation) for item in log for one in _commands(item)}
-    return [op for op in told.ok() if wrote(op) and (op.client, op.call) not in kept]
+    kept = {(command.client, command.operation) for item in log for command in _commands(item)}
+    return [op for op in acknowledged.ok() if has_written(op) and (op.client, op.call) not in kept]
 
 
 def _commands(item: Any) -> Iterable[Any]:
     """Yield the client command in a log item: the item itself, its `command` or its `value`."""
     inside = (item, getattr(item, "command", None), getattr(item, "value", None))
-    return (one for one in inside if hasattr(one, "client") and hasattr(one, "operation"))
+    return (inner for inner in inside if hasattr(inner, "client") and hasattr(inner, "operation"))
 
 
-def wrote(operation: Operation) -> bool:
+def has_written(operation: Operation) -> bool:
     """Whether an acknowledged operation wrote anything."""
     call = operation.call
     return isinstance(call, Put) or (isinstance(call, CompareAndSet) and operation.value is True)

@@ -23,15 +23,15 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Spec
-from clusterlab.histories.linearization import Misfit, Ordering
+from clusterlab.histories.linearization import DeadEnd, LinearizationSearch
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.verdict import Verdict, pluralize
 
 STATES_MAX = 1_000_000
-MOVES = 2_000
+MOVES_PER_TURN = 2_000
 """The number of moves that one part's search may try before the next part gets a turn."""
 
-SHOWN = 4
+OPERATIONS_SHOWN = 4
 """The number of operations that an explanation shows when the order is long."""
 
 
@@ -66,33 +66,33 @@ def check_linearizability(
         raise ScenarioError(f"states_max must be at least 1, but it is {states_max}.")
     history = as_history(history)
     parts = split(history, spec)
-    searches = {part: Ordering(spans, spec) for part, spans in parts.items()}
-    found = _search(searches, states_max)
+    searches = {part: LinearizationSearch(spans, spec) for part, spans in parts.items()}
+    result = _search(searches, states_max)
     facts: dict[str, Any] = {
         "parts": len(parts),
-        "judged": sum(map(len, parts.values())),
+        "checked": sum(map(len, parts.values())),
         "states": sum(search.visited for search in searches.values()),
         "history": history,
     }
-    if found.fault is not None:
-        part, misfit = found.fault
+    if result.violation is not None:
+        part, dead_end = result.violation
         return Verdict(
             False,
-            _no_order(part, misfit),
-            order=tuple(span.operation for span in misfit.order),
-            misfit=misfit.operation,
-            instead=misfit.instead,
+            _explain_violation(part, dead_end),
+            order=tuple(span.operation for span in dead_end.order),
+            failing_operation=dead_end.operation,
+            expected_result=dead_end.expected_result,
             part=part,
             **facts,
         )
-    if found.interrupted:
-        sentence = _interrupted(found, parts, searches)
-        return Verdict(None, sentence, part=found.interrupted[0], interrupted=True, **facts)
-    if found.given_up:
-        sentence = _not_known({part: parts[part] for part in found.given_up}, states_max)
-        return Verdict(None, sentence, part=found.given_up[0], **facts)
-    order = _merged(found.orders)
-    return Verdict(True, _legal(order, parts), order=order, **facts)
+    if result.interrupted:
+        message = _explain_interruption(result, parts, searches)
+        return Verdict(None, message, part=result.interrupted[0], interrupted=True, **facts)
+    if result.abandoned:
+        message = _explain_limit({part: parts[part] for part in result.abandoned}, states_max)
+        return Verdict(None, message, part=result.abandoned[0], **facts)
+    order = _merge_orders(result.orders)
+    return Verdict(True, _explain_success(order, parts), order=order, **facts)
 
 
 # --- the history ------------------------------------------------------------------------------
@@ -104,7 +104,7 @@ def split(history: Iterable[Operation], spec: Spec) -> dict[Hashable, list[Span]
     Each operation comes with its position in the order of events.
     """
     parts: dict[Hashable, list[Span]] = {}
-    for span in spans_of([op for op in history if counts(op, spec)]):
+    for span in spans_of([op for op in history if is_relevant(op, spec)]):
         call = span.operation.call
         try:
             parts.setdefault(spec.part(call), []).append(span)
@@ -116,7 +116,7 @@ def split(history: Iterable[Operation], spec: Spec) -> dict[Hashable, list[Span]
     return parts
 
 
-def counts(operation: Operation, spec: Spec) -> bool:
+def is_relevant(operation: Operation, spec: Spec) -> bool:
     """Whether an operation matters. Failed operations and unanswered reads don't."""
     if operation.outcome == "info":
         return not spec.is_read(operation.call)
@@ -126,37 +126,40 @@ def counts(operation: Operation, spec: Spec) -> bool:
 # --- the search -------------------------------------------------------------------------------
 
 
-class _Found(NamedTuple):
-    fault: tuple[Hashable, Misfit] | None
-    given_up: list[Hashable]
+class _SearchResult(NamedTuple):
+    violation: tuple[Hashable, DeadEnd] | None
+    abandoned: list[Hashable]
     orders: list[tuple[Span, ...]]
     interrupted: list[Hashable]
     """The parts that were still being checked when the search was interrupted."""
 
 
-def _search(searches: dict[Hashable, Ordering], states_max: int) -> _Found:
+def _search(searches: dict[Hashable, LinearizationSearch], states_max: int) -> _SearchResult:
     """Advance the searches in turn until any fails, all finish, or the user presses Ctrl-C."""
     waiting = deque(searches)
-    found = _Found(None, [], [], [])
+    result = _SearchResult(None, [], [], [])
     try:
-        return _take_turns(searches, waiting, found, states_max)
+        return _take_turns(searches, waiting, result, states_max)
     except KeyboardInterrupt:
         left = [part for part in searches if not searches[part].forgotten]
-        return found._replace(interrupted=left)
+        return result._replace(interrupted=left)
 
 
 def _take_turns(
-    searches: dict[Hashable, Ordering], waiting: deque[Hashable], found: _Found, states_max: int
-) -> _Found:
+    searches: dict[Hashable, LinearizationSearch],
+    waiting: deque[Hashable],
+    outcome: _SearchResult,
+    states_max: int,
+) -> _SearchResult:
     remembered: dict[Hashable, int] = {}
     while waiting:
         part = waiting.popleft()
         search = searches[part]
-        result = search.advance(min(MOVES, states_max))
+        result = search.advance(min(MOVES_PER_TURN, states_max))
         if result is False:
-            return found._replace(fault=(part, search.misfit()))
+            return outcome._replace(violation=(part, search.dead_end()))
         if result is True:
-            found.orders.append(search.order())
+            outcome.orders.append(search.order())
             search.forget()
             remembered.pop(part, None)
             continue
@@ -167,11 +170,11 @@ def _take_turns(
             del remembered[largest]
             waiting.remove(largest)
             searches[largest].forget()
-            found.given_up.append(largest)
-    return found
+            outcome.abandoned.append(largest)
+    return outcome
 
 
-def _merged(orders: list[tuple[Span, ...]]) -> tuple[Operation, ...]:
+def _merge_orders(orders: list[tuple[Span, ...]]) -> tuple[Operation, ...]:
     """Merge the legal orders of the parts into one legal order for the whole history.
 
     Each operation gets the earliest instant that its part's order allows. Every such instant lies
@@ -190,68 +193,73 @@ def _merged(orders: list[tuple[Span, ...]]) -> tuple[Operation, ...]:
 # --- explanations -----------------------------------------------------------------------------
 
 
-def _no_order(part: Hashable, misfit: Misfit) -> str:
-    order = told_order([span.operation for span in misfit.order])
+def _explain_violation(part: Hashable, dead_end: DeadEnd) -> str:
+    order = describe_order([span.operation for span in dead_end.order])
     after = f"The longest valid order {order}; after it" if order else "In the initial state"
     where = "" if part is None else f" at {part!r}"
     return (
-        f"not linearizable{where}: {misfit.operation}, which no order explains. "
-        f"{after}, {misfit.operation.call!r} should return {misfit.instead!r}."
+        f"not linearizable{where}: {dead_end.operation}, which no order explains. "
+        f"{after}, {dead_end.operation.call!r} should return {dead_end.expected_result!r}."
     )
 
 
-def told_order(order: Sequence[Operation]) -> str:
+def describe_order(order: Sequence[Operation]) -> str:
     """Describe an order, as in `is c1 Write(1), c2 Read()`.
 
     If the order is long, only its last few operations are shown.
     """
-    described = [f"{one.client} {one.call!r}" for one in order]
-    if len(described) > SHOWN + 1:
-        return f"has {len(described)} operations and ends in {', '.join(described[-SHOWN:])}"
+    described = [f"{span.client} {span.call!r}" for span in order]
+    if len(described) > OPERATIONS_SHOWN + 1:
+        return (
+            f"has {len(described)} operations and ends in "
+            f"{', '.join(described[-OPERATIONS_SHOWN:])}"
+        )
     return f"is {', '.join(described)}" if described else ""
 
 
-def _not_known(parts: dict[Hashable, list[Span]], states_max: int) -> str:
+def _explain_limit(parts: dict[Hashable, list[Span]], states_max: int) -> str:
     part, spans = next(iter(parts.items()))
     others = len(parts) - 1
     more = f" and {others} more part{'s' * (others > 1)}" if others else ""
     where = "the whole history" if part is None else repr(part)
     return (
-        f"unknown: {where}{more} ({len(spans)} operations, up to {_overlap(spans)} at a time) "
-        f"needs more than {states_max:,} states. Increase states_max "
+        f"unknown: {where}{more} ({len(spans)} operations, up to {_max_concurrency(spans)} at a "
+        f"time) needs more than {states_max:,} states. Increase states_max "
         "(--states), or record fewer concurrent operations and fewer unknown outcomes."
     )
 
 
-def _interrupted(
-    found: _Found, parts: dict[Hashable, list[Span]], searches: dict[Hashable, Ordering]
+def _explain_interruption(
+    result: _SearchResult,
+    parts: dict[Hashable, list[Span]],
+    searches: dict[Hashable, LinearizationSearch],
 ) -> str:
-    part = found.interrupted[0]
+    part = result.interrupted[0]
     where = "the whole history" if part is None else repr(part)
     returned = sum(span.end is not None for span in parts[part])
     return (
-        f"unknown: the check was interrupted. So far, {len(found.orders)} of "
-        f"{count_of(len(parts), 'part')} {'has' if len(parts) == 1 else 'have'} a legal order and "
+        f"unknown: the check was interrupted. So far, {len(result.orders)} of "
+        f"{pluralize(len(parts), 'part')} {'has' if len(parts) == 1 else 'have'} a legal order and "
         f"none has a violation. For {where}, an order explains {searches[part].explained:,} of "
         f"{returned:,} responses. Let it run longer, or check a shorter history."
     )
 
 
-def _overlap(spans: list[Span]) -> int:
+def _max_concurrency(spans: list[Span]) -> int:
     """Return the maximum number of concurrent operations.
 
     An operation with an unknown outcome counts as never ending.
     """
     changes = [(span.begin, 1) for span in spans]
     changes += [(span.end, -1) for span in spans if span.end is not None]
-    now = most = 0
+    now = peak = 0
     for _, change in sorted(changes):
         now += change
-        most = max(most, now)
-    return most
+        peak = max(peak, now)
+    return peak
 
 
-def _legal(order: tuple[Operation, ...], parts: dict[Hashable, list[Span]]) -> str:
+def _explain_success(order: tuple[Operation, ...], parts: dict[Hashable, list[Span]]) -> str:
     certain = sum(operation.outcome == "ok" for operation in order)
     unknown = sum(span.end is None for spans in parts.values() for span in spans)
     if not certain:

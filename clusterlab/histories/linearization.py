@@ -6,16 +6,16 @@ from the start, and the next operation must have been invoked before the earlies
 return. It backtracks at dead ends and memoizes every search state, which keeps the running time
 practical (Lowe 2017, "Testing for linearizability", section 4).
 
-A search state, called a place, is (first, window, used, state). Completed operations are numbered
+A configuration of the search is (first, window, used, state). Completed operations are numbered
 in the order of their returns. All operations before `first` have been ordered. `window` has a bit
 set for each later operation that has also been ordered (bit 0 represents `first` and is never set).
 `used` has a bit for each operation with an unknown outcome that is assumed to have taken effect.
 
 There are five optimizations, none of which changes the verdict:
 - A read that matches the current state is ordered immediately, because it changes nothing.
-- Operations with an unknown outcome are optional, so a place is skipped if an otherwise equal place
-  has used a subset of them. To visit the subsets first, the search starts by using none of these
-  operations, then allows one, and so on.
+- Operations with an unknown outcome are optional, so a configuration is skipped if an otherwise
+  equal configuration has used a subset of them. To visit the subsets first, the search starts by
+  using none of these operations, then allows one, and so on.
 - If two operations are identical, the operation that returns first is ordered first, because the
   two can always be swapped.
 - Object states are interned as integers, and each transition is computed only once.
@@ -28,32 +28,35 @@ from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import Spec
 from clusterlab.core.values import equal, freeze
-from clusterlab.histories.spans import Span, applied, attempted, bits
+from clusterlab.histories.spans import Span, apply_operation, bits, try_operation
 
-NO = -1
+IMPOSSIBLE = -1
 """The result of a transition that is impossible, because the return value wouldn't match."""
 
 
 _Path: TypeAlias = "tuple[_Path, int] | None"
-"""The moves that led to a place, newest first. Each move is an index into `_spans`."""
+"""The moves that led to a configuration, newest first. Each move is an index into `_spans`."""
 
-_Place: TypeAlias = tuple[int, int, int, int, int, _Path]
+_Configuration: TypeAlias = tuple[int, int, int, int, int, _Path]
 """(first, window, used, state, the moves that are left to try there, path)"""
 
 
-class Misfit(NamedTuple):
+@aliases(instead="expected_result")
+class DeadEnd(NamedTuple):
     """Why there is no legal order: the longest valid prefix, and the operation that fails."""
 
     order: tuple[Span, ...]
     state: Any
     operation: Operation
-    instead: Any
+    expected_result: Any
     """What `operation` would have returned in `state`."""
 
 
-class Ordering:
+@aliases(misfit="dead_end")
+class LinearizationSearch:
     """A resumable search for a legal order of the operations on one object. See `advance`."""
 
     def __init__(self, spans: Sequence[Span], spec: Spec) -> None:
@@ -67,9 +70,9 @@ class Ordering:
         unknown = sorted((s for s in spans if s.end is None), key=lambda span: span.begin)
         self._count = len(returned)
         self._spans = [*(span for _, span in returned), *unknown]
-        self._open, self._maybe = _open_before([end for end, _ in returned], self._spans)
-        self._alike, self._equal_one = _equals(self._spans)
-        self._kinds = self._unknown_kinds()
+        self._open, self._open_unknown = _open_before([end for end, _ in returned], self._spans)
+        self._group_of, self._previous_identical = _identical_groups(self._spans)
+        self._unknown_masks = self._unknown_groups()
         self._reads = _mask(
             i for i, (_, span) in enumerate(returned) if spec.is_read(span.operation.call)
         )
@@ -77,32 +80,39 @@ class Ordering:
         self._state_key: Callable[[Any], Hashable] = freeze
         if hasattr(spec, "state_key"):
             self._state_key = spec.state_key([span.operation for span in spans])
-        self._numbers: dict[Hashable, int] = {self._state_key(self._states[0]): 0}
-        self._steps: dict[tuple[int, int], int] = {}
-        self._fits: dict[tuple[int, int], int] = {}
+        self._state_ids: dict[Hashable, int] = {self._state_key(self._states[0]): 0}
+        self._transitions: dict[tuple[int, int], int] = {}
+        self._matching_reads_cache: dict[tuple[int, int], int] = {}
         # For each (first, window, state), the sets of unknown outcomes that were used to reach it.
         self._seen: dict[tuple[int, int, int], int | list[int]] = {}
-        self._trail: list[_Place] = []  # the backtracking stack
-        # Places that need one more unknown outcome: those for this round, and those for the next.
-        self._later: list[_Place] = []
-        self._after_that: list[_Place] = []
+        self._stack: list[_Configuration] = []  # the backtracking stack
+        # Configurations that need one more unknown outcome: those for this round, and those for the
+        # next.
+        self._this_round: list[_Configuration] = []
+        self._next_round: list[_Configuration] = []
         self._furthest: tuple[int, int, _Path] = (-1, -1, None)
-        first, window = self._settle(0, 0, 0)
-        self._place = self._enter(first, window, 0, 0, None)
+        first, window = self._order_reads(0, 0, 0)
+        self._current = self._enter(first, window, 0, 0, None)
 
-    def _unknown_kinds(self) -> list[int]:
+    def _unknown_groups(self) -> list[int]:
         """Return a bit mask for each group of identical operations with an unknown outcome."""
         kinds: dict[int, int] = {}
         for index in range(self._count, len(self._spans)):
-            kind = self._alike[index]
+            kind = self._group_of[index]
             kinds[kind] = kinds.get(kind, 0) | 1 << index - self._count
         return list(kinds.values())
 
     @property
     def remembered(self) -> int:
-        """The number of places, states and transitions that are held in memory."""
-        later = len(self._later) + len(self._after_that)
-        return self.visited + later + len(self._states) + len(self._steps) + len(self._fits)
+        """The number of configurations, states and transitions that are held in memory."""
+        later = len(self._this_round) + len(self._next_round)
+        return (
+            self.visited
+            + later
+            + len(self._states)
+            + len(self._transitions)
+            + len(self._matching_reads_cache)
+        )
 
     @property
     def explained(self) -> int:
@@ -111,112 +121,117 @@ class Ordering:
 
     def advance(self, moves: int) -> bool | None:
         """Try up to this many moves. Return the result, or None if the search isn't finished."""
-        count, alike = self._count, self._alike
-        steps, seen, trail = self._steps, self._seen, self._trail
-        first, window, used, state, todo, path = self._place
+        count, group_of = self._count, self._group_of
+        steps, seen, trail = self._transitions, self._seen, self._stack
+        first, window, used, state, todo, path = self._current
         while moves > 0 and self.result is None:
             moves -= 1
             if todo:
                 low = todo & -todo
                 todo ^= low
                 index = first + low.bit_length() - 1
-                if self._equal_one[index] >= first and self._has_equal(index, first, window):
+                if self._previous_identical[index] >= first and self._has_identical(
+                    index, first, window
+                ):
                     continue  # an equal operation that returns earlier is tried instead
                 window_after, used_after = window | low, used
             elif trail:
                 first, window, used, state, todo, path = trail.pop()
                 continue
-            elif self._later:
-                first, window, used, state, maybe, path = self._later.pop()
+            elif self._this_round:
+                first, window, used, state, maybe, path = self._this_round.pop()
                 low = maybe & -maybe
                 if maybe != low:
-                    self._later.append((first, window, used, state, maybe ^ low, path))
+                    self._this_round.append((first, window, used, state, maybe ^ low, path))
                 index = count + low.bit_length() - 1
                 window_after, used_after = window, used | low
-            elif self._after_that:
-                self._later, self._after_that = sorted(self._after_that, key=_first), []
+            elif self._next_round:
+                self._this_round, self._next_round = (
+                    sorted(self._next_round, key=_first_unordered),
+                    [],
+                )
                 continue
             else:
                 self.result = False
                 break
-            after = steps.get((state, alike[index]))
+            after = steps.get((state, group_of[index]))
             if after is None:
                 after = self._step(state, index)
-            if after == NO or (after == state and index >= count):
+            if after == IMPOSSIBLE or (after == state and index >= count):
                 continue
-            first_after, window_after = self._settle(first, window_after, after)
+            first_after, window_after = self._order_reads(first, window_after, after)
             key = (first_after, window_after, after)
             if key not in seen:
                 seen[key] = used_after
-            elif not self._fewer(key, used_after):
+            elif not self._is_worth_visiting(key, used_after):
                 continue
             if todo:
                 trail.append((first, window, used, state, todo, path))
             first, window, used, state, todo, path = self._enter(
                 first_after, window_after, used_after, after, (path, index)
             )
-        self._place = (first, window, used, state, todo, path)
+        self._current = (first, window, used, state, todo, path)
         return self.result
 
-    def _has_equal(self, index: int, first: int, window: int) -> bool:
+    def _has_identical(self, index: int, first: int, window: int) -> bool:
         """Whether an identical operation that returns earlier is in flight and not yet ordered."""
         free = self._open[first] & ~window
-        while (index := self._equal_one[index]) >= first:
+        while (index := self._previous_identical[index]) >= first:
             if free >> (index - first) & 1:
                 return True
         return False
 
     def order(self) -> tuple[Span, ...]:
         """The legal order that was found."""
-        return self._replay(self._place[-1])
+        return self._replay(self._current[-1])
 
-    def misfit(self) -> Misfit:
+    def dead_end(self) -> DeadEnd:
         """Return the longest valid order and the operation that can't follow it.
 
         The longest order is the one that explains the most consecutive returns, so the result
         doesn't depend on the order in which the search ran.
         """
         first, _, path = self._furthest
-        order, misfit = self._replay(path), self._spans[first].operation
+        order, failing = self._replay(path), self._spans[first].operation
         # A state's number may stand for several states, so compute the actual state that this order
         # reaches.
         state = self._spec.initial()
         for span in order:
-            state = attempted(self._spec, state, span.operation)[0]
-        return Misfit(order, state, misfit, applied(self._spec, state, misfit)[1])
+            state = try_operation(self._spec, state, span.operation)[0]
+        return DeadEnd(order, state, failing, apply_operation(self._spec, state, failing)[1])
 
     def forget(self) -> None:
         """Free the search's memory. The search can't be resumed afterward."""
         self.forgotten = True
-        for memory in (self._seen, self._steps, self._fits, self._numbers):
+        for memory in (self._seen, self._transitions, self._matching_reads_cache, self._state_ids):
             memory.clear()
-        for places in (self._states, self._trail, self._later, self._after_that):
-            places.clear()
+        for store in (self._states, self._stack, self._this_round, self._next_round):
+            store.clear()
 
     # --- moves ---
 
-    def _settle(self, first: int, window: int, state: int) -> tuple[int, int]:
+    def _order_reads(self, first: int, window: int, state: int) -> tuple[int, int]:
         """Order all reads that match `state`, and advance the start of the window."""
         while True:
             if window & 1:
-                ones = _ones(window)
+                ones = _trailing_ones(window)
                 first += ones
                 window >>= ones
             if first == self._count:
                 return first, 0
-            fits = self._fits.get((first, state))
+            fits = self._matching_reads_cache.get((first, state))
             if fits is None:
-                fits = self._fits[first, state] = self._fitting_reads(first, state)
+                fits = self._matching_reads_cache[first, state] = self._matching_reads(first, state)
             if not fits & ~window:
                 return first, window
             window |= fits
 
-    def _fitting_reads(self, first: int, state: int) -> int:
+    def _matching_reads(self, first: int, state: int) -> int:
         reads = self._open[first] & (self._reads >> first)
         return _mask(i for i in bits(reads) if self._step(state, first + i) == state)
 
-    def _enter(self, first: int, window: int, used: int, state: int, path: _Path) -> _Place:
-        """Record a new place, and return it with its possible moves."""
+    def _enter(self, first: int, window: int, used: int, state: int, path: _Path) -> _Configuration:
+        """Record a new configuration, and return it with its possible moves."""
         self.visited += 1
         if first > self._furthest[0] or (
             first == self._furthest[0] and window.bit_count() > self._furthest[1]
@@ -225,20 +240,20 @@ class Ordering:
         if first == self._count:
             self.result = True
             return first, window, used, state, 0, path
-        maybe = self._maybe[first] & ~used
+        maybe = self._open_unknown[first] & ~used
         if maybe:
             # Equal operations are interchangeable, so only the first of each kind is tried.
-            nexts = 0
-            for kind in self._kinds:
+            candidates = 0
+            for kind in self._unknown_masks:
                 if left := kind & maybe:
-                    nexts |= left & -left
-            self._after_that.append((first, window, used, state, nexts, path))
+                    candidates |= left & -left
+            self._next_round.append((first, window, used, state, candidates, path))
         # No outstanding read matches this state, so only an update can make progress.
         todo = self._open[first] & ~window & ~(self._reads >> first)
         return first, window, used, state, todo, path
 
-    def _fewer(self, key: tuple[int, int, int], used: int) -> bool:
-        """Whether this place is worth visiting: no earlier visit used a subset of `used`.
+    def _is_worth_visiting(self, key: tuple[int, int, int], used: int) -> bool:
+        """Whether this configuration is worth visiting: no earlier visit used a subset of `used`.
 
         This visit uses at least as many operations as any earlier visit, so it can't make an
         earlier visit redundant.
@@ -260,18 +275,18 @@ class Ordering:
 
         Return NO if the operation's result doesn't match.
         """
-        key = (state, self._alike[index])
-        known = self._steps.get(key)
+        key = (state, self._group_of[index])
+        known = self._transitions.get(key)
         if known is not None:
             return known
         operation = self._spans[index].operation
-        after, result = attempted(self._spec, self._states[state], operation)
-        number = NO
+        after, result = try_operation(self._spec, self._states[state], operation)
+        number = IMPOSSIBLE
         if index >= self._count or equal(result, operation.value):
-            number = self._numbers.setdefault(self._state_key(after), len(self._states))
+            number = self._state_ids.setdefault(self._state_key(after), len(self._states))
             if number == len(self._states):
                 self._states.append(after)
-        self._steps[key] = number
+        self._transitions[key] = number
         return number
 
     def _replay(self, path: _Path) -> tuple[Span, ...]:
@@ -282,13 +297,13 @@ class Ordering:
             moves.append(index)
         order: list[Span] = []
         placed = state = 0
-        for index in (NO, *reversed(moves)):  # reads may fit before the first move
-            if index != NO:
+        for index in (IMPOSSIBLE, *reversed(moves)):  # reads may fit before the first move
+            if index != IMPOSSIBLE:
                 order.append(self._spans[index])
                 placed |= 1 << index
                 state = self._step(state, index)
-            while (first := _ones(placed)) < self._count:
-                fits = self._fitting_reads(first, state) & ~(placed >> first)
+            while (first := _trailing_ones(placed)) < self._count:
+                fits = self._matching_reads(first, state) & ~(placed >> first)
                 if not fits:
                     break
                 order.extend(self._spans[first + i] for i in bits(fits))
@@ -296,11 +311,11 @@ class Ordering:
         return tuple(order)
 
 
-def _first(place: _Place) -> int:
-    return place[0]
+def _first_unordered(configuration: _Configuration) -> int:
+    return configuration[0]
 
 
-def _ones(mask: int) -> int:
+def _trailing_ones(mask: int) -> int:
     """Count the trailing 1 bits of a mask."""
     return (~mask & (mask + 1)).bit_length() - 1
 
@@ -324,7 +339,7 @@ def _open_before(ends: list[int], spans: list[Span]) -> tuple[list[int], list[in
     return open_, maybe
 
 
-def _equals(spans: list[Span]) -> tuple[list[int], list[int]]:
+def _identical_groups(spans: list[Span]) -> tuple[list[int], list[int]]:
     """For each operation, return its group and the previous operation in that group.
 
     The previous operation is -1 for the first operation in a group.
@@ -334,7 +349,7 @@ def _equals(spans: list[Span]) -> tuple[list[int], list[int]]:
     """
     kinds: dict[Hashable, int] = {}
     newest: dict[int, int] = {}
-    alike, equal_one = [], []
+    group_of, previous_identical = [], []
     for index, (operation, _, end) in enumerate(spans):
         try:
             kind: Hashable = (freeze(operation.call), freeze(operation.value), end is None)
@@ -343,10 +358,10 @@ def _equals(spans: list[Span]) -> tuple[list[int], list[int]]:
         except BadValue:  # an unsupported value is never equal to another
             kind = ("unlike", index)
         number = kinds.setdefault(kind, index)
-        alike.append(number)
-        equal_one.append(newest.get(number, -1))
+        group_of.append(number)
+        previous_identical.append(newest.get(number, -1))
         newest[number] = index
-    return alike, equal_one
+    return group_of, previous_identical
 
 
 def _mask(numbers: Iterator[int]) -> int:

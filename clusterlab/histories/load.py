@@ -8,7 +8,7 @@ the warm-up.
 >>> class Page(Message):
 ...     number: int
 >>> asked = [Operation("u", Page(n), n * 10.0, n * 10.0 + 5 * n, "ok") for n in range(1, 101)]
->>> served = Served.of(History(asked), within_ms=400)
+>>> served = ServiceStats.of(History(asked), within_ms=400)
 >>> served.offered, served.answered, served.good, served.median_ms, served.p99_ms
 (100, 100, 80, 250.0, 495.0)
 
@@ -18,9 +18,13 @@ queueing. The sources are Erlang 1917 and Kendall 1953 for M/M/c, and Mitzenmach
 Two Choices in Randomized Load Balancing", 2001, for d choices. Mitzenmacher's result assumes a
 large number of servers.
 
->>> one_queue(0.9), round(one_queue(0.9, servers=50), 2)
+>>> shared_queue_response_time(0.9), round(shared_queue_response_time(0.9, servers=50), 2)
 (10.0, 1.07)
->>> round(choices(0.9, 1), 1), round(choices(0.9, 2), 1), round(choices(0.9, 3), 1)
+>>> (
+...     round(power_of_choices_response_time(0.9, 1), 1),
+...     round(power_of_choices_response_time(0.9, 2), 1),
+...     round(power_of_choices_response_time(0.9, 3), 1),
+... )
 (10.0, 2.6, 2.0)
 """
 
@@ -45,7 +49,7 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 @dataclass(frozen=True)
-class Served:
+class ServiceStats:
     """Latency and goodput of the requests that started during one time window."""
 
     offered: int
@@ -62,7 +66,7 @@ class Served:
         since_ms: float = 0.0,
         until_ms: float = math.inf,
         within_ms: float = math.inf,
-    ) -> Served:
+    ) -> ServiceStats:
         """Measure the requests that started in a time window. `within_ms` is their deadline."""
         offered, latencies = 0, list[float]()
         for operation in history:
@@ -111,17 +115,17 @@ class Served:
 
 # --- queueing theory -----------------------------------------------------------------------------
 
-NO_MORE = 1e-12
+NEGLIGIBLE_TERM = 1e-12
 """When summing a series, terms smaller than this are ignored."""
 
 
-def one_queue(load: float, servers: int = 1) -> float:
+def shared_queue_response_time(load: float, servers: int = 1) -> float:
     """The mean response time of an M/M/c queue, as a multiple of the mean service time.
 
     Raises:
         ScenarioError: There is no server, or the load isn't strictly between 0 and 1.
     """
-    _check(load)
+    _check_load(load)
     if servers < 1:
         raise ScenarioError(f"servers must be at least 1, but it is {servers}.")
     # Compute Erlang's loss formula recursively, and derive the probability of waiting from it.
@@ -132,24 +136,24 @@ def one_queue(load: float, servers: int = 1) -> float:
     return round(1 + waits / (servers * (1 - load)), 12)
 
 
-def choices(load: float, count: int) -> float:
-    """Like `one_queue`, but each request joins the shortest of `count` randomly chosen queues.
+def power_of_choices_response_time(load: float, count: int) -> float:
+    """The relative response time if each request joins the shortest of `count` random queues.
 
     The formula assumes a large number of servers.
     """
-    _check(load)
+    _check_load(load)
     if count < 1:
         raise ScenarioError(f"count must be at least 1, but it is {count}.")
     if count == 1:
-        return one_queue(load)
+        return shared_queue_response_time(load)
     stay, exponent, step = 0.0, 0, count
-    while (term := load**exponent) > NO_MORE:
+    while (term := load**exponent) > NEGLIGIBLE_TERM:
         stay += term
         exponent, step = exponent + step, step * count
     return stay
 
 
-def _check(load: float) -> None:
+def _check_load(load: float) -> None:
     if not 0 < load < 1:
         raise ScenarioError(
             f"At a load of {load:g}, "

@@ -20,13 +20,14 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, TypeAlias
 
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, KeyValue, Read, Register, Spec
 from clusterlab.core.values import equal, freeze
 from clusterlab.histories.linearizability import STATES_MAX as LINEAR_STATES_MAX
-from clusterlab.histories.linearizability import check_linearizability, split, told_order
-from clusterlab.histories.spans import Span, applied, as_history, attempted
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.linearizability import check_linearizability, describe_order, split
+from clusterlab.histories.spans import Span, apply_operation, as_history, try_operation
+from clusterlab.histories.verdict import Verdict, pluralize
 from clusterlab.histories.versions import written
 
 STATES_MAX = 50_000
@@ -45,7 +46,7 @@ _Path: TypeAlias = "tuple[_Path, int] | None"
 _Value: TypeAlias = tuple[Hashable, Hashable]
 """A register (its key) and its value."""
 
-_Place: TypeAlias = tuple[int, Any, Hashable, int, _Path]
+_Configuration: TypeAlias = tuple[int, Any, Hashable, int, _Path]
 """(operations done, state, state key, unknown outcomes used, path)"""
 
 
@@ -69,65 +70,68 @@ def check_sequential(
     """
     history = as_history(history)
     strong = check_linearizability(history, spec, states_max=max(states_max, LINEAR_STATES_MAX))
-    facts: dict[str, Any] = {"parts": strong.parts, "judged": strong.judged, "history": history}
+    facts: dict[str, Any] = {"parts": strong.parts, "checked": strong.checked, "history": history}
     if strong.interrupted:
-        return Verdict(None, strong.sentence, interrupted=True, states=strong.states, **facts)
+        return Verdict(None, strong.message, interrupted=True, states=strong.states, **facts)
     if strong:
         return Verdict(
-            True, _found(strong.order), order=strong.order, states=strong.states, **facts
+            True, _explain_success(strong.order), order=strong.order, states=strong.states, **facts
         )
     parts = split(history, spec)
-    alone = list(parts.items()) if len(parts) > 1 else []
-    whole = [span for spans in parts.values() for span in spans]
+    single_parts = list(parts.items()) if len(parts) > 1 else []
+    all_spans = [span for spans in parts.values() for span in spans]
     visited = strong.states
-    for part, spans in [*alone, (None, whole)]:
+    for part, spans in [*single_parts, (None, all_spans)]:
         if len(spans) > OPERATIONS_MAX:
-            sentence = (
+            message = (
                 f"unknown: the history is not linearizable, and its {len(spans):,} operations "
                 f"exceed this check's limit of {OPERATIONS_MAX:,}. Check a shorter history."
             )
-            return Verdict(None, sentence, part=part, states=visited, **facts)
-        search = ProgramOrdering(spans, spec)
+            return Verdict(None, message, part=part, states=visited, **facts)
+        search = SequentialSearch(spans, spec)
         result = search.run(states_max)
         visited += search.visited
         if result is False:
-            return _fault(search, part, facts, visited)
+            return _violation_verdict(search, part, facts, visited)
         if result is None:
-            sentence = search.gave_up(states_max)
+            message = search.explain_limit(states_max)
             facts["interrupted"] = search.interrupted
-            return Verdict(None, sentence, part=part, states=visited, **facts)
+            return Verdict(None, message, part=part, states=visited, **facts)
     order = search.order()
-    return Verdict(True, _found(order), order=order, states=visited, **facts)
+    return Verdict(True, _explain_success(order), order=order, states=visited, **facts)
 
 
-def _found(order: Sequence[Operation]) -> str:
+def _explain_success(order: Sequence[Operation]) -> str:
     certain = sum(operation.outcome == "ok" for operation in order)
     if not certain:
         return "sequentially consistent, but only vacuously: no operation succeeded."
-    return f"sequentially consistent: one order of {count_of(certain, 'operation')} explains it."
+    return f"sequentially consistent: one order of {pluralize(certain, 'operation')} explains it."
 
 
-def _fault(search: ProgramOrdering, part: Hashable, facts: dict[str, Any], visited: int) -> Verdict:
-    order, misfit, instead = search.stuck()
+def _violation_verdict(
+    search: SequentialSearch, part: Hashable, facts: dict[str, Any], visited: int
+) -> Verdict:
+    order, failing, expected = search.dead_end()
     where = "" if part is None else f" at {part!r}"
-    described = told_order(order)
+    described = describe_order(order)
     furthest = (
         f"The longest valid order {described}; then" if described else "In the initial state,"
     )
     return Verdict(
         False,
         f"not sequentially consistent{where}: no order explains all results. "
-        f"{furthest} {misfit}, but should have returned {instead!r}.",
+        f"{furthest} {failing}, but should have returned {expected!r}.",
         order=order,
-        misfit=misfit,
-        instead=instead,
+        failing_operation=failing,
+        expected_result=expected,
         part=part,
         states=visited,
         **facts,
     )
 
 
-class ProgramOrdering:
+@aliases(stuck="dead_end", gave_up="explain_limit")
+class SequentialSearch:
     """A search for an order that respects each client's program order. Start it with `run`.
 
     The search is depth first and tries the operation with the earliest return first. It memoizes
@@ -149,24 +153,24 @@ class ProgramOrdering:
         self._spec = spec
         self._spans = [*certain, *unknown]
         self._count = len(certain)
-        self._chains = self._chain()
-        self._needs = [self._before(span) for span in self._spans]
+        self._ranges = self._client_ranges()
+        self._predecessors = [self._predecessor_mask(span) for span in self._spans]
         self._readers, self._writers = self._values()
         self._reads = [spec.is_read(span.operation.call) for span in self._spans]
-        self._furthest: _Place = (0, spec.initial(), freeze(spec.initial()), 0, None)
+        self._furthest: _Configuration = (0, spec.initial(), freeze(spec.initial()), 0, None)
         self._end: _Path = None
 
-    def _chain(self) -> dict[NodeId, range]:
+    def _client_ranges(self) -> dict[NodeId, range]:
         starts: dict[NodeId, int] = {}
         for index, span in enumerate(self._spans[: self._count]):
             starts.setdefault(span.operation.client, index)
         edges = [*starts.values(), self._count]
         return {name: range(a, b) for name, a, b in zip(starts, edges, edges[1:], strict=False)}
 
-    def _before(self, span: Span) -> int:
+    def _predecessor_mask(self, span: Span) -> int:
         """A mask of the client's own operations that must precede the given operation."""
         mask = 0
-        for index in self._chains.get(span.operation.client, ()):
+        for index in self._ranges.get(span.operation.client, ()):
             end = self._spans[index].end
             if end is not None and end < span.begin:
                 mask |= 1 << index
@@ -189,14 +193,14 @@ class ProgramOrdering:
                 return {}, {}  # other operations may restore an earlier value
         return readers, writers
 
-    def _nobody_wrote(self) -> int | None:
+    def _first_unwritten_read(self) -> int | None:
         """Return the first operation that read a value that is never written, if any."""
-        for (key, value), who in self._readers.items():
+        for (key, value), readers in self._readers.items():
             if value is not None and (key, value) not in self._writers:
-                return (who & -who).bit_length() - 1
+                return (readers & -readers).bit_length() - 1
         return None
 
-    def _is_dead(self, before: _Place, after: _Place) -> bool:
+    def _is_dead_end(self, before: _Configuration, after: _Configuration) -> bool:
         """Whether a move has overwritten a value that some read still needs."""
         if not self._readers or before[2] == after[2]:
             return False
@@ -208,7 +212,7 @@ class ProgramOrdering:
 
     def run(self, states_max: int) -> bool | None:
         """Return whether an order exists, or None after an interrupt or at the state limit."""
-        if self._nobody_wrote() is not None:
+        if self._first_unwritten_read() is not None:
             return False
         try:
             return self._run(states_max)
@@ -219,14 +223,14 @@ class ProgramOrdering:
     def _run(self, states_max: int) -> bool | None:
         everything = (1 << self._count) - 1
         seen: dict[tuple[int, Hashable], list[int]] = {}
-        now: list[_Place] = [self._settle(self._furthest)]
-        later: list[_Place] = []  # places that need one more unknown outcome
+        now: list[_Configuration] = [self._order_reads(self._furthest)]
+        later: list[_Configuration] = []  # places that need one more unknown outcome
         while now or later:
             if not now:
-                now, later = self._with_one_more(later), []
+                now, later = self._with_another_unknown(later), []
                 continue
-            place = now.pop()
-            done, _, key, used, path = place
+            configuration = now.pop()
+            done, _, key, used, path = configuration
             if done == everything:
                 self._end = path
                 return True
@@ -238,53 +242,56 @@ class ProgramOrdering:
             if self.visited > states_max:
                 return None
             if done.bit_count() > self._furthest[0].bit_count():
-                self._furthest = place
+                self._furthest = configuration
             if self._count < len(self._spans):
-                later.append(place)
-            moves = [self._living(place, index) for index in self._ready(done)]
+                later.append(configuration)
+            moves = [self._try_move(configuration, index) for index in self._ready(done)]
             now.extend(move for move in reversed(moves) if move is not None)
         return False
 
     def _ready(self, done: int) -> list[int]:
         """The operations that may come next, sorted by return time."""
-        found = []
-        for chain in self._chains.values():
+        successors = []
+        for chain in self._ranges.values():
             left = ~(done >> chain.start) & ((1 << len(chain)) - 1)
             while left:
                 low = left & -left
                 index = chain.start + low.bit_length() - 1
-                if self._needs[index] & ~done:
+                if self._predecessors[index] & ~done:
                     break  # later invocations have at least the same prerequisites
-                found.append(index)
+                successors.append(index)
                 left ^= low
-        return sorted(found, key=self._returned)
+        return sorted(successors, key=self._returned)
 
     def _returned(self, index: int) -> int:
         end = self._spans[index].end
         assert end is not None
         return end
 
-    def _with_one_more(self, places: list[_Place]) -> list[_Place]:
-        found = []
-        for place in places:
+    def _with_another_unknown(self, configurations: list[_Configuration]) -> list[_Configuration]:
+        successors = []
+        for configuration in configurations:
             for index in range(self._count, len(self._spans)):
-                if not place[3] >> index & 1 and not self._needs[index] & ~place[0]:
-                    move = self._living(place, index)
-                    if move is not None and move[2] != place[2]:
-                        found.append(move)
-        return found[::-1]
+                if (
+                    not configuration[3] >> index & 1
+                    and not self._predecessors[index] & ~configuration[0]
+                ):
+                    move = self._try_move(configuration, index)
+                    if move is not None and move[2] != configuration[2]:
+                        successors.append(move)
+        return successors[::-1]
 
-    def _living(self, place: _Place, index: int) -> _Place | None:
-        """Return the place after an operation and any matching reads. Return None at a dead end."""
-        after = self._move(place, index)
-        if after is None or self._is_dead(place, after):
+    def _try_move(self, configuration: _Configuration, index: int) -> _Configuration | None:
+        """Return the configuration after an operation and any matching reads. Return None at a dead end."""
+        after = self._move(configuration, index)
+        if after is None or self._is_dead_end(configuration, after):
             return None
-        return self._settle(after)
+        return self._order_reads(after)
 
-    def _move(self, place: _Place, index: int) -> _Place | None:
-        done, state, _, used, path = place
+    def _move(self, configuration: _Configuration, index: int) -> _Configuration | None:
+        done, state, _, used, path = configuration
         operation = self._spans[index].operation
-        after, result = attempted(self._spec, state, operation)
+        after, result = try_operation(self._spec, state, operation)
         if index >= self._count:
             used |= 1 << index
         elif not equal(result, operation.value):
@@ -293,9 +300,9 @@ class ProgramOrdering:
             done |= 1 << index
         return done, after, freeze(after), used, (path, index)
 
-    def _settle(self, place: _Place) -> _Place:
+    def _order_reads(self, configuration: _Configuration) -> _Configuration:
         """Order all matching reads immediately, which is safe because they change nothing."""
-        done, state, key, used, path = place
+        done, state, key, used, path = configuration
         moved = True
         while moved:
             moved = False
@@ -303,37 +310,37 @@ class ProgramOrdering:
                 operation = self._spans[index].operation
                 if not self._reads[index]:
                     continue
-                if equal(attempted(self._spec, state, operation)[1], operation.value):
+                if equal(try_operation(self._spec, state, operation)[1], operation.value):
                     done, path, moved = done | 1 << index, (path, index), True
         return done, state, key, used, path
 
     def order(self) -> tuple[Operation, ...]:
         """The order that was found."""
-        return self._along(self._end)
+        return self._order_along(self._end)
 
-    def _along(self, path: _Path) -> tuple[Operation, ...]:
+    def _order_along(self, path: _Path) -> tuple[Operation, ...]:
         moves = []
         while path is not None:
             path, index = path
             moves.append(self._spans[index].operation)
         return tuple(reversed(moves))
 
-    def stuck(self) -> tuple[tuple[Operation, ...], Operation, Any]:
+    def dead_end(self) -> tuple[tuple[Operation, ...], Operation, Any]:
         """Return the longest valid order, the operation that then fails, and its correct result."""
-        thin_air = self._nobody_wrote()
-        if thin_air is not None:
-            first = self._spans[thin_air].operation
-            return (), first, applied(self._spec, self._spec.initial(), first)[1]
-        place: _Place | None = self._settle(self._furthest)
-        while place is not None:
-            done, state, _, _, path = place
-            moves = (self._move(place, index) for index in self._ready(done))
+        unwritten = self._first_unwritten_read()
+        if unwritten is not None:
+            first = self._spans[unwritten].operation
+            return (), first, apply_operation(self._spec, self._spec.initial(), first)[1]
+        configuration: _Configuration | None = self._order_reads(self._furthest)
+        while configuration is not None:
+            done, state, _, _, path = configuration
+            moves = (self._move(configuration, index) for index in self._ready(done))
             move = next((move for move in moves if move is not None), None)
-            place = None if move is None else self._settle(move)
-        misfit = self._spans[self._ready(done)[0]].operation
-        return self._along(path), misfit, applied(self._spec, state, misfit)[1]
+            configuration = None if move is None else self._order_reads(move)
+        failing = self._spans[self._ready(done)[0]].operation
+        return self._order_along(path), failing, apply_operation(self._spec, state, failing)[1]
 
-    def gave_up(self, states_max: int) -> str:
+    def explain_limit(self, states_max: int) -> str:
         """Explain why the result is unknown."""
         far = self._furthest[0].bit_count()
         if self.interrupted:

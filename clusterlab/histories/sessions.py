@@ -31,11 +31,11 @@ from clusterlab.histories.session_graph import (
     READ_YOUR_WRITES,
     WRITES_FOLLOW_READS,
     Cycle,
-    Knowledge,
+    SessionGraph,
 )
 from clusterlab.histories.spans import as_history
-from clusterlab.histories.verdict import Breach, Verdict, count_of, verdict_on
-from clusterlab.histories.versions import Versions, told
+from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
+from clusterlab.histories.versions import Versions, describe_operations
 
 __all__ = [
     "GUARANTEES",
@@ -77,41 +77,44 @@ def check_sessions(
     history = as_history(history)
     versions = Versions(history.operations)
     wanted = [name for name in GUARANTEES if name in guarantees]
-    breaches = [*versions.impossible]
-    breaches += (_breach(some, cycle) for some, cycle in _broken(versions, wanted, real_time))
+    violations = [*versions.impossible]
+    violations += (
+        _violation(subset, cycle)
+        for subset, cycle in _violated_guarantees(versions, wanted, real_time)
+    )
     left_out = ""
     if versions.ambiguous:
-        reads = count_of(versions.ambiguous, "read")
+        reads = pluralize(versions.ambiguous, "read")
         left_out = f"; {reads} of values that were written twice skipped"
-    fine = (
-        f"{', '.join(wanted)}: held in {count_of(versions.judged, 'read')} of "
-        f"{count_of(len(versions.sessions), 'session')}{left_out}."
-        if versions.judged
+    valid_message = (
+        f"{', '.join(wanted)}: held in {pluralize(versions.checked, 'read')} of "
+        f"{pluralize(len(versions.sessions), 'session')}{left_out}."
+        if versions.checked
         else f"unknown: there is no read to check{left_out}."
     )
-    return verdict_on(history, breaches, fine=fine, judged=versions.judged)
+    return make_verdict(history, violations, valid_message=valid_message, checked=versions.checked)
 
 
-def _broken(
+def _violated_guarantees(
     versions: Versions, wanted: Sequence[str], real_time: bool
 ) -> Iterator[tuple[tuple[str, ...], Cycle]]:
     """Yield the smallest sets of guarantees that the history contradicts."""
-    if Knowledge(versions, frozenset(wanted), real_time).contradiction() is None:
+    if SessionGraph(versions, frozenset(wanted), real_time).find_cycle() is None:
         return
     broken: list[tuple[str, ...]] = []
     for size in range(len(wanted) + 1):
-        for some in combinations(wanted, size):
-            if any(set(less) <= set(some) for less in broken):
+        for subset in combinations(wanted, size):
+            if any(set(less) <= set(subset) for less in broken):
                 continue
-            cycle = Knowledge(versions, frozenset(some), real_time).contradiction()
+            cycle = SessionGraph(versions, frozenset(subset), real_time).find_cycle()
             if cycle is not None:
-                broken.append(some)
-                yield some, cycle
+                broken.append(subset)
+                yield subset, cycle
 
 
-def _breach(names: tuple[str, ...], cycle: Cycle) -> Breach:
-    what = " or ".join(names) if names else "one order of the versions"
-    shown_by = [told(because) for _, because in cycle if len(because) > 1]
-    operations = {id(op): op for _, because in cycle for op in because}.values()
+def _violation(names: tuple[str, ...], cycle: Cycle) -> Violation:
+    kind = " or ".join(names) if names else "one order of the versions"
+    shown_by = [describe_operations(evidence) for _, evidence in cycle if len(evidence) > 1]
+    operations = {id(op): op for _, evidence in cycle for op in evidence}.values()
     shown = sorted(operations, key=lambda op: (op.invoked_ms, op.invoke_seq))
-    return Breach(what, f"{'; and '.join(dict.fromkeys(shown_by))}.", tuple(shown))
+    return Violation(kind, f"{'; and '.join(dict.fromkeys(shown_by))}.", tuple(shown))

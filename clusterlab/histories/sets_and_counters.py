@@ -16,7 +16,7 @@ from clusterlab.core.spec import Add, Read
 from clusterlab.core.values import freeze, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Breach, Verdict, count_of, verdict_on
+from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
 
 
 @dataclass
@@ -94,10 +94,10 @@ def check_set(history: Iterable[Operation], *, stale_allowed: bool = True) -> Ve
     for element in elements:
         by_outcome[element.outcome].append(element)
     stale = [element for element in by_outcome["stable"] if element.is_stale]
-    breaches = [*unexpected, *map(_lost, by_outcome["lost"])]
+    violations = [*unexpected, *map(_lost_violation, by_outcome["lost"])]
     if not stale_allowed:
-        breaches += map(_stale, stale)
-    figures = {
+        violations += map(_stale_violation, stale)
+    metrics = {
         "attempts": len(elements),
         "acknowledged": sum(e.add is not None and e.add.end is not None for e in elements),
         "stable": len(by_outcome["stable"]),
@@ -106,76 +106,78 @@ def check_set(history: Iterable[Operation], *, stale_allowed: bool = True) -> Ve
         "stale": [(e.element, e.stale_ms) for e in stale],
         "stale_ms_max": max((element.stale_ms for element in stale), default=0.0),
     }
-    judged = len(by_outcome["stable"])
+    checked = len(by_outcome["stable"])
     message = (
-        f"{count_of(len(elements), 'element')} added ({figures['acknowledged']} acknowledged): "
-        f"{judged} stable, {len(by_outcome['never read'])} never read, {len(stale)} stale"
+        f"{pluralize(len(elements), 'element')} added ({metrics['acknowledged']} acknowledged): "
+        f"{checked} stable, {len(by_outcome['never read'])} never read, {len(stale)} stale"
     )
     if stale:
-        message += f" for up to {figures['stale_ms_max']:.1f} ms"
-    fine = f"set: {message}, none lost in {count_of(reads, 'read')}."
-    if not judged:
-        fine = f"unknown: {message}; no read confirms that any element was kept."
-    return verdict_on(history, breaches, fine=fine, judged=judged, figures=figures)
+        message += f" for up to {metrics['stale_ms_max']:.1f} ms"
+    valid_message = f"set: {message}, none lost in {pluralize(reads, 'read')}."
+    if not checked:
+        valid_message = f"unknown: {message}; no read confirms that any element was kept."
+    return make_verdict(
+        history, violations, valid_message=valid_message, checked=checked, metrics=metrics
+    )
 
 
-def _elements(history: History) -> tuple[list[Element], int, list[Breach]]:
+def _elements(history: History) -> tuple[list[Element], int, list[Violation]]:
     """Return all elements, the number of reads, and violations such as unexpected elements."""
     spans = spans_of([op for op in history if op.outcome != "fail"])
     removed = {freeze(s.operation.call.element) for s in spans
                if isinstance(s.operation.call, RemoveElement)}  # fmt: skip
-    found: dict[Hashable, Element] = {}
+    elements: dict[Hashable, Element] = {}
     reads: list[tuple[Span, dict[Hashable, Any]]] = []
     for span in sorted(spans, key=lambda s: s.begin):
         call = span.operation.call
         if isinstance(call, AddElement):
-            element = found.setdefault(freeze(call.element), Element(call.element))
+            element = elements.setdefault(freeze(call.element), Element(call.element))
             if element.add is None or (element.add.end is None and span.end is not None):
                 element.add = span
             if span.end is not None:
-                _know(element, span)
+                _mark_known(element, span)
         elif isinstance(call, ReadSet):
             if span.end is not None and span.operation.value is not None:
-                reads.append((span, {freeze(one): one for one in span.operation.value}))
+                reads.append((span, {freeze(element): element for element in span.operation.value}))
         elif not isinstance(call, RemoveElement):
-            raise _not_for("a set (add, read)", span.operation)
+            raise _unsupported_operation("a set (add, read)", span.operation)
     unexpected = []
     present: dict[Hashable, list[int]] = {}
     for number, (span, seen) in enumerate(reads):
-        strangers = [seen[key] for key in seen.keys() - found.keys() - removed]
-        for strange in sorted(strangers, key=sort_key)[:1]:
-            message = f"{span.operation.client} read {strange!r}, which was never added."
-            unexpected.append(Breach("unexpected elements", message, (span.operation,)))
+        unknown_elements = [seen[key] for key in seen.keys() - elements.keys() - removed]
+        for unknown in sorted(unknown_elements, key=sort_key)[:1]:
+            message = f"{span.operation.client} read {unknown!r}, which was never added."
+            unexpected.append(Violation("unexpected elements", message, (span.operation,)))
         if len(seen) < len(span.operation.value):
             message = f"{span.operation.client} read an element twice."
-            unexpected.append(Breach("duplicated elements", message, (span.operation,)))
-        for key in seen.keys() & found.keys():
-            _know(found[key], span)
+            unexpected.append(Violation("duplicated elements", message, (span.operation,)))
+        for key in seen.keys() & elements.keys():
+            _mark_known(elements[key], span)
             present.setdefault(key, []).append(number)
-    for key, element in found.items():
-        places = present.get(key, [])
-        if places:
-            element.last_present = reads[places[-1]][0]
+    for key, element in elements.items():
+        positions = present.get(key, [])
+        if positions:
+            element.last_present = reads[positions[-1]][0]
         absent = len(reads) - 1
         # from the last read back to one that missed the element
-        while places and places[-1] == absent:
+        while positions and positions[-1] == absent:
             absent -= 1
-            places.pop()
+            positions.pop()
         element.last_absent = reads[absent][0] if absent >= 0 else None
-    return [e for key, e in found.items() if key not in removed], len(reads), unexpected
+    return [e for key, e in elements.items() if key not in removed], len(reads), unexpected
 
 
-def _know(element: Element, span: Span) -> None:
+def _mark_known(element: Element, span: Span) -> None:
     assert span.end is not None
     if element.known is None or span.end < element.known[0]:
         element.known = (span.end, span.operation.returned_ms or 0.0, span)
 
 
-def _lost(element: Element) -> Breach:
+def _lost_violation(element: Element) -> Violation:
     assert element.known is not None
     assert element.last_absent is not None
     _, known_ms, by = element.known
-    how = "added" if isinstance(by.operation.call, AddElement) else "first read"
+    verb = "added" if isinstance(by.operation.call, AddElement) else "first read"
     absent_ms = element.last_absent.operation.invoked_ms
     seen = ""
     operations = [by.operation]
@@ -186,13 +188,13 @@ def _lost(element: Element) -> Breach:
         )
         operations.append(element.last_present.operation)
     message = (
-        f"{element.element!r} was {how} by {by.operation.client} at {known_ms:.1f} ms{seen} and is "
-        f"missing in all reads from {absent_ms:.1f} ms on."
+        f"{element.element!r} was {verb} by {by.operation.client} at {known_ms:.1f} ms{seen} and "
+        f"is missing in all reads from {absent_ms:.1f} ms on."
     )
-    return Breach("lost elements", message, (*operations, element.last_absent.operation))
+    return Violation("lost elements", message, (*operations, element.last_absent.operation))
 
 
-def _stale(element: Element) -> Breach:
+def _stale_violation(element: Element) -> Violation:
     assert element.known is not None
     assert element.last_absent is not None
     late = element.last_absent.operation
@@ -200,7 +202,7 @@ def _stale(element: Element) -> Breach:
         f"{element.element!r} was known at {element.known[1]:.1f} ms, and {late.client} missed it "
         f"{element.stale_ms:.1f} ms later."
     )
-    return Breach("stale elements", message, (element.known[2].operation, late))
+    return Violation("stale elements", message, (element.known[2].operation, late))
 
 
 def check_ids(history: Iterable[Operation]) -> Verdict:
@@ -212,23 +214,25 @@ def check_ids(history: Iterable[Operation]) -> Verdict:
     unique ids violated: 7 was given to a at 5.0 ms and to b at 5.0 ms.
     """
     history = as_history(history)
-    given: dict[Hashable, list[Operation]] = {}
+    by_id: dict[Hashable, list[Operation]] = {}
     for operation in history.ok():
         if operation.value is not None:
-            given.setdefault(freeze(operation.value), []).append(operation)
-    breaches = []
-    for operations in given.values():
+            by_id.setdefault(freeze(operation.value), []).append(operation)
+    violations = []
+    for operations in by_id.values():
         if len(operations) > 1:
             operations.sort(key=lambda op: (op.returned_ms or 0.0, op.return_seq or 0))
             to = [f"to {op.client} at {op.returned_ms:.1f} ms" for op in operations]
             message = f"{operations[0].value!r} was given {', '.join(to[:-1])} and {to[-1]}."
-            breaches.append(Breach("unique ids", message, tuple(operations)))
-    judged = sum(map(len, given.values()))
-    fine = f"unique ids: {count_of(judged, 'id')}, all different."
-    if not judged:
-        fine = "unknown: no operation has returned an id."
-    figures = {"attempts": len(history), "acknowledged": judged, "duplicates": len(breaches)}
-    return verdict_on(history, breaches, fine=fine, judged=judged, figures=figures)
+            violations.append(Violation("unique ids", message, tuple(operations)))
+    checked = sum(map(len, by_id.values()))
+    valid_message = f"unique ids: {pluralize(checked, 'id')}, all different."
+    if not checked:
+        valid_message = "unknown: no operation has returned an id."
+    metrics = {"attempts": len(history), "acknowledged": checked, "duplicates": len(violations)}
+    return make_verdict(
+        history, violations, valid_message=valid_message, checked=checked, metrics=metrics
+    )
 
 
 def check_counter(history: Iterable[Operation]) -> Verdict:
@@ -249,17 +253,17 @@ def check_counter(history: Iterable[Operation]) -> Verdict:
         if isinstance(call, Add):
             adds.append((span, call.amount))
         elif not isinstance(call, Read):
-            raise _not_for("a counter (add, read)", span.operation)
-    ended = _Sums((add.latest, n) for add, n in adds)
-    begun = _Sums((add.begin, n) for add, n in adds)
-    breaches, judged, widest = [], 0, 0
+            raise _unsupported_operation("a counter (add, read)", span.operation)
+    ended = _PrefixSums((add.latest, n) for add, n in adds)
+    invoked = _PrefixSums((add.begin, n) for add, n in adds)
+    violations, checked, widest = [], 0, 0
     for span in sorted(spans, key=lambda s: s.begin):
         if span.end is None or not isinstance(span.operation.call, Read):
             continue
         # Adds that finished before the read must be included. Concurrent adds may be included.
         less, more = ended.before(span.begin)
-        low, high = begun.before(span.end)[0] + more, begun.before(span.end)[1] + less
-        judged += 1
+        low, high = invoked.before(span.end)[0] + more, invoked.before(span.end)[1] + less
+        checked += 1
         widest = max(widest, high - low)
         operation = span.operation
         if not isinstance(operation.value, (int, float)) or not low <= operation.value <= high:
@@ -267,31 +271,35 @@ def check_counter(history: Iterable[Operation]) -> Verdict:
                 f"{operation.client} read {operation.value!r} at {operation.invoked_ms:.1f} ms, "
                 f"when the counter was at least {low} and at most {high}."
             )
-            breaches.append(Breach("counter bounds", message, (operation,)))
-    fine = f"counter: {count_of(judged, 'read')}, all within bounds that are up to {widest} apart."
-    if not judged:
-        fine = "unknown: there is no read to check."
-    figures = {"reads": judged, "errors": len(breaches), "bounds_apart_max": widest}
-    return verdict_on(history, breaches, fine=fine, judged=judged, figures=figures)
+            violations.append(Violation("counter bounds", message, (operation,)))
+    valid_message = (
+        f"counter: {pluralize(checked, 'read')}, all within bounds that are up to {widest} apart."
+    )
+    if not checked:
+        valid_message = "unknown: there is no read to check."
+    metrics = {"reads": checked, "errors": len(violations), "bounds_apart_max": widest}
+    return make_verdict(
+        history, violations, valid_message=valid_message, checked=checked, metrics=metrics
+    )
 
 
-class _Sums:
+class _PrefixSums:
     """Prefix sums of the negative changes and of the positive changes."""
 
     def __init__(self, changes: Iterable[tuple[float, int]]) -> None:
         ordered = sorted(changes)
-        self._places = [place for place, _ in ordered]
-        self._less = [0, *accumulate(min(n, 0) for _, n in ordered)]
-        self._more = [0, *accumulate(max(n, 0) for _, n in ordered)]
+        self._positions = [position for position, _ in ordered]
+        self._decrements = [0, *accumulate(min(n, 0) for _, n in ordered)]
+        self._increments = [0, *accumulate(max(n, 0) for _, n in ordered)]
 
-    def before(self, place: float) -> tuple[int, int]:
+    def before(self, position: float) -> tuple[int, int]:
         """Return the two sums before this position."""
-        count = bisect_left(self._places, place)
-        return self._less[count], self._more[count]
+        count = bisect_left(self._positions, position)
+        return self._decrements[count], self._increments[count]
 
 
-def _not_for(what: str, operation: Operation) -> ScenarioError:
+def _unsupported_operation(checker: str, operation: Operation) -> ScenarioError:
     return ScenarioError(
-        f"{operation.client}'s {operation.call!r} is not an operation on {what}. "
+        f"{operation.client}'s {operation.call!r} is not an operation on {checker}. "
         "Use another check, such as --check linearizable."
     )

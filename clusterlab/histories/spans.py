@@ -43,7 +43,7 @@ def _check(operation: Operation) -> None:
         )
 
 
-def applied(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
+def apply_operation(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
     """Apply an operation to a state.
 
     Raise ScenarioError if the spec doesn't support the operation.
@@ -57,14 +57,14 @@ def applied(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
         ) from error
 
 
-def attempted(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
-    """Like `applied`, but for an order that a search only tries out.
+def try_operation(spec: Spec, state: Any, operation: Operation) -> tuple[Any, Any]:
+    """Like `apply_operation`, but for an order that a search only tries out.
 
     A user's spec may reject an operation in some states, such as a deposit before the account is
     opened. The state is then unchanged, and the result matches no client's result.
     """
     try:
-        return applied(spec, state, operation)
+        return apply_operation(spec, state, operation)
     except ScenarioError as error:
         if getattr(spec.apply, "__module__", "").startswith("clusterlab."):
             raise
@@ -105,8 +105,8 @@ def spans_of(operations: Sequence[Operation]) -> list[Span]:
             events.append((op.returned_ms, end, index, 1))
     begins: dict[int, int] = {}
     ends: dict[int, int] = {}
-    for place, (_, _, index, is_return) in enumerate(sorted(events)):
-        (ends if is_return else begins)[index] = place
+    for position, (_, _, index, is_return) in enumerate(sorted(events)):
+        (ends if is_return else begins)[index] = position
     return [Span(op, begins[index], ends.get(index)) for index, op in enumerate(operations)]
 
 

@@ -20,16 +20,16 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Breach, Verdict, count_of, verdict_on
+from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
 from clusterlab.histories.versions import access
 
 _ACCESSES = (CompareAndSet, Get, Put, Read, Write)
 _begin, _end = attrgetter("begin"), attrgetter("latest")
-SHOWN = 20
+NEWER_WRITES_SHOWN = 20
 """The maximum number of newer writes to store with each stale read."""
 
 
-class Stale(NamedTuple):
+class StaleRead(NamedTuple):
     """A lower bound on the staleness of a read."""
 
     read: Operation
@@ -68,33 +68,33 @@ def check_staleness(
         raise ScenarioError(f"Bounds must be at least 0, but ms={ms} and versions={versions}.")
     history = as_history(history)
     reads = _Reads(history.operations)
-    breaches = list(reads.impossible)
+    violations = list(reads.impossible)
     for stale in reads.stale:
         limits = []
         if versions is not None and stale.versions > versions:
-            limits.append(count_of(versions, "version"))
+            limits.append(pluralize(versions, "version"))
         if ms is not None and stale.ms > ms:
             limits.append(f"{ms:g} ms")
         if limits:
             message = f"{_describe(stale)}, and the bound is {' and '.join(limits)}."
-            breaches.append(Breach("bounded staleness", message, (*stale.newer, stale.read)))
+            violations.append(Violation("bounded staleness", message, (*stale.newer, stale.read)))
     worst = max(reads.stale, key=lambda stale: (stale.ms, stale.versions), default=None)
-    figures = {
-        "reads": reads.judged,
+    metrics = {
+        "reads": reads.checked,
         "stale": len(reads.stale),
         "stalest_ms": worst.ms if worst else 0.0,
         "most_versions": max((stale.versions for stale in reads.stale), default=0),
     }
-    return verdict_on(
+    return make_verdict(
         history,
-        breaches,
-        fine=_fine(reads.judged, worst, ms, versions),
-        judged=reads.judged,
-        figures=figures,
+        violations,
+        valid_message=_explain_success(reads.checked, worst, ms, versions),
+        checked=reads.checked,
+        metrics=metrics,
     )
 
 
-class Missing(NamedTuple):
+class MissingWrites(NamedTuple):
     """The acknowledged writes that are missing at the end of a history."""
 
     lost: tuple[Operation, ...]
@@ -106,7 +106,7 @@ class Missing(NamedTuple):
     """The number of writes that came after the last read of their key, and so can't be checked."""
 
 
-def missing_writes(history: Iterable[Operation]) -> Missing:
+def missing_writes(history: Iterable[Operation]) -> MissingWrites:
     """Find acknowledged writes that were lost, judging by the last read of each key.
 
     A write that was later overwritten also counts as lost if the last read saw an even older value.
@@ -123,43 +123,45 @@ def missing_writes(history: Iterable[Operation]) -> Missing:
     for op in accesses:
         if isinstance(op.call, (Get, Read)) and op.outcome == "ok":
             last[_key(op)] = op
-    reads = _Reads(accesses, most=None)
-    stale = {id(one.read): one for one in reads.stale}
+    reads = _Reads(accesses, max_newer=None)
+    stale = {id(stale.read): stale for stale in reads.stale}
     newer = [stale[id(read)].newer for read in last.values() if id(read) in stale]
     unread = 0
     for op in accesses:
         read = last.get(_key(op))
-        did = access(op)
-        if op.outcome == "ok" and did is not None and did.wrote is not None:
+        accessed = access(op)
+        if op.outcome == "ok" and accessed is not None and accessed.wrote is not None:
             unread += read is None or (op.returned_ms or 0.0) > read.invoked_ms
-    return Missing(tuple(op for some in newer for op in some), unread)
+    return MissingWrites(tuple(op for write in newer for op in write), unread)
 
 
 def _key(operation: Operation) -> Hashable:
     return getattr(operation.call, "key", None)
 
 
-def _describe(stale: Stale) -> str:
+def _describe(stale: StaleRead) -> str:
     first = stale.newer[0]
     return (
         f"{stale.read}, which {first.client} {first.call!r} had overwritten "
-        f"{stale.ms:.1f} ms earlier; it is {count_of(stale.versions, 'version')} behind"
+        f"{stale.ms:.1f} ms earlier; it is {pluralize(stale.versions, 'version')} behind"
     )
 
 
-def _fine(judged: int, worst: Stale | None, ms: float | None, versions: int | None) -> str:
-    if not judged:
+def _explain_success(
+    checked: int, worst: StaleRead | None, ms: float | None, versions: int | None
+) -> str:
+    if not checked:
         return "unknown: there is no read to check."
     bound = f"{ms:g} ms stale" if ms is not None else ""
     if versions is not None:
-        bound += f"{' or ' if bound else ''}{count_of(versions, 'version')} behind"
-    reads = count_of(judged, "read")
+        bound += f"{' or ' if bound else ''}{pluralize(versions, 'version')} behind"
+    reads = pluralize(checked, "read")
     if worst is None:
         return f"bounded staleness: none of {reads} is stale."
     return (
         f"bounded staleness: no read is more than {bound}; the stalest of {reads} returned a "
         f"value overwritten {worst.ms:.1f} ms earlier, and was "
-        f"{count_of(worst.versions, 'version')} behind."
+        f"{pluralize(worst.versions, 'version')} behind."
     )
 
 
@@ -170,41 +172,41 @@ class _Writes:
         self._done = sorted((s for s, _ in writes if s.end is not None), key=_end)
         self._ends = [_end(span) for span in self._done]
         self._open = self._open_at_ends()
-        self._of: dict[Hashable, tuple[list[Span], list[Span]]] = {}
+        self._by_value: dict[Hashable, tuple[list[Span], list[Span]]] = {}
         """Maps each value to two lists.
 
         The first list holds the writes of that value in invocation order. For each prefix of those
         writes, the second list holds the write that returned last.
         """
         for span, value in sorted(writes, key=lambda write: write[0].begin):
-            begun, latest = self._of.setdefault(value, ([], []))
-            begun.append(span)
+            starts, latest = self._by_value.setdefault(value, ([], []))
+            starts.append(span)
             latest.append(max([*latest[-1:], span], key=_end))
 
     def _open_at_ends(self) -> dict[float, list[float]]:
         """Map each write's return to the returns of all writes that were then still in flight."""
-        found: dict[float, list[float]] = {}
-        under_way: set[float] = set()
+        open_ends: dict[float, list[float]] = {}
+        in_flight: set[float] = set()
         moments: list[tuple[float, Span]] = [(span.begin, span) for span in self._done]
         moments += [(_end(span), span) for span in self._done]
-        for place, span in sorted(moments, key=lambda moment: moment[0]):
-            if place == span.begin:
-                under_way.add(_end(span))
+        for position, span in sorted(moments, key=lambda moment: moment[0]):
+            if position == span.begin:
+                in_flight.add(_end(span))
             else:
-                under_way.remove(place)
-                found[place] = [*under_way]
-        return found
+                in_flight.remove(position)
+                open_ends[position] = [*in_flight]
+        return open_ends
 
     def source(self, value: Hashable, read: Span) -> Span | None:
         """Return the write whose value a read saw.
 
         If several writes match, choose the write that returned last.
         """
-        begun, latest = self._of.get(value, ([], []))
-        until = bisect_left(begun, _end(read), key=_begin)
-        own = bisect_left(begun, read.begin, key=_begin)
-        if own < until and begun[own] is read:  # a compare-and-set does not see what it writes
-            return max([*latest[:own][-1:], *begun[own + 1 : until]], key=_end, default=None)
+        starts, latest = self._by_value.get(value, ([], []))
+        until = bisect_left(starts, _end(read), key=_begin)
+        own = bisect_left(starts, read.begin, key=_begin)
+        if own < until and starts[own] is read:  # a compare-and-set does not see what it writes
+            return max([*latest[:own][-1:], *starts[own + 1 : until]], key=_end, default=None)
         return latest[until - 1] if until else None
 
     def newer(self, source: Span | None, read: Span, most: int | None) -> tuple[int, list[Span]]:
@@ -212,39 +214,41 @@ class _Writes:
         after = -1 if source is None else _end(source)
         low, high = bisect_right(self._ends, after), bisect_left(self._ends, read.begin)
         # A write that overlapped the source may have come before it.
-        doubtful = sum(end < read.begin for end in self._open.get(after, ()))
-        surely = (span for span in self._done[low:high] if span.begin > after)
-        return max(0, high - low) - doubtful, [*islice(surely, most)]
+        uncertain = sum(end < read.begin for end in self._open.get(after, ()))
+        certain = (span for span in self._done[low:high] if span.begin > after)
+        return max(0, high - low) - uncertain, [*islice(certain, most)]
 
 
 class _Reads:
     """Checks each read against the writes to its key, keeping up to `most` newer writes."""
 
-    def __init__(self, operations: Iterable[Operation], most: int | None = SHOWN) -> None:
-        did = [(span, access(span.operation)) for span in spans_of(list(operations))]
+    def __init__(
+        self, operations: Iterable[Operation], max_newer: int | None = NEWER_WRITES_SHOWN
+    ) -> None:
+        accesses = [(span, access(span.operation)) for span in spans_of(list(operations))]
         writes: dict[Hashable, list[tuple[Span, Hashable]]] = {}
-        for span, what in did:
-            if what is not None and what.wrote is not None:
-                writes.setdefault(what.key, []).append((span, what.wrote[0]))
-        self._writes = {key: _Writes(those) for key, those in writes.items()}
-        self._most = most
-        self.stale: list[Stale] = []
-        self.impossible: list[Breach] = []
-        self.judged = 0
-        for span, what in sorted(did, key=lambda pair: pair[0].begin):
-            if what is not None and what.saw is not None:
-                self._judge(span, what.key, what.saw[0])
+        for span, accessed in accesses:
+            if accessed is not None and accessed.wrote is not None:
+                writes.setdefault(accessed.key, []).append((span, accessed.wrote[0]))
+        self._writes = {key: _Writes(key_writes) for key, key_writes in writes.items()}
+        self._max_newer = max_newer
+        self.stale: list[StaleRead] = []
+        self.impossible: list[Violation] = []
+        self.checked = 0
+        for span, accessed in sorted(accesses, key=lambda pair: pair[0].begin):
+            if accessed is not None and accessed.saw is not None:
+                self._check_read(span, accessed.key, accessed.saw[0])
 
-    def _judge(self, read: Span, key: Hashable, saw: Hashable) -> None:
-        self.judged += 1
+    def _check_read(self, read: Span, key: Hashable, saw: Hashable) -> None:
+        self.checked += 1
         writes = self._writes.get(key) or _Writes([])
         source = writes.source(saw, read)
         if source is None and saw is not None:
             message = f"{read.operation}, a value that no client had started to write."
-            self.impossible.append(Breach("read validity", message, (read.operation,)))
+            self.impossible.append(Violation("read validity", message, (read.operation,)))
             return
-        count, found = writes.newer(source, read, self._most)
-        if found:
-            newer = tuple(span.operation for span in found)
+        count, newer_writes = writes.newer(source, read, self._max_newer)
+        if newer_writes:
+            newer = tuple(span.operation for span in newer_writes)
             age_ms = read.operation.invoked_ms - (newer[0].returned_ms or 0.0)
-            self.stale.append(Stale(read.operation, age_ms, count, newer))
+            self.stale.append(StaleRead(read.operation, age_ms, count, newer))

@@ -6,18 +6,29 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display.tables import Pictured
 from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.aliases import aliases
 
 
-class Breach(NamedTuple):
+@aliases(what="kind", sentence="message")
+class Violation(NamedTuple):
     """One violation in a history."""
 
-    what: str
+    kind: str
     """The guarantee that is violated, such as `monotonic reads`, or the kind of anomaly."""
-    sentence: str
+    message: str
     operations: tuple[Operation, ...]
     """The operations that demonstrate the violation. The last operation reveals it."""
 
 
+@aliases(
+    sentence="message",
+    in_short="summary",
+    misfit="failing_operation",
+    instead="expected_result",
+    breaches="violations",
+    judged="checked",
+    figures="metrics",
+)
 @dataclass(frozen=True)
 class Verdict(Pictured):
     """The result of checking a history. It is truthy only if the history is valid."""
@@ -27,27 +38,27 @@ class Verdict(Pictured):
 
     This is None if the check hit a limit, was interrupted or had nothing to check.
     """
-    sentence: str
+    message: str
     order: tuple[Operation, ...] = ()
     """A legal order of all operations.
 
     If no such order exists, this is the longest valid order in the failing part.
     """
-    misfit: Operation | None = None
+    failing_operation: Operation | None = None
     """The operation that no order explains, or the operation that reveals the first violation."""
-    instead: Any = None
-    """What `misfit` would have returned after `order`."""
+    expected_result: Any = None
+    """What `failing_operation` would have returned after `order`."""
     part: Hashable = None
     """The part, such as a key, that has the violation or that the search abandoned first."""
     parts: int = 0
     """The number of parts, such as keys, that were checked separately."""
-    judged: int = 0
+    checked: int = 0
     """The number of operations that were checked."""
     states: int = 0
     """The number of configurations that a search visited."""
-    breaches: tuple[Breach, ...] = ()
+    violations: tuple[Violation, ...] = ()
     """All violations, if the checker continues after the first."""
-    figures: Mapping[str, Any] = field(default_factory=dict)
+    metrics: Mapping[str, Any] = field(default_factory=dict)
     """The checker's counts and measurements."""
     interrupted: bool = False
     history: History | None = field(default=None, repr=False, compare=False)
@@ -59,44 +70,51 @@ class Verdict(Pictured):
         return self.valid is True
 
     def __str__(self) -> str:
-        return self.sentence
+        return self.message
 
     def explain(self) -> str:
         """Return the verdict and its explanation."""
-        return self.sentence
+        return self.message
 
-    def in_short(self) -> str:
+    def summary(self) -> str:
         """Describe the incorrect response in one short sentence."""
-        one = self.misfit
-        if one is None or self.breaches:
-            return self.sentence
-        return f"{one.client} received {one.value!r} for {one.call!r}, which no order explains"
+        operation = self.failing_operation
+        if operation is None or self.violations:
+            return self.message
+        return (
+            f"{operation.client} received {operation.value!r} for {operation.call!r}, which no "
+            "order explains"
+        )
 
 
-def verdict_on(
+@aliases(breaches="violations", fine="valid_message", judged="checked", figures="metrics")
+def make_verdict(
     history: History,
-    breaches: Sequence[Breach],
+    violations: Sequence[Violation],
     *,
-    fine: str,
-    judged: int,
-    figures: Mapping[str, Any] | None = None,
+    valid_message: str,
+    checked: int,
+    metrics: Mapping[str, Any] | None = None,
 ) -> Verdict:
     """Build a verdict from a list of violations.
 
-    If the list is empty, the verdict's message is `fine`.
+    If the list is empty, the verdict's message is `valid_message`.
     """
-    facts: dict[str, Any] = {"judged": judged, "figures": figures or {}, "history": history}
-    if breaches:
-        first = breaches[0]
-        others = len(breaches) - 1
+    facts: dict[str, Any] = {"checked": checked, "metrics": metrics or {}, "history": history}
+    if violations:
+        first = violations[0]
+        others = len(violations) - 1
         more = f" There {'is' if others == 1 else 'are'} {others} more." if others else ""
-        is_anomaly = first.what.endswith(" elements")  # "lost elements" is not a guarantee
-        sentence = f"{first.what}{'' if is_anomaly else ' violated'}: {first.sentence}{more}"
-        misfit = first.operations[-1] if first.operations else None
-        return Verdict(False, sentence, misfit=misfit, breaches=tuple(breaches), **facts)
-    return Verdict(True if judged else None, fine, **facts)
+        is_anomaly = first.kind.endswith(" elements")  # "lost elements" is not a guarantee
+        message = f"{first.kind}{'' if is_anomaly else ' violated'}: {first.message}{more}"
+        failing = first.operations[-1] if first.operations else None
+        return Verdict(
+            False, message, failing_operation=failing, violations=tuple(violations), **facts
+        )
+    return Verdict(True if checked else None, valid_message, **facts)
 
 
-def count_of(number: int, what: str) -> str:
+@aliases(what="noun")
+def pluralize(number: int, noun: str) -> str:
     """Format a count, as in `1 read` or `3 reads`."""
-    return f"{number} {what}" if number == 1 else f"{number} {what}s"
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -14,7 +14,7 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.core.values import freeze
 from clusterlab.histories.spans import Span, spans_of
-from clusterlab.histories.verdict import Breach
+from clusterlab.histories.verdict import Violation
 
 
 class Access(NamedTuple):
@@ -70,7 +70,7 @@ class Version(NamedTuple):
     by: Span | None
 
 
-def told(operations: Sequence[Operation]) -> str:
+def describe_operations(operations: Sequence[Operation]) -> str:
     """Describe operations, as in `c1 wrote 1 to 'x', then read None there`."""
     words: list[str] = []
     before: tuple[NodeId, Hashable] | None = None
@@ -79,11 +79,11 @@ def told(operations: Sequence[Operation]) -> str:
         wrote = written(operation.call)
         same = before == (operation.client, key)
         if wrote is None:
-            there = "" if key is None else " there" if same else f" at {key!r}"
-            text = f"read {operation.value!r}{there}"
+            where = "" if key is None else " there" if same else f" at {key!r}"
+            text = f"read {operation.value!r}{where}"
         else:
-            there = "" if key is None else " there" if same else f" to {key!r}"
-            text = f"wrote {wrote[1]!r}{there}"
+            where = "" if key is None else " there" if same else f" to {key!r}"
+            text = f"wrote {wrote[1]!r}{where}"
         if before is None or before[0] != operation.client:
             text = f"{operation.client} {text}"
         words.append(text)
@@ -95,46 +95,54 @@ class Versions:
     """The versions that each operation of a history has written and read."""
 
     def __init__(self, operations: Collection[Operation]) -> None:
-        found = [(span, access(span.operation)) for span in spans_of(list(operations))]
-        did = sorted(((s, a) for s, a in found if a is not None), key=lambda pair: pair[0].begin)
-        self.sessions = list(dict.fromkeys(span.operation.client for span, _ in did))
-        self.impossible: list[Breach] = []
+        candidates = [(span, access(span.operation)) for span in spans_of(list(operations))]
+        accesses = sorted(
+            ((s, a) for s, a in candidates if a is not None), key=lambda pair: pair[0].begin
+        )
+        self.sessions = list(dict.fromkeys(span.operation.client for span, _ in accesses))
+        self.impossible: list[Violation] = []
         """Reads that returned something impossible."""
         self.ambiguous = 0
         """The number of reads that could have seen more than one write."""
         self.all: list[Version] = []
         self._by_value: dict[tuple[Hashable, Hashable], list[Version]] = {}
         self.made: dict[int, Version] = {}
-        for span, what in did:
-            self._learn(span, what)
-        self.seen = {id(span): seen for span, what in did if (seen := self._seen(span, what))}
-        self.judged = len(self.seen)
-        ends = ((s.end, s, False) for s, _ in did if s.end is not None)
+        for span, accessed in accesses:
+            self._add_write(span, accessed)
+        self.seen = {
+            id(span): seen
+            for span, accessed in accesses
+            if (seen := self._version_read(span, accessed))
+        }
+        self.checked = len(self.seen)
+        ends = ((s.end, s, False) for s, _ in accesses if s.end is not None)
         self.moments = sorted(
-            [*((s.begin, s, True) for s, _ in did), *ends], key=lambda moment: moment[0]
+            [*((s.begin, s, True) for s, _ in accesses), *ends], key=lambda moment: moment[0]
         )
         """Every invocation (True) and return (False), in time order."""
 
-    def _learn(self, span: Span, what: Access) -> None:
-        if (what.key, None) not in self._by_value:
-            self._by_value[what.key, None] = [self._version(what.key, None)]
-        if what.wrote is not None:
-            made = self.made[id(span)] = self._version(what.key, span)
-            self._by_value.setdefault((what.key, what.wrote[0]), []).append(made)
+    def _add_write(self, span: Span, accessed: Access) -> None:
+        if (accessed.key, None) not in self._by_value:
+            self._by_value[accessed.key, None] = [self._version(accessed.key, None)]
+        if accessed.wrote is not None:
+            version = self.made[id(span)] = self._version(accessed.key, span)
+            self._by_value.setdefault((accessed.key, accessed.wrote[0]), []).append(version)
 
     def _version(self, key: Hashable, by: Span | None) -> Version:
-        made = Version(len(self.all), key, by)
-        self.all.append(made)
-        return made
+        version = Version(len(self.all), key, by)
+        self.all.append(version)
+        return version
 
-    def _seen(self, span: Span, what: Access) -> Version | None:
+    def _version_read(self, span: Span, accessed: Access) -> Version | None:
         """Return the version that a read saw.
 
         Return None if the operation read nothing, or if the version is ambiguous or impossible.
         """
-        if what.saw is None or span.end is None:
+        if accessed.saw is None or span.end is None:
             return None
-        candidates = [v for v in self._by_value.get((what.key, what.saw[0]), []) if v.by != span]
+        candidates = [
+            v for v in self._by_value.get((accessed.key, accessed.saw[0]), []) if v.by != span
+        ]
         possible = [v for v in candidates if v.by is None or v.by.begin < span.end]
         if len(possible) == 1:
             return possible[0]
@@ -142,6 +150,6 @@ class Versions:
             self.ambiguous += 1
             return None
         why = "before any client started to write it" if candidates else "which was never written"
-        sentence = f"{told([span.operation])}, {why}."
-        self.impossible.append(Breach("read validity", sentence, (span.operation,)))
+        message = f"{describe_operations([span.operation])}, {why}."
+        self.impossible.append(Violation("read validity", message, (span.operation,)))
         return None

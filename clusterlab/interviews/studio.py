@@ -14,7 +14,7 @@ import traitlets
 
 from clusterlab.core.display.tables import Table
 from clusterlab.experiments import known, run_experiment
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.interviews.asked import LEVELS, questions, topics
 from clusterlab.interviews.crash_tests import CRASH_TESTS, CrashTest, crash
 from clusterlab.interviews.mock import Answer, Interview, clock_face, due
@@ -146,7 +146,7 @@ class Studio:
     def _begin(self) -> None:
         again = due()
         self.asked.value = ""
-        report = f"We'll start with {count_of(again, 'question')} due for review."
+        report = f"We'll start with {pluralize(again, 'question')} due for review."
         self.first.value = report if again else ""
         self._show_step("begin")
 
@@ -245,7 +245,7 @@ class Studio:
             for answer in self.interview.answers
             if (full := answer.to.walkthrough)
         ]
-        report.append(f"<p>Due tomorrow: {count_of(due(1), 'question')}.</p>")
+        report.append(f"<p>Due tomorrow: {pluralize(due(1), 'question')}.</p>")
         if warning := save_pending():
             report.append(f"<p><b>{escape(warning)}</b></p>")
         self.result.value = "".join(report)

@@ -6,7 +6,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.interviews.asked import Asked, questions
 from clusterlab.interviews.crash_tests import CRASH_TESTS, crash
 from clusterlab.interviews.mock import Interview, clock_face, due
@@ -22,7 +22,7 @@ def run(minutes: float, about: list[str], level: str) -> None:
         "Enter. Press Ctrl-C to finish early."
     )
     if due_now:
-        console.print(f"We'll start with {count_of(due_now, 'question')} due for review.")
+        console.print(f"We'll start with {pluralize(due_now, 'question')} due for review.")
     try:
         while interview.turn is not None:
             _ask(console, interview)
@@ -44,7 +44,7 @@ def run(minutes: float, about: list[str], level: str) -> None:
         console.print("\nTo review the full designs, run:")
         for name in designs:
             console.print(f"  clusterlab interview --walkthrough {name}")
-    console.print(f"\nDue tomorrow: {count_of(due(1), 'question')}.")
+    console.print(f"\nDue tomorrow: {pluralize(due(1), 'question')}.")
 
 
 def _ask(console: Console, interview: Interview) -> None:

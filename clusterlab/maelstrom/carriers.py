@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, TypeAlias
 
 from clusterlab.core.trace import TraceEvent
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.clues import Clue, Recording
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import show
@@ -115,7 +115,7 @@ class Carriers:
             return
         if dropped:
             yield from recording.drops(dropped[:3])
-            total = count_of(len(dropped), "message")
+            total = pluralize(len(dropped), "message")
         if dropped and not arrived:
             what = element if certain else f"the number {element}"
             sentence = f"{total} to {node} contained {what}, and none arrived."
@@ -139,7 +139,7 @@ class Carriers:
         drops = [event for event in events if event.kind == "drop" and event.node == node]
         if drops and not self._known:  # the elements may be encoded, for example as ranges
             yield from self._recording.drops(drops[:2])
-            total = count_of(len(drops), "other message")
+            total = pluralize(len(drops), "other message")
             yield Clue(
                 None, f"{total} to {node} never arrived, and may have had it in another form."
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 
 from clusterlab.core.trace import Trace
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.carriers import Carriers
 from clusterlab.maelstrom.clues import Clue, Recording
 from clusterlab.maelstrom.history import Op
@@ -72,7 +72,7 @@ class Explainer:
         if drops := [event for event in shown if event.kind == "drop"]:
             yield from recording.drops(drops)
         if len(others) > len(shown):
-            more = count_of(len(others) - len(shown), "more message")
+            more = pluralize(len(others) - len(shown), "more message")
             yield Clue(None, f"{op.node} exchanged {more} during the last operation.")
 
     def _faults(self, ops: Sequence[Op], *, is_stale: bool) -> Iterator[Clue]:
@@ -86,5 +86,5 @@ class Explainer:
         events = recording.between_servers(start, end)
         if drops := [e for e in events if e.kind == "drop" and e.node == last.node]:
             yield from recording.drops(drops[:2])
-            total = count_of(len(drops), "message")
+            total = pluralize(len(drops), "message")
             yield Clue(None, f"{total} to {last.node} never arrived, which may be the cause.")

@@ -46,7 +46,7 @@ def _reason(report: Report) -> str:
     if report.failure:
         return str(report.failure).partition("\n")[0]
     if problems := report.shown_problems():
-        return problems[0][0].sentence
+        return problems[0][0].message
     found = report.findings
     return found.unknown or found.strict_unknown or found.summary
 

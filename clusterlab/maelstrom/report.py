@@ -10,7 +10,7 @@ from random import Random
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import read_text
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op, read_history
 from clusterlab.maelstrom.measurements import Load, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
@@ -126,7 +126,7 @@ class Report:
         lines = [*rows(self), "", *self.comparison]
         for problem, times in self.shown_problems():
             repeats = f" ({times:,} times)" if times > 1 else ""
-            lines += textwrap.wrap(f"{problem.kind}{repeats}: {problem.sentence}", WIDTH)
+            lines += textwrap.wrap(f"{problem.kind}{repeats}: {problem.message}", WIDTH)
             lines += self.evidence.get(problem.kind) or [
                 timed(op.invoked_ms, str(op)) for op in problem.ops
             ]
@@ -183,7 +183,7 @@ def _never_successful(ops: Sequence[Op]) -> Iterator[Problem]:
     failed = [op for op in ops if not op.is_ok]
     for f in sorted({op.f for op in failed} - {op.f for op in ops if op.is_ok} - {"crash"}):
         tries = [op for op in failed if op.f == f]
-        sentence = f"No {f} succeeded in {count_of(len(tries), 'attempt')}.{_reason(tries[0])}"
+        sentence = f"No {f} succeeded in {pluralize(len(tries), 'attempt')}.{_reason(tries[0])}"
         yield Problem(f"no successful {f}", sentence, (tries[0],))
 
 

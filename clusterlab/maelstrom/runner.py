@@ -8,7 +8,7 @@ from random import Random
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom import store as files
 from clusterlab.maelstrom.cluster import Command, ProgramCluster
 from clusterlab.maelstrom.measurements import Traffic
@@ -69,7 +69,7 @@ def run_plan(plan: Plan, store: Path, say: Say) -> Report:
     extent = f"for {options.time_limit:g} s"
     if plan.steps is not None:
         extent = f"with {describe_size(plan)}"
-    say(f"Running {options.workload} on {count_of(len(options.node_ids), 'node')} {extent} ...")
+    say(f"Running {options.workload} on {pluralize(len(options.node_ids), 'node')} {extent} ...")
     run = Run(plan)
     # A collection pauses the network, which would show up in the measured latencies.
     with no_garbage_collection():
@@ -92,7 +92,7 @@ def describe_size(plan: Plan) -> str:
     """Count a plan's steps, as in `2 operations and 1 fault`."""
     faults = sum(step.is_fault for step in plan.steps or ())
     operations = len(plan.steps or ()) - faults
-    return f"{operations:,} operation{'s' * (operations != 1)} and {count_of(faults, 'fault')}"
+    return f"{operations:,} operation{'s' * (operations != 1)} and {pluralize(faults, 'fault')}"
 
 
 def failures_in(report: Report) -> list[str]:
@@ -177,7 +177,7 @@ class Run:
         if self._session is None:
             return "\nThe test was interrupted before the nodes had started."
         recorder = self._session.recorder
-        operations = count_of(sum(op.process >= 0 for op in recorder.ops), "operation")
+        operations = pluralize(sum(op.process >= 0 for op in recorder.ops), "operation")
         if not self._session.is_complete:
             recorder.end(recorder.begin(-1, INTERRUPTED, None))
         self.save_history(folder)

@@ -23,7 +23,7 @@ from clusterlab._runtime.waiting import Line
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom import simplify
 from clusterlab.maelstrom import store as files
 from clusterlab.maelstrom.plan import Plan, Step
@@ -86,7 +86,7 @@ def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | N
     with TemporaryDirectory(prefix="clusterlab-shrink-") as scratch:
         search = Search(plan, Path(scratch), say, start_s + limit_s)
         case = search.run()
-        effort = f"{count_of(search.runs, 'rerun')} in {time.monotonic() - start_s:.0f} s"
+        effort = f"{pluralize(search.runs, 'rerun')} in {time.monotonic() - start_s:.0f} s"
         if case is None:
             say(
                 f"\nThe failure didn't recur reliably in {effort}. If you haven't changed the "
@@ -114,7 +114,7 @@ def _describe(case: Case, effort: str, *, is_cut_short: bool) -> Iterator[str]:
         yield timed(1000 * step.start_s, step.describe(nodes) + note)
     if len(steps) > STEPS_SHOWN:
         yield f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json."
-    yield f"It failed in {len(case.failures)} of {count_of(case.runs, 'run')}."
+    yield f"It failed in {len(case.failures)} of {pluralize(case.runs, 'run')}."
     if is_cut_short:
         yield "The search was cut short, so shrinking this case again may make it smaller."
 
@@ -132,7 +132,7 @@ def obstacle(plan: Plan) -> str | None:
 
 
 def _summary(plan: Plan) -> str:
-    return f"{describe_size(plan)} on {count_of(len(plan.options.node_ids), 'node')}"
+    return f"{describe_size(plan)} on {pluralize(len(plan.options.node_ids), 'node')}"
 
 
 class Search:

@@ -13,7 +13,7 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.replica import ReplicaState
 from clusterlab.core.trace import TraceEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.project.sizes import size_of
 from clusterlab.project.systems import System
 from clusterlab.sim.host import Host
@@ -205,7 +205,7 @@ class Run:
     def work(self, operations: int, client: NodeId = "c1") -> None:
         """Run some operations of the workload, one after another."""
         self.wait_for(client)
-        self.record(f"{client} runs {count_of(operations, 'operation')}")
+        self.record(f"{client} runs {pluralize(operations, 'operation')}")
         for _ in range(operations):
             self._submit(client, next(self._operations))
             self.wait_for(client)

@@ -82,7 +82,7 @@ class _Drawing:
     def svg(self) -> str:
         """Return the whole diagram as an SVG element."""
         verdict = self.verdict
-        headline, period, rest = verdict.sentence.partition(". ")
+        headline, period, rest = verdict.message.partition(". ")
         self._write(MARGIN, headline + period, size=14, weight=600)
         self._write(MARGIN, rest)
         if verdict.violation:

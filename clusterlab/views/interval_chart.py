@@ -78,7 +78,7 @@ def _lines_of(chart: Chart) -> Iterator[str]:
 
 
 def _bar_text(bar: Bar, inside: int) -> str:
-    fill = {"misfit": "X", "placed": "=", "because": "=", "failed": "."}.get(bar.style, "-")
+    fill = {"failing": "X", "placed": "=", "evidence": "=", "failed": "."}.get(bar.style, "-")
     number = "" if bar.number is None else str(bar.number)
     body = number.center(inside, fill) if bar.known else number.center(inside, "~")
     return (

@@ -46,17 +46,17 @@ THREAD_MAX = 24
 """If a chart has more numbered operations than this, no line connects the numbers."""
 
 FILLS = {
-    "misfit": "url(#misfit)",
+    "failing": "url(#failing)",
     "placed": "#dcebf7",
-    "because": "#dcebf7",
-    "judged": "#eef1f4",
+    "evidence": "#dcebf7",
+    "other": "#eef1f4",
     "later": "#f6f7f8",
 }
 STROKES = {
-    "misfit": BAD,
+    "failing": BAD,
     "placed": "#0072b2",
-    "because": INK,
-    "judged": PALE,
+    "evidence": INK,
+    "other": PALE,
     "later": "#cdd2d8",
     "failed": PALE,
 }
@@ -146,7 +146,7 @@ class Drawing:
         hatch = element(
             "pattern",
             ground + line,
-            id="misfit",
+            id="failing",
             width=7,
             height=7,
             patternUnits="userSpaceOnUse",
@@ -250,7 +250,7 @@ class Drawing:
     def _operation(self, bar: Bar) -> Iterator[str]:
         left, right = self._ends(bar)
         y = self._middle(bar)
-        wrong = bar.style == "misfit"
+        wrong = bar.style == "failing"
         pale = bar.style in ("later", "failed")
         label = self.labels[id(bar)]
         # The tooltip has the full text, in case the label is truncated.
@@ -326,7 +326,7 @@ class Drawing:
     def _body(self, bar: Bar) -> str:
         left, right = self._ends(bar)
         top = self._middle(bar) - BAR / 2
-        width = 2.4 if bar.style in ("misfit", "because") else 1.4
+        width = 2.4 if bar.style in ("failing", "evidence") else 1.4
         if bar.known:
             round_ = min(7, (right - left) / 2)
             return _box(left, top, right - left, BAR, round_, width, bar.style)
@@ -342,15 +342,15 @@ class Drawing:
         styles = {bar.style for bar in self.chart.bars}
         descriptions = {
             "placed": "ordered as numbered",
-            "because": "part of the violation",
-            "misfit": "cannot be ordered" if not self.chart.verdict.breaches else "violation",
-            "judged": "other operations",
+            "evidence": "part of the violation",
+            "failing": "cannot be ordered" if not self.chart.verdict.violations else "violation",
+            "other": "other operations",
             "later": "later, not checked",
             "failed": "had no effect",
         }
         y, x = self.bottom + 38, float(GUTTER)
         # Omit the legend if all bars have the plain style.
-        styles = set() if styles == {"judged"} else styles
+        styles = set() if styles == {"other"} else styles
         entries = [(style, words) for style, words in descriptions.items() if style in styles]
         for style, words in entries:
             yield _box(x, y - 9, 20, 11, 5, 1.4, style)
@@ -400,4 +400,4 @@ def _clean(text: str) -> str:
 
 
 def _letter(bar: Bar) -> float:
-    return LETTER * (1.12 if bar.style == "misfit" else 1)
+    return LETTER * (1.12 if bar.style == "failing" else 1)

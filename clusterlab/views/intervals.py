@@ -14,15 +14,15 @@ from clusterlab.views.records import brief, call, link_words
 OPERATIONS_MAX = 32
 """The maximum number of operations in a chart. Those closest to the violation are kept."""
 
-Style: TypeAlias = Literal["placed", "misfit", "because", "later", "failed", "judged"]
+Style: TypeAlias = Literal["placed", "failing", "evidence", "later", "failed", "other"]
 """How an operation relates to the verdict.
 
 - `placed`: it has a position in the order that the checker found.
-- `misfit`: it can't be placed anywhere in the order.
-- `because`: together with the `misfit` operation, it demonstrates the violation.
+- `failing`: it can't be placed anywhere in the order.
+- `evidence`: together with the `failing` operation, it demonstrates the violation.
 - `later`: it came after the violation and wasn't checked.
 - `failed`: it had no effect.
-- `judged`: it was checked, but not as part of an order.
+- `other`: it was checked, but not as part of an order.
 """
 
 
@@ -89,10 +89,14 @@ class Chart:
         for bar in self.bars:
             operation, name = bar.operation, type(bar.operation.call).__name__
             label = call(operation.call)
-            if operation.outcome == "ok" and (name in with_results or bar.style == "misfit"):
+            if operation.outcome == "ok" and (name in with_results or bar.style == "failing"):
                 label += f" → {_value(operation.value)}"
-            if bar.style == "misfit" and self.verdict.valid is False and not self.verdict.breaches:
-                label += f", not {_value(self.verdict.instead)}"
+            if (
+                bar.style == "failing"
+                and self.verdict.valid is False
+                and not self.verdict.violations
+            ):
+                label += f", not {_value(self.verdict.expected_result)}"
             found[id(bar)] = label + (" failed" if operation.outcome == "fail" else "")
         return found
 
@@ -130,9 +134,9 @@ def chart_of(verdict: Verdict) -> Chart | None:
 
 
 def _numbers(verdict: Verdict) -> dict[int, int]:
-    if verdict.breaches:
-        shown: Sequence[Operation] = verdict.breaches[0].operations
-        return {id(op): n for n, op in enumerate(shown, 1) if op is not verdict.misfit}
+    if verdict.violations:
+        shown: Sequence[Operation] = verdict.violations[0].operations
+        return {id(op): n for n, op in enumerate(shown, 1) if op is not verdict.failing_operation}
     return {id(op): n for n, op in enumerate(verdict.order, 1)}
 
 
@@ -155,10 +159,11 @@ def _key(operation: Operation) -> Any:
 def _nearest(verdict: Verdict, operations: list[Operation]) -> list[Operation]:
     """Return the operations in the violation, plus the operations closest to it.
 
-    If the verdict has no `misfit` operation, distance is measured from the start of the history.
+    If the verdict has no `failing_operation` operation, distance is measured from the start of the
+    history.
     """
-    misfit = verdict.misfit
-    shown = verdict.breaches[0].operations if verdict.breaches else ()
+    misfit = verdict.failing_operation
+    shown = verdict.violations[0].operations if verdict.violations else ()
     start_ms = operations[0].invoked_ms if misfit is None else misfit.invoked_ms
     keys = {_key(op) for op in shown} if shown else {None if misfit is None else _key(misfit)}
 
@@ -174,15 +179,15 @@ def _nearest(verdict: Verdict, operations: list[Operation]) -> list[Operation]:
 
 
 def _bar(verdict: Verdict, operation: Operation, number: int | None) -> Bar:
-    if operation is verdict.misfit:
-        return Bar(operation, "misfit")
+    if operation is verdict.failing_operation:
+        return Bar(operation, "failing")
     if operation.outcome == "fail":
         return Bar(operation, "failed")
-    if verdict.breaches:
-        return Bar(operation, "judged" if number is None else "because", number)
+    if verdict.violations:
+        return Bar(operation, "other" if number is None else "evidence", number)
     if number is not None:
         return Bar(operation, "placed", number)
-    return Bar(operation, "later" if verdict.valid is False else "judged")
+    return Bar(operation, "later" if verdict.valid is False else "other")
 
 
 # --- layout ------------------------------------------------------------------------------------
@@ -221,7 +226,7 @@ def _place_moments(chart: Chart) -> None:
     ranges = list(zip(earliest, latest, strict=True))
     for place, bar in enumerate(numbered):
         low, high = ranges[place]
-        if not in_time or chart.verdict.breaches:
+        if not in_time or chart.verdict.violations:
             low, high = bar.operation.invoked_ms, bar.end_ms(chart.last_ms)
             bar.moment_ms = (low + high) / 2
             continue

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from clusterlab.check.search.report import Report
 from clusterlab.check.search.state_graph import GraphState, StateGraph
 from clusterlab.core.errors import ScenarioError
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.views.charts.parts import BAND, DOWN, GAP, figure_of, plain
 from clusterlab.views.records import brief, cut
 
@@ -121,7 +121,7 @@ def _mean(values: Sequence[float]) -> float | None:
 
 def _summary(report: Report, graph: StateGraph) -> str:
     summary = f"{len(graph.states):,} states, {len(graph.edges):,} transitions"
-    steps = count_of(len(report.path), "step")
+    steps = pluralize(len(report.path), "step")
     if report.verdict == "violated":
         return f"{summary}; {report.property} is violated after {steps}"
     if report.verdict == "reached":

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from tests.bench.figures import Section
 from tests.bench.machine import Plan, timed
 
@@ -70,7 +70,7 @@ def _build(folder: Path) -> Path:
 
 
 def _ours(file: Path) -> tuple[bool | None, float]:
-    return timed(lambda: judge_file(file, "kv").valid)
+    return timed(lambda: check_file(file, "kv").valid)
 
 
 def _porcupine(folder: Path, file: Path) -> tuple[bool | None, float]:

@@ -24,9 +24,9 @@ WORKLOADS = {
 }
 _CHECK = """
 import json, resource, sys, time
-from clusterlab.histories import judge_file
+from clusterlab.histories import check_file
 began = time.process_time()
-verdict = judge_file(sys.argv[1], check="strict-serializable")
+verdict = check_file(sys.argv[1], check="strict-serializable")
 verdict.explain()
 peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 megabytes = peak / 1e6 if sys.platform == "darwin" else peak * 1024 / 1e6

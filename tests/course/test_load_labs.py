@@ -11,7 +11,7 @@ from clusterlab.experiments.detection.detection_run import DetectionRun
 from clusterlab.experiments.detection.membership import Counted
 from clusterlab.experiments.detection.timeouts import BUSY
 from clusterlab.experiments.operations.synthetic_metrics import judged, nights
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 from clusterlab.protocols.computing import JobClient, computing_cluster
 from clusterlab.protocols.load_balancing import (
     Admit,
@@ -77,7 +77,7 @@ def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per
         cluster.run(5_000)
         cluster.restart("n1")
         cluster.run(15_000)
-        late = Served.of(
+        late = ServiceStats.of(
             cluster.history, since_ms=cluster.now_ms - 3_000, until_ms=cluster.now_ms - 1_000
         )
         recovers = budget is not None or per_s == 20
@@ -101,7 +101,7 @@ def test_too_many_are_served_too_late_unless_some_are_refused(server, options, l
         cluster = Cluster([node], engine="sim", seed=seed, record=False, network=network)
         cluster.add_client(Users("users", to=("n1",), per_s=150))
         cluster.run(20_000)
-        assert least <= Served.of(cluster.history, since_ms=5_000).share <= most
+        assert least <= ServiceStats.of(cluster.history, since_ms=5_000).share <= most
         if server is Server:
             question = questions()["23/too-many"]
             assert question.seen(cluster) == question.answer

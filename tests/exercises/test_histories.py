@@ -29,7 +29,7 @@ def test_every_model_is_the_strongest_for_some_history():
 def test_a_label_that_is_too_strong_shows_the_offending_operation():
     judged = classify({**RIGHT, "C": "sequential"})
     assert judged.sentence.startswith("C is not sequential")
-    assert judged.verdict.misfit is not None
+    assert judged.verdict.failing_operation is not None
 
 
 def test_a_label_that_is_too_weak_reveals_only_the_next_model():

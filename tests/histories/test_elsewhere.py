@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 
 WRITTEN: dict[str, tuple[str, bool, str]] = {
     "MIT 6.5840, two puts at one version": ("kv", False, """
@@ -145,7 +145,7 @@ WRITTEN: dict[str, tuple[str, bool, str]] = {
 def judged(text: str, model: str, folder: Path) -> bool | None:
     file = folder / "h"
     file.write_text(text.strip(), encoding="utf-8")
-    return judge_file(file, model).valid
+    return check_file(file, model).valid
 
 
 @pytest.mark.parametrize("name", WRITTEN)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from clusterlab import Get, Put, Trace
 from clusterlab.core.errors import TraceError
 from clusterlab.core.spec import KeyValue
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from tests.effort import drawn
 from tests.histories.formats import FORMATS, Row
 from tests.histories.histories import explainable, op
@@ -117,7 +117,7 @@ def test_every_format_gives_the_correct_verdict_and_count(file, seed):
     expected = is_linearizable(rows)
     for name, write in FORMATS.items():
         file.write_bytes(random.choice(ENCODINGS)(write(rows)))
-        verdict = judge_file(file, "kv")
+        verdict = check_file(file, "kv")
         assert verdict.valid is expected, name
         assert verdict.notes[0].startswith(f"Read {len(rows)} operations"), name
 
@@ -131,7 +131,7 @@ def test_a_saved_trace_gives_the_correct_verdict(file, seed):
     trace = Trace(engine="sim")
     for time, client, kind, data in sorted(events):
         trace.append(time, f"c{client}", kind, data)
-    assert judge_file(trace.save(file), "kv").valid is is_linearizable(rows)
+    assert check_file(trace.save(file), "kv").valid is is_linearizable(rows)
 
 
 @settings(max_examples=drawn(240))
@@ -149,7 +149,7 @@ def test_unknown_fields_and_statuses_give_the_correct_verdict_or_a_refusal(file,
 
 def verdict_after_following_advice(file, ignored=()):
     try:
-        return judge_file(file, "kv", ignored=ignored).valid
+        return check_file(file, "kv", ignored=ignored).valid
     except TraceError as refusal:
         advice = re.search(r"add --ignore (\w+)", str(refusal))
     if advice is None:

@@ -6,8 +6,8 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.checks import judge_file
-from clusterlab.histories.recorded.statuses import word_of
+from clusterlab.histories.checks import check_file
+from clusterlab.histories.recorded.statuses import parse_status
 from tests.histories.formats import json_lines
 from tests.histories.test_jepsen import as_edn, done
 
@@ -19,7 +19,7 @@ def check(tmp_path):
     def check(history, model="register", **options):
         file = tmp_path / "history"
         file.write_text(history if isinstance(history, str) else json_lines(history))
-        return judge_file(file, model, **options)
+        return check_file(file, model, **options)
 
     return check
 
@@ -133,7 +133,7 @@ def test_an_unacknowledged_write_may_or_may_not_take_effect(check, fields, resul
     "status", ["blocked", "unlocked", "failover", "coexists", "realtime", "conversion", "-200"]
 )
 def test_part_of_a_word_says_nothing_about_the_outcome(status):
-    assert word_of(status) is None
+    assert parse_status(status) is None
 
 
 def test_the_version_in_a_flat_read_is_its_result(check):

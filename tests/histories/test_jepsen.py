@@ -8,7 +8,7 @@ import pytest
 
 from clusterlab import Client, CompareAndSet, Put, Raft, cli, mixed_workload
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded.edn import read_edn
 from clusterlab.histories.recorded.reader import MODELS, parse_history
 from clusterlab.sim import Simulation
@@ -142,9 +142,9 @@ def test_known_verdicts_in_every_form(name: str, form: Any, tmp_path: Path) -> N
     model, valid, rows = KNOWN[name]
     file = tmp_path / "history"
     file.write_text(form(rows), encoding="utf-8")
-    verdict = judge_file(file, model)
+    verdict = check_file(file, model)
     assert verdict.valid is valid, str(verdict)
-    assert verdict.judged > 0
+    assert verdict.checked > 0
 
 
 def test_every_model_has_a_valid_and_a_wrong_history() -> None:
@@ -174,7 +174,7 @@ def test_a_cas_may_have_key_old_and_new_in_one_vector() -> None:
 def test_no_past_explains_two_values_that_nobody_wrote(tmp_path: Path) -> None:
     file = tmp_path / "history.edn"
     file.write_text(as_edn([*done(0, "read", None, 1), *done(0, "read", None, 2)]))
-    assert judge_file(file, "register", initial="unknown").valid is False
+    assert check_file(file, "register", initial="unknown").valid is False
 
 
 def test_a_trace_of_a_run_can_be_judged(tmp_path: Path) -> None:
@@ -182,9 +182,9 @@ def test_a_trace_of_a_run_can_be_judged(tmp_path: Path) -> None:
     sim.run_until_leader()
     sim.add_client(Client("c1", servers=("n1", "n2", "n3"), workload=mixed_workload("c1")))
     sim.run(300)
-    verdict = judge_file(sim.trace.save(tmp_path / "run.jsonl"), "kv")
+    verdict = check_file(sim.trace.save(tmp_path / "run.jsonl"), "kv")
     assert verdict.valid
-    assert verdict.judged > 5
+    assert verdict.checked > 5
 
 
 @pytest.mark.parametrize(

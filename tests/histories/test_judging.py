@@ -192,7 +192,7 @@ def test_only_a_verdict_ends_with_1(
     def fail(*_: Any, **__: Any) -> None:
         raise error
 
-    monkeypatch.setattr("clusterlab.histories.checks.judge_file", fail)
+    monkeypatch.setattr("clusterlab.histories.checks.check_file", fail)
     assert judge(OWN, "--model register", tmp_path) == 3
     told = capsys.readouterr().err
     assert told.count("\n") == 1

@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.spec import Add, Read
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from clusterlab.histories.convergence import check_final_reads
 from clusterlab.histories.models import AddElement, ReadSet
 from tests.histories.formats import json_lines
@@ -37,9 +37,9 @@ def test_each_key_is_checked_separately(file, write, linearizable, model, right,
     check = "linearizable" if linearizable else model
     adds = [("add", 1, 3, 3), ("add", 2, 4, 4)]
     file.write_text(write([*adds, ("read", 2, None, right)]))
-    assert judge_file(file, model, check=check).valid is True
+    assert check_file(file, model, check=check).valid is True
     file.write_text(write([*adds, ("read", 2, None, wrong)]))
-    verdict = judge_file(file, model, check=check)
+    verdict = check_file(file, model, check=check)
     assert (verdict.valid, verdict.part) == (False, 2)
 
 
@@ -47,17 +47,17 @@ def test_each_key_is_checked_separately(file, write, linearizable, model, right,
 @pytest.mark.parametrize(("second", "valid"), [("b", True), ("a", False)])
 def test_locks_with_different_keys_can_be_held_together(file, write, second, valid):
     file.write_text(write([("acquire", "a", None, None), ("acquire", second, None, None)]))
-    assert judge_file(file, "mutex").valid is valid
+    assert check_file(file, "mutex").valid is valid
 
 
 def test_a_set_of_pairs_has_no_keys(file):
     file.write_text(as_edn([*done(0, "add", [1, 3]), *done(0, "read", None, [[1, 3]])]))
-    assert judge_file(file, check="set").valid is True
+    assert check_file(file, check="set").valid is True
 
 
 def test_sequential_consistency_of_each_key_does_not_decide_the_whole(file):
     file.write_text(with_pairs([("add", 1, 3, 3), ("add", 2, 4, 4)]))
-    assert judge_file(file, "counter", check="sequential").valid is None
+    assert check_file(file, "counter", check="sequential").valid is None
 
 
 @pytest.mark.parametrize("total", range(-1, 11))
@@ -81,8 +81,8 @@ def test_only_reads_marked_as_final_must_be_up_to_date(file):
     early = as_edn([*done(0, "add", 3), *done(1, "read", None, 0)])
     final = as_edn(done(1, "read", None, 3)).replace(":f :read", ":f :read, :final? true")
     file.write_text(f"{early}\n{final}")
-    assert judge_file(file, "counter", check="final-reads").valid is True
-    assert "use --check final-reads" in str(judge_file(file, check="counter"))
+    assert check_file(file, "counter", check="final-reads").valid is True
+    assert "use --check final-reads" in str(check_file(file, check="counter"))
     file.write_text(early)
     with pytest.raises(TraceError, match="no read that is marked as final"):
-        judge_file(file, "counter", check="final-reads")
+        check_file(file, "counter", check="final-reads")

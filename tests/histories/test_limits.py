@@ -9,11 +9,11 @@ import pytest
 from clusterlab import Trace, cli
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files import text as texts
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded import reader
 from tests.histories.formats import FORMATS, Row
 
-READERS = {"judge": lambda file: judge_file(file, "kv"), "Trace.load": Trace.load}
+READERS = {"judge": lambda file: check_file(file, "kv"), "Trace.load": Trace.load}
 
 
 @pytest.fixture
@@ -83,8 +83,8 @@ def test_a_large_history_is_read_to_its_end(file, name):
     setup = "INFO installing the database\n" * 1000 if name == "Jepsen log" else ""
     file.write_text(setup + FORMATS[name](rows))
     assert file.stat().st_size > reader.LARGE_CHARS
-    verdict = judge_file(file, "kv")
-    assert (verdict.valid, verdict.judged) == (False, 300)
+    verdict = check_file(file, "kv")
+    assert (verdict.valid, verdict.checked) == (False, 300)
 
 
 TEMPLATES = {
@@ -104,14 +104,14 @@ def test_an_oversized_value_is_refused_with_its_cause(file, template, size, kind
     value = "[" * size + "]" * size if kind == "nested" else "7" * size
     file.write_text(TEMPLATES[template] % value)
     with pytest.raises(TraceError) as refusal:
-        judge_file(file, "register")
+        check_file(file, "register")
     assert kind in str(refusal.value).replace(str(file), "")
 
 
 def test_an_oversized_csv_cell_is_refused_with_its_cause(file):
     file.write_text(TEMPLATES["CSV"] % ("x" * 200_000))
     with pytest.raises(TraceError, match=r"line 2 .*field limit"):
-        judge_file(file, "register")
+        check_file(file, "register")
 
 
 @pytest.mark.parametrize("depth", [600, 100_000])

@@ -27,7 +27,7 @@ from clusterlab.core.spec import (
     Spec,
     Write,
 )
-from clusterlab.histories.linearizability import MOVES, check_linearizability
+from clusterlab.histories.linearizability import MOVES_PER_TURN, check_linearizability
 from tests.effort import drawn
 from tests.histories.histories import (
     OBJECTS,
@@ -102,7 +102,7 @@ def valid(history: Sequence[Operation], spec: Spec) -> bool:
     if verdict.valid:
         assert legal(verdict.order, history, spec)
     else:
-        _check_misfit(verdict.order, verdict.misfit, history, spec)
+        _check_misfit(verdict.order, verdict.failing_operation, history, spec)
     return verdict.valid is True
 
 
@@ -151,7 +151,7 @@ def _check_misfit(
 def test_reads_of_unknown_outcome_say_nothing() -> None:
     history = [op(f"c{i}", Get("x"), i, None, None, "info") for i in range(50)]
     verdict = check_linearizability([*history, op("d", Put("x", 1), 0, 9)], KeyValue())
-    assert (verdict.valid, verdict.judged) == (True, 1)
+    assert (verdict.valid, verdict.checked) == (True, 1)
 
 
 def test_what_a_trace_numbers_is_ordered_by_its_numbers() -> None:
@@ -195,8 +195,8 @@ def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None
     verdict = check_linearizability([one, two, stale, later, other], KeyValue())
     assert verdict.valid is False
     assert verdict.order == (one, two)
-    assert verdict.misfit == stale
-    assert (verdict.part, verdict.instead) == ("x", 2)
+    assert verdict.failing_operation == stale
+    assert (verdict.part, verdict.expected_result) == ("x", 2)
     assert (
         str(verdict)
         == verdict.explain()
@@ -206,7 +206,7 @@ def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None
             "c1 Put(key='x', value=2); after it, Get(key='x') should return 2."
         )
     )
-    assert verdict.in_short() == "c2 received 1 for Get(key='x'), which no order explains"
+    assert verdict.summary() == "c2 received 1 for Get(key='x'), which no order explains"
     alone = check_linearizability([stale], KeyValue()).explain()
     assert alone.endswith("In the initial state, Get(key='x') should return None.")
 
@@ -222,7 +222,8 @@ def test_the_sentence_about_a_long_order_is_short() -> None:
 def test_the_misfit_does_not_depend_on_the_order_of_the_history() -> None:
     history = made_stale(recorded(5, operations=300, clients=10, keys=2), 0.5)
     misfits = {
-        check_linearizability(h, KeyValue()).misfit for h in (history, list(reversed(history)))
+        check_linearizability(h, KeyValue()).failing_operation
+        for h in (history, list(reversed(history)))
     }
     assert len(misfits) == 1
     assert misfits != {None}
@@ -270,7 +271,7 @@ def test_a_search_that_reaches_its_limit_says_so() -> None:
     assert not verdict
     assert verdict.part == "k0"
     assert verdict.order == ()
-    assert verdict.states <= 5_000 + MOVES
+    assert verdict.states <= 5_000 + MOVES_PER_TURN
     assert verdict.explain().startswith("unknown: 'k0' (400 operations, up to ")
     assert "needs more than 5,000 states. Increase states_max" in str(verdict)
 
@@ -295,7 +296,7 @@ def test_a_part_that_is_given_up_leaves_its_room_to_the_others() -> None:
     ]
     alone = check_linearizability(wrong, KeyValue())
     assert alone.valid is False
-    assert alone.states > 5 * MOVES
+    assert alone.states > 5 * MOVES_PER_TURN
     too_little = check_linearizability(both, KeyValue(), states_max=alone.states // 2)
     assert (too_little.valid, too_little.part) == (None, "k0")
     assert "'k0' and 1 more part (" in too_little.explain()

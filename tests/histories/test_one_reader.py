@@ -13,7 +13,7 @@ from random import Random
 import pytest
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories import check_isolation, judge_file
+from clusterlab.histories import check_file, check_isolation
 from tests.effort import drawn
 from tests.histories.formats import FORMATS, Row, edn, events, json_lines, operations, table
 from tests.histories.test_formats import ENCODINGS, is_linearizable, random_rows
@@ -40,7 +40,7 @@ def verdicts(tmp_path):
         for given, how in ((rows, {"model": "kv"}), (as_transactions(rows), {"check": STRICT})):
             (tmp_path / "history").write_bytes(encode(write(given)))
             try:
-                found.append(judge_file(tmp_path / "history", **how, **options))
+                found.append(check_file(tmp_path / "history", **how, **options))
             except TraceError as refusal:
                 found.append(refusal)
         return found
@@ -211,7 +211,7 @@ def test_only_the_checks_that_need_real_time_refuse_a_file_without_it(verdicts, 
     for refusal in verdicts(STALE, lambda rows: json_lines(joined(rows, UNORDERED[cause]))):
         assert isinstance(refusal, TraceError)
         assert cause in str(refusal)
-    verdict = judge_file(tmp_path / "history", check="serializable")
+    verdict = check_file(tmp_path / "history", check="serializable")
     assert verdict.valid
     assert not any("Real-time" in note for note in verdict.notes)
 

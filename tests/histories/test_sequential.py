@@ -35,7 +35,7 @@ def valid(history: list[Operation], spec: Spec) -> bool | None:
     if verdict.valid:
         assert legal(verdict.order, history, spec, in_program_order)
     else:
-        assert verdict.misfit is not None
+        assert verdict.failing_operation is not None
         part = [o for o in history if any(o is one for one in verdict.order)]
         assert legal(verdict.order, part, spec, in_program_order)
     return verdict.valid
@@ -122,7 +122,7 @@ def test_the_sentence_names_the_operation_and_what_it_would_return() -> None:
         "The longest valid order is p Put(key='x', value=1); then "
         "p Get(key='x') returned None (20.0 to 30.0 ms), but should have returned 1."
     )
-    assert (verdict.misfit, verdict.instead) == (history[1], 1)
+    assert (verdict.failing_operation, verdict.expected_result) == (history[1], 1)
     elsewhere = [*history, op("q", Put("y", 1), 0, 10)]
     assert check_sequential(elsewhere, KeyValue()).part == "x"
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Add, CompareAndSet, Get, Put
-from clusterlab.histories.session_graph import Knowledge
+from clusterlab.histories.session_graph import SessionGraph
 from clusterlab.histories.sessions import (
     GUARANTEES,
     MONOTONIC_READS,
@@ -35,7 +35,7 @@ def run(*steps: tuple[str, Any, Any]) -> list[Operation]:
 
 
 def broken(history: Iterable[Operation], **options: Any) -> list[str]:
-    return [breach.what for breach in check_sessions(history, **options).breaches]
+    return [breach.kind for breach in check_sessions(history, **options).violations]
 
 
 # ---- the examples of Terry et al. 1994, section 3 ------------------------------------------------
@@ -48,8 +48,8 @@ def test_the_password_that_is_not_there_yet() -> None:
     assert str(verdict) == (
         "read your writes violated: Grapevine wrote 'new' to 'password', then read None there."
     )
-    assert verdict.breaches[0].operations == tuple(history)
-    assert verdict.misfit == history[1]
+    assert verdict.violations[0].operations == tuple(history)
+    assert verdict.failing_operation == history[1]
     others = [g for g in GUARANTEES if g != READ_YOUR_WRITES]
     assert check_sessions(history, others).valid
 
@@ -76,7 +76,7 @@ def test_the_reply_without_its_article() -> None:
         ("c", Get("article"), None),
     )
     assert broken(history) == [f"{MONOTONIC_READS} or {WRITES_FOLLOW_READS}"]
-    sentence = check_sessions(history).breaches[0].sentence
+    sentence = check_sessions(history).violations[0].message
     assert sentence == (
         "b read '?' at 'article', then wrote '!' to 'reply', then c read '!' at 'reply', "
         "then read None at 'article'."
@@ -105,7 +105,7 @@ def test_a_write_of_unknown_outcome_is_not_missed() -> None:
 def test_values_out_of_thin_air_and_out_of_the_future() -> None:
     history = run(("a", Get("x"), 7), ("b", Get("x"), 1), ("a", Put("x", 1), None))
     verdict = check_sessions(history)
-    assert [breach.sentence for breach in verdict.breaches] == [
+    assert [breach.message for breach in verdict.violations] == [
         "a read 7 at 'x', which was never written.",
         "b read 1 at 'x', before any client started to write it.",
     ]
@@ -216,14 +216,14 @@ def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     def agree(history: list[Operation], real_time: bool) -> None:
         verdict = check_sessions(history, real_time=real_time)
         named = [
-            () if b.what == "one order of the versions" else tuple(b.what.split(" or "))
-            for b in verdict.breaches
+            () if b.kind == "one order of the versions" else tuple(b.kind.split(" or "))
+            for b in verdict.violations
         ]
         impossible = [s for s in subsets() if not possible(history, s, real_time)]
         smallest = [s for s in impossible if not any(set(t) < set(s) for t in impossible)]
         assert sorted(named) == sorted(smallest)
-        assert verdict.valid is (None if not verdict.judged else not impossible)
-        for breach in verdict.breaches:
+        assert verdict.valid is (None if not verdict.checked else not impossible)
+        for breach in verdict.violations:
             part = [o for o in history if any(o is b for b in breach.operations)]
             assert part
         tally.update(named)
@@ -239,6 +239,6 @@ def test_the_work_grows_with_the_history_and_not_with_its_square() -> None:
             op(f"c{n % 4}", call, 10 * n, 10 * n + 15, None if n % 2 else n - 3)
             for n, call in calls
         ]
-        return Knowledge(Versions(found[3:]), frozenset(GUARANTEES), real_time=True).steps
+        return SessionGraph(Versions(found[3:]), frozenset(GUARANTEES), real_time=True).steps
 
     assert steps(800) < steps(1_600) < 2.2 * steps(800)

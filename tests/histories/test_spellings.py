@@ -11,7 +11,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError
-from clusterlab.histories.checks import judge_file
+from clusterlab.histories.checks import check_file
 from tests.histories.test_jepsen import KNOWN, as_edn
 
 Rows = list[dict[str, Any]]
@@ -149,9 +149,9 @@ def test_every_spelling_is_judged_as_the_clean_file(name: str, tmp_path: Path) -
         written = SPELLINGS[name](read)
         file = tmp_path / "history"
         file.write_bytes(written.encode() if isinstance(written, str) else written)
-        verdict = judge_file(file, "register")
+        verdict = check_file(file, "register")
         assert verdict.valid is valid, str(verdict)
-        assert verdict.judged >= 3
+        assert verdict.checked >= 3
 
 
 def op(f: str, start: Any, end: Any, **more: Any) -> dict[str, Any]:
@@ -227,7 +227,7 @@ def test_what_may_be_misread_is_refused_with_its_cause(
     file = tmp_path / "history"
     file.write_text(written)
     with pytest.raises(ScenarioError) as told:
-        judge_file(file, model)
+        check_file(file, model)
     assert why in str(told.value)
     assert cli.main(["judge", str(file), "--model", model]) == 2
     assert "Traceback" not in capsys.readouterr().err
@@ -236,7 +236,7 @@ def test_what_may_be_misread_is_refused_with_its_cause(
 def test_an_id_is_the_same_as_a_number_and_as_a_text(tmp_path: Path) -> None:
     file = tmp_path / "history"
     file.write_text(lines([op("generate", 1, 2, result=7), op("generate", 3, 4, result="7")]))
-    assert judge_file(file, check="ids").valid is False
+    assert check_file(file, check="ids").valid is False
 
 
 def test_nothing_is_kept_where_nothing_was_judged(tmp_path: Path) -> None:
@@ -247,4 +247,4 @@ def test_nothing_is_kept_where_nothing_was_judged(tmp_path: Path) -> None:
         lines([{k: v for k, v in row.items() if k != "client"} for row in operations(2)])
     )
     with pytest.raises(ScenarioError, match="needs the client of each operation"):
-        judge_file(file, "register", check="sessions")
+        check_file(file, "register", check="sessions")

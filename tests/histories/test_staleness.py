@@ -18,7 +18,7 @@ def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
     writes = [op("a", Put("x", i), 10 * i, 10 * i + 5) for i in range(1, 5)]
     late = op("b", Get("x"), 60, 61, 2)
     verdict = check_staleness([*writes, late], ms=25)
-    assert verdict.figures == {"reads": 1, "stale": 1, "stalest_ms": 25.0, "most_versions": 2}
+    assert verdict.metrics == {"reads": 1, "stale": 1, "stalest_ms": 25.0, "most_versions": 2}
     assert verdict.valid
     assert check_staleness([*writes, late], versions=2).valid
     broken = check_staleness([*writes, late], ms=24, versions=1)
@@ -27,7 +27,7 @@ def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
         "Put(key='x', value=3) had overwritten 25.0 ms earlier; it is 2 versions behind, and the "
         "bound is 1 version and 24 ms."
     )
-    assert broken.breaches[0].operations == (*writes[2:], late)
+    assert broken.violations[0].operations == (*writes[2:], late)
 
 
 def test_what_was_never_written_is_worse_than_stale() -> None:
@@ -40,7 +40,7 @@ def test_what_was_never_written_is_worse_than_stale() -> None:
 
 
 def test_a_linearizable_history_has_no_stale_read() -> None:
-    assert check_staleness(recorded(1)).figures["stale"] == 0
+    assert check_staleness(recorded(1)).metrics["stale"] == 0
     assert check_staleness(made_stale(recorded(1), 0.8)).valid is False
 
 
@@ -84,8 +84,8 @@ def test_it_agrees_with_an_oracle_that_tries_every_order(history: list[Operation
     least = least_stale(read, writes)
     verdict = check_staleness(history, ms=0, versions=0)
     if least is None:
-        assert verdict.breaches[0].what == "read validity"
+        assert verdict.violations[0].kind == "read validity"
         return
-    assert (verdict.figures["most_versions"], verdict.figures["stalest_ms"]) == least
+    assert (verdict.metrics["most_versions"], verdict.metrics["stalest_ms"]) == least
     if check_linearizability(history, Register()):
         assert verdict.valid

@@ -68,11 +68,11 @@ def test_one_element(
 ) -> None:
     verdict = check_set(history(*events))
     assert verdict.valid is valid
-    assert verdict.figures["attempts"] == 1
-    assert verdict.figures["stable"] == stable
-    assert verdict.figures["lost"] == lost
-    assert verdict.figures["never_read"] == never_read
-    assert verdict.figures["stale"] == []
+    assert verdict.metrics["attempts"] == 1
+    assert verdict.metrics["stable"] == stable
+    assert verdict.metrics["lost"] == lost
+    assert verdict.metrics["never_read"] == never_read
+    assert verdict.metrics["stale"] == []
 
 
 def read(*elements: int) -> tuple[int, str, frozenset[int]]:
@@ -89,8 +89,8 @@ def test_written_present_and_missing() -> None:
         )
     )
     assert verdict.valid is False
-    assert verdict.figures["lost"] == [(0, 4.0), (1, 3.0)]
-    assert verdict.figures["stable"] == 0
+    assert verdict.metrics["lost"] == [(0, 4.0), (1, 3.0)]
+    assert verdict.metrics["stable"] == 0
     assert "0 was added by 0 at 4.0 ms, last seen by 2 at 8.0 ms, and is missing" in str(verdict)
 
 
@@ -101,10 +101,10 @@ def test_written_flickering_one_stable_one_lost() -> None:
         *((1, "ok", None), (2, ReadSet()), (3, ReadSet()), (3, "ok", frozenset({1})), read(0)),
     ]
     verdict = check_set(history(*events))
-    assert verdict.figures["lost"] == [(0, 5.0)]
-    assert verdict.figures["stale"] == [(1, 2.0)]
-    assert verdict.figures["stale_ms_max"] == 2.0
-    whats = [b.what for b in check_set(history(*events), stale_allowed=False).breaches]
+    assert verdict.metrics["lost"] == [(0, 5.0)]
+    assert verdict.metrics["stale"] == [(1, 2.0)]
+    assert verdict.metrics["stale_ms_max"] == 2.0
+    whats = [b.kind for b in check_set(history(*events), stale_allowed=False).violations]
     assert whats == ["lost elements", "stale elements"]
 
 
@@ -153,10 +153,10 @@ def test_lost_and_stale_by_their_definition(operations: list[Operation]) -> None
             continue  # two reads that begin at once: either may count as the last
         (lost if x not in newest[0].value else stale).add(x)
     if len({o.invoked_ms for o in operations}) == len(operations):
-        assert {e for e, _ in verdict.figures["lost"]} == lost
-        assert {e for e, _ in verdict.figures["stale"]} == stale
+        assert {e for e, _ in verdict.metrics["lost"]} == lost
+        assert {e for e, _ in verdict.metrics["stale"]} == stale
     if check_linearizability(operations, Set()):
-        assert not verdict.breaches
+        assert not verdict.violations
 
 
 # ---- ids: unique-ids in jepsen.checker -----------------------------------------------------------
@@ -165,11 +165,11 @@ def test_lost_and_stale_by_their_definition(operations: list[Operation]) -> None
 def test_ids_that_are_given_twice_are_named() -> None:
     ids = [op(f"c{i}", GenerateId(), i, i + 5, value) for i, value in enumerate((1, 2, 1, 3, 1))]
     verdict = check_ids([*ids, op("d", GenerateId(), 0, None, None, "info")])
-    assert verdict.figures == {"attempts": 6, "acknowledged": 5, "duplicates": 1}
+    assert verdict.metrics == {"attempts": 6, "acknowledged": 5, "duplicates": 1}
     assert str(verdict) == (
         "unique ids violated: 1 was given to c0 at 5.0 ms, to c2 at 7.0 ms and to c4 at 9.0 ms."
     )
-    assert verdict.misfit == ids[4]
+    assert verdict.failing_operation == ids[4]
     assert check_ids(ids[1:4])
     assert check_ids([]).valid is None
 
@@ -190,7 +190,7 @@ def test_the_examples_of_jepsen() -> None:
         (8, "ok", 15),
     )
     verdict = check_counter(interleaved)
-    assert [b.sentence for b in verdict.breaches] == [
+    assert [b.message for b in verdict.violations] == [
         "6 read 100 at 6.0 ms, when the counter was at least 0 and at most 15."
     ]
     rolling = history(
@@ -198,7 +198,7 @@ def test_the_examples_of_jepsen() -> None:
         *((0, "ok", 3), (0, Read()), (1, "ok", None), (0, "ok", 5)),
     )
     verdict = check_counter(rolling)
-    assert [b.sentence for b in verdict.breaches] == [
+    assert [b.message for b in verdict.violations] == [
         "0 read 5 at 7.0 ms, when the counter was at least 1 and at most 3."
     ]
 
@@ -235,11 +235,11 @@ def test_bounds_are_what_some_choice_of_adds_comes_to(operations: list[Operation
                 sums.append(sum(amounts))
         if not min(sums) <= o.value <= max(sums):
             wrong.append(o)
-    assert [b.operations[0] for b in verdict.breaches] == sorted(
+    assert [b.operations[0] for b in verdict.violations] == sorted(
         wrong, key=lambda o: (o.invoked_ms, operations.index(o))
     )
     if check_linearizability(operations, Counter()):
-        assert not verdict.breaches
+        assert not verdict.violations
 
 
 def test_what_is_no_counter_is_refused() -> None:

@@ -13,7 +13,11 @@ from typing import NamedTuple
 
 from clusterlab import Network, Node
 from clusterlab.core.delays import Exponential
-from clusterlab.histories.load import Served, choices, one_queue
+from clusterlab.histories.load import (
+    ServiceStats,
+    power_of_choices_response_time,
+    shared_queue_response_time,
+)
 from clusterlab.protocols.load_balancing import Server, Users, behind_balancer
 from clusterlab.sim import Simulation
 
@@ -51,21 +55,21 @@ SYSTEMS = (
         "one server (M/M/1)",
         1,
         lambda: [Server("lb", service_ms=Exponential(SERVICE_MS))],
-        one_queue,
+        shared_queue_response_time,
     ),
     System(
         "five at one queue (M/M/5)",
         5,
         lambda: [Server("lb", slots=5, service_ms=Exponential(SERVICE_MS))],
-        lambda load: one_queue(load, 5),
+        lambda load: shared_queue_response_time(load, 5),
         lambda load: memory(load) / 5,
     ),
-    System("five servers, random", 5, behind("random", 5), one_queue),
+    System("five servers, random", 5, behind("random", 5), shared_queue_response_time),
     System(
         "50 servers, two choices",
         50,
         behind("two choices", 50),
-        lambda load: choices(load, 2),
+        lambda load: power_of_choices_response_time(load, 2),
         lambda load: 10 / (1 - load),
         finite=0.06,
     ),
@@ -98,7 +102,7 @@ def stay(system: System, load: float, requests: int, seed: int) -> float:
         simulation.add_client(Users("users", to=("lb",), per_s=per_s, timeout_ms=None))
         simulation.run(length_ms + 10 * SERVICE_MS / (1 - load))
         history = simulation.history
-    return Served.of(history, since_ms=warm_ms, until_ms=length_ms).mean_ms / SERVICE_MS
+    return ServiceStats.of(history, since_ms=warm_ms, until_ms=length_ms).mean_ms / SERVICE_MS
 
 
 def compare(system: System, load: float, requests: int, seeds: range) -> Compared:

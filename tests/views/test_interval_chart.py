@@ -66,7 +66,7 @@ def texts(svg: ET.Element) -> list[str]:
 def test_what_fits_nowhere_is_marked_and_the_order_is_numbered(history: History) -> None:
     verdict = check_linearizability(history, KeyValue())
     svg = drawn(verdict)
-    assert bars(svg) == {"placed": 6, "later": 2, "misfit": 1, "failed": 1}
+    assert bars(svg) == {"placed": 6, "later": 2, "failing": 1, "failed": 1}
     words = texts(svg)
     assert {"1", "2", "3", "4", "5", "6", "c1", "c2", "c3", "c4"} <= set(words)
     assert "Get('x') → 2, not 3" in words
@@ -113,7 +113,7 @@ def test_a_session_guarantee_shows_the_operations_that_break_it() -> None:
         op("d", Get("x"), 20, 25, 1),
     ]
     svg = drawn(check_sessions(history))
-    assert bars(svg) == {"because": 2, "misfit": 1, "judged": 1}
+    assert bars(svg) == {"evidence": 2, "failing": 1, "other": 1}
     assert "violation" in texts(svg)
 
 
@@ -131,7 +131,7 @@ def test_of_a_long_history_what_is_near_the_misfit_is_shown() -> None:
     chart = chart_of(verdict)
     assert chart is not None
     assert len(chart.bars) == 32
-    assert any(bar.style == "misfit" for bar in chart.bars)
+    assert any(bar.style == "failing" for bar in chart.bars)
     assert {bar.operation.call.key for bar in chart.bars} == {verdict.part}  # type: ignore[attr-defined]
     assert "Showing 32 of 2,000 operations." in texts(drawn(verdict))
 

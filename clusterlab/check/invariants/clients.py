@@ -65,7 +65,7 @@ def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
 
     def is_linearizable(world: GlobalState) -> Answer:
         verdict = check_linearizability(history(world.ghost), spec)
-        return verdict.valid is True or verdict.sentence
+        return verdict.valid is True or verdict.message
 
     return always(name, is_linearizable, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
 

@@ -14,7 +14,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
 from clusterlab.replay.story import Story, tell
 
@@ -222,7 +222,7 @@ class Report(Result):
         lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
         if self.path:
             title = "path to the goal" if self.verdict == "reached" else "counterexample"
-            lines.append(f"Shortest {title} ({count_of(len(self.path), 'move')}):")
+            lines.append(f"Shortest {title} ({pluralize(len(self.path), 'move')}):")
             lines += [f"{number:>4}. {move}" for number, move in enumerate(self.path, 1)]
         lines.append(
             f"Explored {self.states:,} states and {self.transitions:,} transitions to depth "

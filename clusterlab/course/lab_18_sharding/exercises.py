@@ -16,7 +16,7 @@ from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_a_step, in_e
 from clusterlab.exercises.wants import same
 from clusterlab.experiments.sharding.models import BACK, BOUNDS, DIES, THERE, one_slot
 from clusterlab.histories.models import AppendText, TextStore
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.protocols.client import Request, counting_writes
 from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer, moves
 from clusterlab.protocols.sharding.messages import Answers, Freeze, Install, Pairs
@@ -65,7 +65,7 @@ class Joined:
                 "the plan is correct, but it modifies `owners`, which the caller needs to work "
                 "out the moves. Start from a copy, `dict(owners)`"
             )
-        begin = f"{count_of(len(before), 'slot')} ({_shares(before, self.servers)})"
+        begin = f"{pluralize(len(before), 'slot')} ({_shares(before, self.servers)})"
         return f"with {begin}, {wrong}." if wrong else ""
 
     def _wrong(self, before: Owners, after: Any) -> str:
@@ -85,7 +85,7 @@ class Joined:
         fewest = fewest_moves(before, self.servers)
         if moved > fewest:
             return (
-                f"the plan is balanced, but it moves {count_of(moved, 'slot')} when the minimum "
+                f"the plan is balanced, but it moves {pluralize(moved, 'slot')} when the minimum "
                 f"is {fewest}"
             )
         return ""

@@ -6,7 +6,7 @@ the run doesn't answer the question.
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.logs import Log
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 
 
 def order(log: Log) -> str | None:
@@ -27,7 +27,7 @@ def restarts(cluster: BaseCluster) -> str | None:
     crashes = cluster.trace.of("kill")
     if not cluster.trace.of("restart"):
         return None
-    served = Served.of(
+    served = ServiceStats.of(
         cluster.history, since_ms=crashes[0].at_ms - 1_000, until_ms=cluster.now_ms - 1_000
     )
     missed = served.offered - served.answered
@@ -36,7 +36,7 @@ def restarts(cluster: BaseCluster) -> str | None:
 
 def gray(cluster: BaseCluster) -> str | None:
     """Report whether requests still fail after the load balancer has had two seconds to react."""
-    served = Served.of(cluster.history, since_ms=2_000, until_ms=cluster.now_ms - 500)
+    served = ServiceStats.of(cluster.history, since_ms=2_000, until_ms=cluster.now_ms - 500)
     if not served.offered:
         return None
     return "server-removed" if served.share > 0.95 else "one-fifth-fail"

@@ -5,7 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 
 SETTLED_MS = 1_000
 """How long to wait after the restart before measuring."""
@@ -18,7 +18,7 @@ def mended(cluster: BaseCluster) -> str | None:
     back = cluster.trace.of("restart")
     if not back:
         return None
-    later = Served.of(cluster.history, since_ms=back[-1].at_ms + SETTLED_MS)
+    later = ServiceStats.of(cluster.history, since_ms=back[-1].at_ms + SETTLED_MS)
     if not later.offered:
         return None
     if later.share > 0.9:
@@ -30,7 +30,7 @@ def mended(cluster: BaseCluster) -> str | None:
 
 def too_many(cluster: BaseCluster) -> str | None:
     """Report what fraction of the requests succeeded once the queue had built up."""
-    later = Served.of(cluster.history, since_ms=FULL_MS)
+    later = ServiceStats.of(cluster.history, since_ms=FULL_MS)
     if not later.offered:
         return None
     if later.share > 0.6:

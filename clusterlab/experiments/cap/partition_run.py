@@ -257,7 +257,7 @@ class CapStore(Experiment):
             minority=self._share(history, "c1"),
             majority=self._share(history, "c2"),
             linearizable=check_linearizability(history, KeyValue()).valid,
-            stale_reads=len(check_staleness(_without_siblings(history)).breaches),
+            stale_reads=len(check_staleness(_without_siblings(history)).violations),
             divergent=tuple(
                 k for k in self.keys if k in here and k in there and here[k] != there[k]
             ),

@@ -3,7 +3,7 @@
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.experiments.base import Check, Experiment, Results, RunContext
 from clusterlab.experiments.election import models as election_models
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.protocols.election import LeaseCandidate, LeaseStore
 from clusterlab.protocols.election.lease import LEADER, Worker
 
@@ -39,7 +39,7 @@ class LeaseElection(Experiment):
         detail = f"a new leader was elected after {took_ms:.0f} ms"
         story.say(detail)
         yield Check("a new leader is elected after the lease expires", took_ms > 500, detail)
-        detail = f"{old} resumed and acted {count_of(len(late), 'time')} under its expired lease"
+        detail = f"{old} resumed and acted {pluralize(len(late), 'time')} under its expired lease"
         story.say(detail)
         role = cluster.status(old).get("role")
         yield Check("the old leader still acts as leader when it resumes", old in late, detail)

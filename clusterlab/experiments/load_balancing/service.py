@@ -12,7 +12,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.experiments.base import Check, Experiment, RunContext, play
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 from clusterlab.protocols.load_balancing import Users
 
 NEAR = Network(delay_ms=(0.5, 1.5))
@@ -99,10 +99,10 @@ class ServiceRun(Experiment):
 
     def served(
         self, since_ms: float = 0.0, until_ms: float = math.inf, within_ms: float = math.inf
-    ) -> Served:
+    ) -> ServiceStats:
         """Summarize the requests sent in a time range. Time 0 is the start of the load."""
         until_ms = min(until_ms, self.ms)
-        return Served.of(
+        return ServiceStats.of(
             self.history,
             since_ms=self.begin_ms + since_ms,
             until_ms=self.begin_ms + until_ms,

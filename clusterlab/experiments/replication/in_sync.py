@@ -6,7 +6,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.experiments.failover.recovery import PATIENCE_MS, settle
-from clusterlab.histories.durability import not_in
+from clusterlab.histories.durability import missing_from_log
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.replication import InSync
 
@@ -44,7 +44,7 @@ class OneAfterTheOther(Experiment):
         cluster.kill(primary)
         history = cluster.history
         alone = sum((op.returned_ms or 0.0) > alone_ms + PATIENCE_MS for op in history.ok())
-        self.lost = len(not_in(cluster.state(followers[-1])["log"], history))
+        self.lost = len(missing_from_log(cluster.state(followers[-1])["log"], history))
         story.say(
             f"{primary} and its disk are destroyed, and {self.lost} acknowledged writes are lost"
         )

@@ -30,7 +30,7 @@ from clusterlab.histories.isolation.registers import infer_from_registers
 from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text
 from clusterlab.histories.isolation.write_orders import WriteOrderSearch
 from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.verdict import Verdict, pluralize
 
 LISTS, REGISTERS = "list-append", "rw-register"
 MAX_LISTED = 12
@@ -57,8 +57,8 @@ class IsolationVerdict(Verdict):
     @property
     def ruled_out(self) -> tuple[str, ...]:
         """The isolation levels that the anomalies rule out."""
-        found = {name for anomaly in self.anomalies for name in anomaly.rules_out}
-        return tuple(name for name in LEVELS if name in found)
+        forbidden = {name for anomaly in self.anomalies for name in anomaly.rules_out}
+        return tuple(name for name in LEVELS if name in forbidden)
 
     @property
     def cycle(self) -> tuple[Dependency, ...]:
@@ -67,7 +67,7 @@ class IsolationVerdict(Verdict):
 
     def explain(self) -> str:
         """Return the verdict, the evidence for it, and the levels that the history rules out."""
-        lines = [self.sentence]
+        lines = [self.message]
         if self.violation:
             lines += ["", *_evidence(self.violation), ""]
         if self.anomalies:
@@ -91,7 +91,7 @@ def check_isolation(
 
     A transaction is a list of operations on lists, `("append", key, value)`, or on registers,
     `("w", key, value)`, along with reads, `("r", key, result)`. Each write to a key must have a
-    different value. To check a file, use `judge_file(path, check=level)`.
+    different value. To check a file, use `check_file(path, check=level)`.
 
     Args:
         history: A `History` of `Txn` operations, or dicts that are read like the entries of a
@@ -120,7 +120,7 @@ def check_isolation(
         (False, ('G2-item',), ('repeatable-read', 'serializable'))
     """
     if isinstance(history, (str, os.PathLike)):
-        raise ScenarioError("To check a file, call judge_file(path, check=level).")
+        raise ScenarioError("To check a file, call check_file(path, check=level).")
     level_name(level)
     report = Report()
     with no_garbage_collection():
@@ -130,12 +130,12 @@ def check_isolation(
             else from_dicts(history, report)
         )
         verdict = check_transactions(transactions, report, level, initial=initial)
-    if initial is None and (hint := initial_hint(transactions, report, verdict, _argument)):
+    if initial is None and (hint := initial_hint(transactions, report, verdict, _initial_argument)):
         return replace(verdict, notes=(*verdict.notes, hint))
     return verdict
 
 
-def _argument(initial: Any) -> str:
+def _initial_argument(initial: Any) -> str:
     return f"initial={reprlib.repr(initial)}"
 
 
@@ -156,10 +156,10 @@ def check_transactions(
         raise TraceError(f"{name} depends on the order of the transactions, but {missing}")
     model = _model_of(transactions, model)
     orders = (0 if report.no_process_order else PROCESS) | (0 if report.no_real_time else REALTIME)
-    known = _infer(Inference(transactions), model, initial, orders)
-    search = CycleSearch(known.graph)
-    anomalies = _allowing_for_aborts(
-        [*search.run(), *known.anomalies.values()], known, model, initial
+    inference = _infer(Inference(transactions), model, initial, orders)
+    search = CycleSearch(inference.graph)
+    anomalies = _allow_for_aborts(
+        [*search.run(), *inference.anomalies.values()], inference, model, initial
     )
     if not search.is_exhaustive:
         report.remarks["The search was limited, so shorter or other kinds of cycles may exist"] = 1
@@ -168,10 +168,10 @@ def check_transactions(
     needs_search = wanted.strength == Strength.SNAPSHOT or (
         wanted.strength == Strength.SERIAL and model == REGISTERS
     )
-    if needs_search and known.unordered and not any(wanted.implies(a.level) for a in anomalies):
-        complete = _search_write_orders(known, wanted, anomalies)
+    if needs_search and inference.unordered and not any(wanted.implies(a.level) for a in anomalies):
+        complete = _search_write_orders(inference, wanted, anomalies)
     anomalies.sort(key=lambda anomaly: (anomaly.level.order, anomaly.level.strength))
-    verdict = _decide(known, name, model, anomalies, complete=complete)
+    verdict = _make_verdict(inference, name, model, anomalies, complete=complete)
     uses_real_time = Order.REALTIME in (wanted.order, *(a.level.order for a in anomalies))
     remarks = report.lines((), uses_real_time=uses_real_time)[1:]
     return replace(verdict, notes=(_summary(transactions, model), *remarks))
@@ -199,8 +199,8 @@ def initial_hint(
     return hint
 
 
-def _allowing_for_aborts(
-    anomalies: list[Anomaly], known: Inference, model: str, initial: Any
+def _allow_for_aborts(
+    anomalies: list[Anomaly], inference: Inference, model: str, initial: Any
 ) -> list[Anomaly]:
     """Correct the anomalies that violate read uncommitted only if an unknown outcome was a commit.
 
@@ -209,11 +209,13 @@ def _allowing_for_aborts(
     only if it still does so when all those transactions aborted.
     """
     weakest = [anomaly for anomaly in anomalies if anomaly.level == READ_UNCOMMITTED]
-    if not weakest or all(known.transactions[node].outcome == "ok" for node in known.committed):
+    if not weakest or all(
+        inference.transactions[node].outcome == "ok" for node in inference.committed
+    ):
         return anomalies
-    aborted = _infer(Inference(known.transactions, unknown_aborted=True), model, initial, 0)
-    found = (*CycleSearch(aborted.graph).run(), *aborted.anomalies.values())
-    certain = {anomaly.name: anomaly for anomaly in found if anomaly.level == READ_UNCOMMITTED}
+    aborted = _infer(Inference(inference.transactions, unknown_aborted=True), model, initial, 0)
+    candidates = (*CycleSearch(aborted.graph).run(), *aborted.anomalies.values())
+    certain = {anomaly.name: anomaly for anomaly in candidates if anomaly.level == READ_UNCOMMITTED}
     caveat = (
         " This involves a transaction with an unknown outcome. If it aborted, the anomaly is an "
         "aborted read (G1a) instead."
@@ -248,46 +250,46 @@ def _model_of(transactions: Sequence[Transaction], model: str | None) -> str:
     return model or REGISTERS
 
 
-def _infer(known: Inference, model: str, initial: Any, orders: int) -> Inference:
-    """Add the dependencies to `known`. `orders` has the bits PROCESS and REALTIME if they apply."""
+def _infer(inference: Inference, model: str, initial: Any, orders: int) -> Inference:
+    """Infer the dependencies. `orders` has the bits PROCESS and REALTIME if they apply."""
     values = initial.values() if isinstance(initial, dict) else [initial]
     if initial is not None and (model == LISTS or not all(map(_is_scalar, values))):
         raise ScenarioError("The initial value must be a number or a string. Lists start empty.")
     if model == LISTS:
-        infer_from_lists(known)
+        infer_from_lists(inference)
     else:
-        infer_from_registers(known, initial, orders)
-    committed = sorted(known.committed)
+        infer_from_registers(inference, initial, orders)
+    committed = sorted(inference.committed)
     if orders & PROCESS:
         by_process: dict[Any, list[int]] = {}
         for node in committed:
-            by_process.setdefault(known.transactions[node].process, []).append(node)
+            by_process.setdefault(inference.transactions[node].process, []).append(node)
         for nodes in by_process.values():
-            known.graph.add_precedence(nodes, PROCESS)
+            inference.graph.add_precedence(nodes, PROCESS)
     if orders & REALTIME:
-        known.graph.add_precedence(committed, REALTIME)
-    return known
+        inference.graph.add_precedence(committed, REALTIME)
+    return inference
 
 
 def _is_scalar(value: Any) -> bool:
     return isinstance(value, (int, float, str)) and not isinstance(value, bool)
 
 
-def _search_write_orders(known: Inference, level: Level, anomalies: list[Anomaly]) -> bool:
+def _search_write_orders(inference: Inference, level: Level, anomalies: list[Anomaly]) -> bool:
     """Add an anomaly if every order of the writes has a cycle. Return whether the search ended."""
     # An order that also respects real time satisfies the level, and is much easier to find.
     in_real_time = Level(level.strength, Order.REALTIME)
-    is_promising = level != in_real_time and not any(
+    is_worth_trying = level != in_real_time and not any(
         in_real_time.implies(a.level) for a in anomalies
     )
-    if is_promising and WriteOrderSearch(known, in_real_time).run().exists:
+    if is_worth_trying and WriteOrderSearch(inference, in_real_time).run().exists:
         return True
-    outcome = WriteOrderSearch(known, level).run()
+    outcome = WriteOrderSearch(inference, level).run()
     if outcome.exists is False:
-        keys = list(dict.fromkeys(key_text(writes.key) for writes, _, _ in outcome.culprits))
-        writers = {node for _, *pair in outcome.culprits for node in pair}
-        readers = {r for w, *pair in outcome.culprits for node in pair for r in w.readers[node]}
-        involved = tuple(known.transactions[node] for node in sorted(writers | readers))
+        keys = list(dict.fromkeys(key_text(writes.key) for writes, _, _ in outcome.conflicts))
+        writers = {node for _, *pair in outcome.conflicts for node in pair}
+        readers = {r for w, *pair in outcome.conflicts for node in pair for r in w.readers[node]}
+        involved = tuple(inference.transactions[node] for node in sorted(writers | readers))
         description = (
             f"The reads don't reveal the order of the writes to {', '.join(keys[:MAX_LISTED])}, "
             "but every possible order leads to a forbidden dependency cycle."
@@ -296,32 +298,32 @@ def _search_write_orders(known: Inference, level: Level, anomalies: list[Anomaly
     return outcome.exists is not None
 
 
-def _decide(
-    known: Inference, name: str, model: str, anomalies: list[Anomaly], *, complete: bool
+def _make_verdict(
+    inference: Inference, name: str, model: str, anomalies: list[Anomaly], *, complete: bool
 ) -> IsolationVerdict:
-    count = len(known.committed)
-    facts: dict[str, Any] = {"level": name, "anomalies": tuple(anomalies), "judged": count}
+    count = len(inference.committed)
+    facts: dict[str, Any] = {"level": name, "anomalies": tuple(anomalies), "checked": count}
     forbidden = [anomaly for anomaly in anomalies if LEVELS[name].implies(anomaly.level)]
     if forbidden:
-        violation = min(forbidden, key=_simplicity)
-        sentence = f"{name} is violated ({violation.name}). {violation.description}"
-        return IsolationVerdict(False, sentence, violation=violation, **facts)
-    transactions = [known.transactions[node] for node in known.committed]
+        violation = min(forbidden, key=_simplicity_rank)
+        message = f"{name} is violated ({violation.name}). {violation.description}"
+        return IsolationVerdict(False, message, violation=violation, **facts)
+    transactions = [inference.transactions[node] for node in inference.committed]
     has_read = any(op[0] == "r" for txn in transactions if txn.outcome == "ok" for op in txn.ops)
     if not has_read or not any(op[0] != "r" for txn in transactions for op in txn.ops):
         missing = "writes" if has_read else "reads"
-        sentence = f"unknown: no committed transaction {missing}, so there is nothing to check."
-        return IsolationVerdict(None, sentence, **facts)
-    checked = count_of(count, "committed transaction")
-    sentence = f"{name} holds for {checked}."
+        message = f"unknown: no committed transaction {missing}, so there is nothing to check."
+        return IsolationVerdict(None, message, **facts)
+    checked = pluralize(count, "committed transaction")
+    message = f"{name} holds for {checked}."
     if model == REGISTERS or not complete:
-        sentence = f"{name}: none found. No forbidden anomaly was found in {checked}."
+        message = f"{name}: none found. No forbidden anomaly was found in {checked}."
     if not complete:
-        sentence += " This is not a proof, because the order of some writes is unknown."
-    return IsolationVerdict(True, sentence, complete=complete, **facts)
+        message += " This is not a proof, because the order of some writes is unknown."
+    return IsolationVerdict(True, message, complete=complete, **facts)
 
 
-def _simplicity(anomaly: Anomaly) -> tuple[bool, bool, bool, int]:
+def _simplicity_rank(anomaly: Anomaly) -> tuple[bool, bool, bool, int]:
     """Prefer corrupt data to cycles, and cycles of data dependencies to other cycles."""
     is_corrupt = not anomaly.cycle and anomaly.level.strength <= Strength.COMMITTED
     return not is_corrupt, anomaly.level.order > Order.NONE, not anomaly.cycle, len(anomaly.cycle)
@@ -349,6 +351,6 @@ def _evidence(anomaly: Anomaly) -> Iterator[str]:
 def _summary(transactions: Sequence[Transaction], model: str) -> str:
     outcomes = Counter(txn.outcome for txn in transactions)
     return (
-        f"Read {count_of(len(transactions), f'{model} transaction')}: {outcomes['ok']} committed, "
+        f"Read {pluralize(len(transactions), f'{model} transaction')}: {outcomes['ok']} committed, "
         f"{outcomes['fail']} aborted, {outcomes['info']} with an unknown outcome."
     )

@@ -18,8 +18,16 @@ from clusterlab.core.spec import Txn
 from clusterlab.histories.isolation.transactions import Op, Transaction
 from clusterlab.histories.recorded.chronology import OWN_PROCESS
 from clusterlab.histories.recorded.edn import Keyword
-from clusterlab.histories.recorded.fields import DID, HOW, KEY, RESULT, VALUE, WHAT, Fields
-from clusterlab.histories.recorded.formats import Entry, normalized, plain_name
+from clusterlab.histories.recorded.fields import (
+    KEY,
+    OPERATION,
+    RESULT,
+    STATUS,
+    SUCCEEDED,
+    VALUE,
+    Fields,
+)
+from clusterlab.histories.recorded.formats import Entry, normalize_name, normalized
 from clusterlab.histories.recorded.models import TRANSACTION_OPERATIONS
 from clusterlab.histories.recorded.normalization import keys_as_text, values_by_text
 from clusterlab.histories.recorded.plausibility import (
@@ -30,11 +38,11 @@ from clusterlab.histories.recorded.plausibility import (
 from clusterlab.histories.recorded.reader import Reader, is_trace
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.tables import parse_collection
-from clusterlab.histories.recorded.timed import NOBODY, Recorded
+from clusterlab.histories.recorded.timed import ANONYMOUS_PREFIX, RawOperation
 
-_LISTS = ("ops", "operations", "txn", "transaction", "mops", "op", "operation")
+_LIST_FIELDS = ("ops", "operations", "txn", "transaction", "mops", "op", "operation")
 """Names of fields that hold the operations if their value is a list, not a name or an ID."""
-_REQUEST = (*VALUE, *_LISTS)
+_REQUEST = (*VALUE, *_LIST_FIELDS)
 _RESPONSE = (*RESULT, *_REQUEST)
 _USUAL_FIELDS = frozenset(("value", "index", "name"))
 _SIGNIFICANT = frozenset((*RESULT, "key", "txn", "ops", "initial"))
@@ -83,7 +91,7 @@ def from_history(history: History, report: Report) -> list[Transaction]:
         if op.returned_ms is not None:
             txn.outcome = op.outcome
             if op.outcome == "ok":
-                txn.ops = _completed(txn.ops, _parse_ops(op.value, where), where, where)
+                txn.ops = _completed_ops(txn.ops, _parse_ops(op.value, where), where, where)
                 at = (op.returned_ms, op.invoke_seq if op.return_seq is None else op.return_seq)
                 events.append((at, True, txn))
     events.sort(key=lambda event: event[0])
@@ -97,71 +105,77 @@ def from_history(history: History, report: Report) -> list[Transaction]:
     return transactions
 
 
-def _from_records(records: Sequence[Recorded]) -> list[Transaction]:
+def _from_records(records: Sequence[RawOperation]) -> list[Transaction]:
     if not records:
         return []
-    report = records[0].asked.entry.report
-    strict = any(one.type is None for one in records)
+    report = records[0].request.entry.report
+    strict = any(record.type is None for record in records)
     if strict:
         check_outcomes(records)
-    records = sorted(records, key=lambda one: one.begin[0])
+    records = sorted(records, key=lambda record: record.begin[0])
     is_indexed = ("index", "order") in report.fields
     transactions = [
-        _transaction(one, f"T{number}", strict=strict, is_indexed=is_indexed)
-        for number, one in enumerate(records, 1)
+        _transaction(record, f"T{number}", strict=strict, is_indexed=is_indexed)
+        for number, record in enumerate(records, 1)
     ]
-    if not records[0].apart:
+    if not records[0].is_paired:
         spans = (
-            (txn, one.begin[1], one.end[1] if one.end else math.inf)
-            for txn, one in zip(transactions, records, strict=True)
+            (txn, record.begin[1], record.end[1] if record.end else math.inf)
+            for txn, record in zip(transactions, records, strict=True)
         )
         _check_no_overlap(spans, report)
-    _unify_spellings(transactions, report, empty_is_nil=strict)
+    _normalize_values(transactions, report, empty_is_nil=strict)
     return transactions
 
 
-def _transaction(one: Recorded, name: str, *, strict: bool, is_indexed: bool) -> Transaction:
+def _transaction(record: RawOperation, name: str, *, strict: bool, is_indexed: bool) -> Transaction:
     """Convert one record. With `strict`, every field must be recognized."""
-    asked, told = one.asked, one.told
-    first, last = asked.entry, (told or asked).entry
-    txn = Transaction(name, _process(one), (), last.where, one.begin[0])
-    requested = _take_ops(asked, _REQUEST)
-    returned = _take_ops(told, _RESPONSE) if told else None
-    is_usual = not strict and _is_usual(asked) and (told is None or _is_usual(told))
-    if told is not None:
-        txn.outcome = (one.type or "info") if is_usual else _outcome(one, told, strict=strict)
-    if requested is None and (returned is None or one.apart):
-        raise _not_a_transaction(asked.take(*_REQUEST), first.where)
-    is_unreported = txn.outcome == "ok" and one.apart and returned is None
-    if told and is_unreported:  # only a transaction without reads has nothing to report
-        value = told.take(*_RESPONSE)
+    request, response = record.request, record.response
+    first, last = request.entry, (response or request).entry
+    txn = Transaction(name, _process(record), (), last.where, record.begin[0])
+    requested = _take_ops(request, _REQUEST)
+    returned = _take_ops(response, _RESPONSE) if response else None
+    is_usual = (
+        not strict
+        and _has_only_usual_fields(request)
+        and (response is None or _has_only_usual_fields(response))
+    )
+    if response is not None:
+        txn.outcome = (
+            (record.type or "info") if is_usual else _outcome(record, response, strict=strict)
+        )
+    if requested is None and (returned is None or record.is_paired):
+        raise _not_a_transaction_error(request.take(*_REQUEST), first.where)
+    is_unreported = txn.outcome == "ok" and record.is_paired and returned is None
+    if response and is_unreported:  # only a transaction without reads has nothing to report
+        value = response.take(*_RESPONSE)
         if value is not None or any(op[0] == "r" for op in requested or ()):
-            raise _not_a_transaction(value, last.where)
+            raise _not_a_transaction_error(value, last.where)
     txn.ops = requested or ()
     if returned is not None:
         if requested is not None:
-            _completed(requested, returned, first.where, last.where)
+            _completed_ops(requested, returned, first.where, last.where)
         if txn.outcome == "ok" or requested is None:
             txn.ops = returned
-    if txn.outcome == "ok" and one.end is not None:
-        txn.end = one.end[0]
-    given = last.says.get("name", first.says.get("name"))
-    if given is not None:
-        txn.name = str(given)[:30]
+    if txn.outcome == "ok" and record.end is not None:
+        txn.end = record.end[0]
+    given_name = last.fields.get("name", first.fields.get("name"))
+    if given_name is not None:
+        txn.name = str(given_name)[:30]
     elif is_indexed:
-        txn.name = f"T{last.says['index']}"
+        txn.name = f"T{last.fields['index']}"
     if not is_usual:
-        for fields in (asked, told) if told else (asked,):
-            _check_other_fields(one, fields, strict=strict)
+        for fields in (request, response) if response else (request,):
+            _check_other_fields(record, fields, strict=strict)
     return txn
 
 
-def _process(one: Recorded) -> Any:
-    entry = one.asked.entry
-    if one.client.startswith(NOBODY):
+def _process(record: RawOperation) -> Any:
+    entry = record.request.entry
+    if record.client.startswith(ANONYMOUS_PREFIX):
         entry.report.lacks_process_order(f"{entry.where} has no process: add one to each entry.")
         return None
-    return _number_or_name(one.client)
+    return _number_or_name(record.client)
 
 
 @lru_cache(maxsize=4096)
@@ -169,50 +183,52 @@ def _number_or_name(client: str) -> int | str:
     return int(client) if re.fullmatch(r"0|[1-9][0-9]{0,18}", client) else client
 
 
-def _is_usual(fields: Fields) -> bool:
+def _has_only_usual_fields(fields: Fields) -> bool:
     """Whether only fields remain that say nothing about the outcome."""
     return not fields.layers or fields.layers[0].keys() <= _USUAL_FIELDS
 
 
-def _outcome(one: Recorded, told: Fields, *, strict: bool) -> str:
-    if one.type in ("fail", "info"):
-        return one.type
-    how = stated_outcome(one, told, strict=strict)
-    if one.end is None:
-        if how == "ok":
+def _outcome(record: RawOperation, response: Fields, *, strict: bool) -> str:
+    if record.type in ("fail", "info"):
+        return record.type
+    status = stated_outcome(record, response, strict=strict)
+    if record.end is None:
+        if status == "ok":
             advice = "add its return time, or give it the outcome info"
-            raise told.entry.wrong("succeeded but has no return time", advice)
+            raise response.entry.error("succeeded but has no return time", advice)
         return "info"
-    if how == "absent":
-        raise told.entry.wrong("is a transaction that found no key", "use the outcome ok or fail")
-    if how is None and one.type is None:
-        told.entry.report.meanings["a transaction that returned without an outcome = ok"] = None
-    return "fail" if how == "unmatched" else how or "ok"
+    if status == "absent":
+        raise response.entry.error(
+            "is a transaction that found no key", "use the outcome ok or fail"
+        )
+    if status is None and record.type is None:
+        response.entry.report.meanings["a transaction that returned without an outcome = ok"] = None
+    return "fail" if status == "unmatched" else status or "ok"
 
 
-def _check_other_fields(one: Recorded, fields: Fields, *, strict: bool) -> None:
+def _check_other_fields(record: RawOperation, fields: Fields, *, strict: bool) -> None:
     """Refuse a remaining or ignored field that could affect the verdict, and report the others."""
     entry = fields.entry
     for name, value in entry.ignored.items():
         entry.report.unused.add(name)
-        has_outcome = not entry.says.keys().isdisjoint((*HOW, *DID))
+        has_outcome = not entry.fields.keys().isdisjoint((*STATUS, *SUCCEEDED))
         is_outcome = denies_success(name, value) and not has_outcome
-        is_result = name in RESULT and isinstance(value, (list, tuple)) and not one.apart
-        if one.type is None and (is_outcome or is_result):
+        is_result = name in RESULT and isinstance(value, (list, tuple)) and not record.is_paired
+        if record.type is None and (is_outcome or is_result):
             problem = f"has its {'outcome' if is_outcome else 'result'} in `{name}`"
-            raise entry.wrong(
+            raise entry.error(
                 f"{problem}, so the verdict depends on that field", f"remove --ignore {name}"
             )
     for layer in fields.layers:
         for name in _USUAL_FIELDS:
             layer.pop(name, None)
-    for name, value in fields.left():
+    for name, value in fields.remaining():
         is_id = name in _IDS and type(value) in _SCALARS
-        if strict and not is_id and one.type not in ("fail", "info"):
+        if strict and not is_id and record.type not in ("fail", "info"):
             advice = "if it isn't a list of operations or an outcome, add"
-            raise fields.wrong(name, value, "is not understood", advice)
-        if name in _SIGNIFICANT and not is_id and one.type == "ok":
-            raise entry.wrong(
+            raise fields.error(name, value, "is not understood", advice)
+        if name in _SIGNIFICANT and not is_id and record.type == "ok":
+            raise entry.error(
                 f"has the field `{name}`, which could change its meaning",
                 f"remove it, or add --ignore {name} if it is irrelevant",
             )
@@ -258,7 +274,7 @@ def _take_ops(fields: Fields, names: Sequence[str]) -> tuple[Op, ...] | None:
     return None
 
 
-def _completed(
+def _completed_ops(
     invoked: tuple[Op, ...], completed: tuple[Op, ...], began: str, ended: str
 ) -> tuple[Op, ...]:
     """Return the completed operations. Refuse them unless only the results of reads changed."""
@@ -276,16 +292,18 @@ def _completed(
 
 def _parse_ops(value: Any, where: str) -> tuple[Op, ...]:
     if not isinstance(value, (list, tuple)):
-        raise _not_a_transaction(value, where)
+        raise _not_a_transaction_error(value, where)
     ops = []
-    for given in value:
-        op = given if isinstance(given, (list, tuple)) else _op_from_map(given)
+    for item in value:
+        op = item if isinstance(item, (list, tuple)) else _op_from_map(item)
         f = None
         if 2 <= len(op) <= 3 and isinstance(op[0], str):
-            f = TRANSACTION_OPERATIONS.get(op[0]) or TRANSACTION_OPERATIONS.get(plain_name(op[0]))
+            f = TRANSACTION_OPERATIONS.get(op[0]) or TRANSACTION_OPERATIONS.get(
+                normalize_name(op[0])
+            )
         if f is None:
             raise TraceError(
-                f"{where} has the unsupported operation {reprlib.repr(given)}: each operation of a "
+                f"{where} has the unsupported operation {reprlib.repr(item)}: each operation of a "
                 f"transaction must be {_EXAMPLE}."
             )
         key, argument = op[1], op[2] if len(op) == 3 else None
@@ -297,23 +315,23 @@ def _parse_ops(value: Any, where: str) -> tuple[Op, ...]:
     return tuple(ops)
 
 
-def _not_a_transaction(value: Any, where: str) -> TraceError:
+def _not_a_transaction_error(value: Any, where: str) -> TraceError:
     return TraceError(
         f"{where} has the value {reprlib.repr(value)}, which is not a transaction: the value must "
         f"be a list of operations, each {_EXAMPLE}."
     )
 
 
-def _op_from_map(given: Any) -> tuple[Any, ...]:
+def _op_from_map(mapping: Any) -> tuple[Any, ...]:
     """Convert a map such as {"op": "read", "key": "x", "value": 1}. Return () for anything else."""
-    if isinstance(given, frozenset) and all(type(p) is tuple and len(p) == 2 for p in given):
-        given = dict(given)  # a map in a CSV cell
-    if not isinstance(given, Mapping):
+    if isinstance(mapping, frozenset) and all(type(p) is tuple and len(p) == 2 for p in mapping):
+        mapping = dict(mapping)  # a map in a CSV cell
+    if not isinstance(mapping, Mapping):
         return ()
-    fields = {plain_name(name): value for name, value in given.items() if value is not None}
+    fields = {normalize_name(name): value for name, value in mapping.items() if value is not None}
     op = tuple(
         next((fields.pop(name) for name in names if name in fields), None)
-        for names in (WHAT, KEY, (*RESULT, *VALUE))
+        for names in (OPERATION, KEY, (*RESULT, *VALUE))
     )
     return () if fields else op
 
@@ -328,7 +346,7 @@ def _parse_list(value: Any, op: Any, where: str) -> tuple[Any, ...]:
     )
 
 
-def _unify_spellings(
+def _normalize_values(
     transactions: Sequence[Transaction], report: Report, *, empty_is_nil: bool
 ) -> None:
     """Match `5` with `"5"` in keys and results, by the same rules as for other histories."""

@@ -25,19 +25,19 @@ from clusterlab.histories.isolation.levels import Level, Order, Strength
 
 MAX_STEPS = 200_000
 """The number of edges after which one pass of the search for a short cycle stops."""
-SHORT = 4
+SHORT_CYCLE_LENGTH = 4
 """The first pass looks only for cycles with at most this many transactions."""
 
-Step: TypeAlias = tuple[int, int, int, Evidence]
+CycleEdge: TypeAlias = tuple[int, int, int, Evidence]
 """A dependency between two transactions: source, target, kind and evidence."""
 Visit: TypeAlias = tuple[int, int]
-"""A node and a state of a `Pattern`."""
+"""A node and a state of a `CyclePattern`."""
 
 
-class Pattern(NamedTuple):
+class CyclePattern(NamedTuple):
     """A state machine that recognizes cycles. It starts in state 0."""
 
-    moves: tuple[tuple[int | None, int | None, int | None], ...]
+    transitions: tuple[tuple[int | None, int | None, int | None], ...]
     """For each state, the next state after a wr edge, an rw edge and any other edge."""
     accepts: int
     min_length: int = 2
@@ -48,7 +48,7 @@ class CycleClass(NamedTuple):
 
     name: str
     strength: Strength
-    pattern: Pattern
+    pattern: CyclePattern
     description: str
 
 
@@ -57,36 +57,36 @@ CLASSES = (
     CycleClass(
         "G0",
         Strength.UNCOMMITTED,
-        Pattern(((None, None, 0),), 0),
+        CyclePattern(((None, None, 0),), 0),
         "This is a write cycle (dirty write): the transactions overwrote each other",
     ),
     CycleClass(
         "G1c",
         Strength.COMMITTED,
-        Pattern(((1, None, None), (1, None, 1)), 1),
+        CyclePattern(((1, None, None), (1, None, 1)), 1),
         "This is circular information flow: each transaction comes after a write of the next",
     ),
     CycleClass(
         "G-single-item",
         Strength.SNAPSHOT,
-        Pattern((*_ONE_RW, (2, None, 2)), 2),
+        CyclePattern((*_ONE_RW, (2, None, 2)), 2),
         "A transaction missed a write that must have come before it, as in read skew",
     ),
     CycleClass(
         "G-nonadjacent-item",
         Strength.SNAPSHOT,
-        Pattern((*_ONE_RW, (2, 3, 2), (4, None, 4), (4, 3, 4)), 4, min_length=4),
+        CyclePattern((*_ONE_RW, (2, 3, 2), (4, None, 4), (4, 3, 4)), 4, min_length=4),
         "Transactions saw writes in conflicting orders, as in a long fork",
     ),
     CycleClass(
         "G2-item",
         Strength.SERIAL,
-        Pattern(((None, 1, None), (None, 2, None), (2, 2, 2)), 2),
+        CyclePattern(((None, 1, None), (None, 2, None), (2, 2, 2)), 2),
         "Transactions missed each other's writes, as in write skew",
     ),
 )
-_ANY_CYCLE = Pattern(((0, 0, 0),), 0)
-_NO_ADJACENT_RW = Pattern(((0, 1, 0), (0, None, 0)), 0)
+_ANY_CYCLE = CyclePattern(((0, 0, 0),), 0)
+_NO_ADJACENT_RW = CyclePattern(((0, 1, 0), (0, None, 0)), 0)
 _DATA_KINDS = dict(zip(Strength, (WW, WW | WR, DATA, DATA), strict=True))
 _SUFFIXES = {Order.NONE: "", Order.PROCESS: "-process", Order.REALTIME: "-realtime"}
 
@@ -96,7 +96,7 @@ class CycleSearch:
 
     def __init__(self, graph: Graph) -> None:
         self._graph = graph
-        self._found: dict[tuple[CycleClass, Order], list[Step]] = {}
+        self._found: dict[tuple[CycleClass, Order], list[CycleEdge]] = {}
         self._steps = 0
         self.is_exhaustive = True
         """Whether all searches finished within their budget."""
@@ -117,7 +117,9 @@ class CycleSearch:
         return [self._anomaly(*key, cycle) for key, cycle in self._found.items()]
 
     def _is_ruled_out(self, level: Level) -> bool:
-        return any(level.implies(Level(found.strength, order)) for found, order in self._found)
+        return any(
+            level.implies(Level(cycle_class.strength, order)) for cycle_class, order in self._found
+        )
 
     def _components(self, nodes: Collection[int], level: Level) -> list[list[int]]:
         """Return the components with cycles that `level` forbids, smallest first."""
@@ -153,7 +155,7 @@ class CycleSearch:
         cycles = (c for key, c in self._found.items() if level == (key[0].strength, key[1]))
         cycle = min(cycles, key=len, default=[])
         readers = [source for source, _, kind, _ in cycle if kind & RW and source in members]
-        for start in readers[:SHORT]:
+        for start in readers[:SHORT_CYCLE_LENGTH]:
             pattern = _NO_ADJACENT_RW if level.strength == Strength.SNAPSHOT else _ANY_CYCLE
             walk = self._shortest_walk(
                 start, members[start], _kinds(level), pattern, len(cycle) - 1
@@ -164,7 +166,7 @@ class CycleSearch:
     def _search_class(
         self, wanted: CycleClass, level: Level, starts: list[tuple[int, set[int]]]
     ) -> None:
-        for max_length in (SHORT, len(starts)):
+        for max_length in (SHORT_CYCLE_LENGTH, len(starts)):
             self._steps = 0
             for start, members in starts:
                 best = self._found.get((wanted, level.order))
@@ -179,8 +181,8 @@ class CycleSearch:
                     self._record(walk)
 
     def _shortest_walk(
-        self, start: int, members: set[int], kinds: int, pattern: Pattern, max_length: int
-    ) -> list[Step] | None:
+        self, start: int, members: set[int], kinds: int, pattern: CyclePattern, max_length: int
+    ) -> list[CycleEdge] | None:
         """Return the shortest walk from `start` back to itself that matches the pattern."""
         edges, size = self._graph.edges, self._graph.size
         parents: dict[Visit, tuple[Visit, int, Evidence]] = {}
@@ -188,7 +190,7 @@ class CycleSearch:
         for _ in range(max_length):
             following = []
             for visit in frontier:
-                moves = pattern.moves[visit[1]]
+                moves = pattern.transitions[visit[1]]
                 pending = list(edges[visit[0]])
                 for target, kind, evidence in pending:
                     state = moves[0 if kind == WR else 1 if kind & RW else 2]
@@ -210,14 +212,14 @@ class CycleSearch:
             frontier = following
         return None
 
-    def _record(self, walk: list[Step]) -> None:
+    def _record(self, walk: list[CycleEdge]) -> None:
         for cycle in _simple_cycles(map(self._strongest, walk)):
             key = _classify(cycle)
             if key not in self._found or len(cycle) < len(self._found[key]):
                 first = cycle.index(min(cycle, key=lambda step: step[0]))
                 self._found[key] = cycle[first:] + cycle[:first]
 
-    def _strongest(self, step: Step) -> Step:
+    def _strongest(self, step: CycleEdge) -> CycleEdge:
         """Prefer a parallel ww or wr edge, because the cycle then violates more levels."""
         source, target, kind, evidence = step
         for other_target, other_kind, other_evidence in self._graph.edges[source]:
@@ -225,29 +227,29 @@ class CycleSearch:
                 kind, evidence = other_kind, other_evidence
         return source, target, kind, evidence
 
-    def _anomaly(self, found: CycleClass, order: Order, cycle: list[Step]) -> Anomaly:
+    def _anomaly(self, cycle_class: CycleClass, order: Order, cycle: list[CycleEdge]) -> Anomaly:
         transactions = self._graph.transactions
         edges = tuple(
             explain_edge(transactions[source], transactions[target], kind, evidence)
             for source, target, kind, evidence in cycle
         )
         description = (
-            f"{found.description}."
+            f"{cycle_class.description}."
             if order == Order.NONE
             else "The dependencies contradict the order in which "
             + ("a process ran its transactions." if order == Order.PROCESS else "transactions ran.")
         )
         involved = tuple(edge.before for edge in edges)
-        level = Level(found.strength, order)
-        return Anomaly(found.name + _SUFFIXES[order], description, involved, level, edges)
+        level = Level(cycle_class.strength, order)
+        return Anomaly(cycle_class.name + _SUFFIXES[order], description, involved, level, edges)
 
 
 def _kinds(level: Level) -> int:
     return _DATA_KINDS[level.strength] | ORDER_KINDS[level.order]
 
 
-def _trace_back(parents: dict[Visit, tuple[Visit, int, Evidence]], goal: Visit) -> list[Step]:
-    walk: list[Step] = []
+def _trace_back(parents: dict[Visit, tuple[Visit, int, Evidence]], goal: Visit) -> list[CycleEdge]:
+    walk: list[CycleEdge] = []
     visit = goal
     while not walk or visit != (goal[0], 0):
         previous, kind, evidence = parents[visit]
@@ -256,12 +258,12 @@ def _trace_back(parents: dict[Visit, tuple[Visit, int, Evidence]], goal: Visit) 
     return walk[::-1]
 
 
-def _simple_cycles(walk: Iterable[Step]) -> Iterator[list[Step]]:
+def _simple_cycles(walk: Iterable[CycleEdge]) -> Iterator[list[CycleEdge]]:
     """Split a closed walk into cycles that visit each transaction once.
 
     If the walk has no adjacent rw edges, then at least one of the cycles has none either.
     """
-    path: list[Step] = []
+    path: list[CycleEdge] = []
     positions: dict[int, int] = {}
     for step in walk:
         positions[step[0]] = len(path)
@@ -274,16 +276,16 @@ def _simple_cycles(walk: Iterable[Step]) -> Iterator[list[Step]]:
             yield cycle
 
 
-def _classify(cycle: list[Step]) -> tuple[CycleClass, Order]:
+def _classify(cycle: list[CycleEdge]) -> tuple[CycleClass, Order]:
     kinds = [kind for _, _, kind, _ in cycle]
     is_rw = [bool(kind & RW) for kind in kinds]
     g0, g1c, single, nonadjacent, g2 = CLASSES
     if not any(is_rw):
-        found = g1c if WR in kinds else g0
+        cycle_class = g1c if WR in kinds else g0
     elif any(is_rw[position - 1] and is_rw[position] for position in range(len(cycle))):
-        found = g2
+        cycle_class = g2
     else:
-        found = single if sum(is_rw) == 1 else nonadjacent
+        cycle_class = single if sum(is_rw) == 1 else nonadjacent
     if any(kind & REALTIME for kind in kinds):
-        return found, Order.REALTIME
-    return found, Order.PROCESS if any(kind & PROCESS for kind in kinds) else Order.NONE
+        return cycle_class, Order.REALTIME
+    return cycle_class, Order.PROCESS if any(kind & PROCESS for kind in kinds) else Order.NONE

@@ -15,7 +15,7 @@ from clusterlab.histories.isolation.levels import (
 from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text
 
 
-class Unordered(NamedTuple):
+class UnorderedWrites(NamedTuple):
     """The committed writes to one key whose order the reads don't fully reveal."""
 
     key: Any
@@ -40,7 +40,7 @@ class Inference:
         self.anomalies: dict[tuple[str, Level], Anomaly] = {}
         self.committed = {node for node, txn in enumerate(transactions) if txn.outcome == "ok"}
         """This also gets each transaction with an unknown outcome whose write was read."""
-        self.unordered: list[Unordered] = []
+        self.unordered: list[UnorderedWrites] = []
         self.writers: dict[Any, dict[Any, int]] = {}
         """For each key, the writer of each value."""
         self.writes: dict[Any, dict[int, list[Any]]] = {}

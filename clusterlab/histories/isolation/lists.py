@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Any, TypeAlias
 
 from clusterlab.histories.isolation.graph import RW, WR, WW
-from clusterlab.histories.isolation.inference import Inference, Unordered
+from clusterlab.histories.isolation.inference import Inference, UnorderedWrites
 from clusterlab.histories.isolation.levels import READ_COMMITTED, READ_UNCOMMITTED
 
 Elements: TypeAlias = tuple[Any, ...]
@@ -17,44 +17,48 @@ Read: TypeAlias = tuple[int, Elements]
 """A transaction and the list that it read."""
 
 
-def infer_from_lists(known: Inference) -> None:
-    """Add the dependencies and anomalies of a list-append history to `known`."""
-    reads: dict[Any, list[Read]] = {key: [] for key in known.writers}
-    for node, txn in enumerate(known.transactions):
+def infer_from_lists(inference: Inference) -> None:
+    """Add the dependencies and anomalies of a list-append history to `inference`."""
+    reads: dict[Any, list[Read]] = {key: [] for key in inference.writers}
+    for node, txn in enumerate(inference.transactions):
         if txn.outcome == "ok":
-            _check_transaction(known, node, reads)
+            _check_transaction(inference, node, reads)
     # This must finish first, because a read of any key can show that a transaction committed.
-    cleaned = {key: _check_elements(known, key, found) for key, found in reads.items() if found}
-    for key in known.writers:
-        found = cleaned.get(key, [])
-        order = _version_order(known, key, found)
-        _add_reads_from(known, key, found)
+    cleaned = {
+        key: _check_elements(inference, key, key_reads)
+        for key, key_reads in reads.items()
+        if key_reads
+    }
+    for key in inference.writers:
+        key_reads = cleaned.get(key, [])
+        order = _version_order(inference, key, key_reads)
+        _add_reads_from(inference, key, key_reads)
         if order is not None:
-            _add_overwrites(known, key, found, order)
+            _add_overwrites(inference, key, key_reads, order)
 
 
-def _check_transaction(known: Inference, node: int, reads: dict[Any, list[Read]]) -> None:
+def _check_transaction(inference: Inference, node: int, reads: dict[Any, list[Read]]) -> None:
     """Check that a transaction agrees with itself, and collect its reads."""
     appended: dict[Any, list[Any]] = {}
     last_read: dict[Any, tuple[Elements, int]] = {}
-    for f, key, value in known.transactions[node].ops:
+    for f, key, value in inference.transactions[node].ops:
         own = appended.setdefault(key, [])
         if f != "r":
             if not own and key in last_read:
-                known.check_update(node, key, last_read[key][0])
+                inference.check_update(node, key, last_read[key][0])
             own.append(value)
             continue
         seen = value or ()
         if own and seen[-len(own) :] != tuple(own):
-            known.report_missed_write(node, key, tuple(own), seen)
+            inference.report_missed_write(node, key, tuple(own), seen)
         elif key in last_read:
             previous, count = last_read[key]
             if seen != (expected := (*previous, *own[count:])):
-                known.report_changed_read(node, key, expected, seen)
-        if key in known.writes and node in known.writes[key]:
-            for future in known.writes[key][node][len(own) :]:
+                inference.report_changed_read(node, key, expected, seen)
+        if key in inference.writes and node in inference.writes[key]:
+            for future in inference.writes[key][node][len(own) :]:
                 if future in seen:
-                    known.report_future_read(node, key, future)
+                    inference.report_future_read(node, key, future)
         last_read[key] = (seen, len(own))
         reads.setdefault(key, []).append((node, seen))
 
@@ -63,7 +67,7 @@ def _longest(reads: list[Read]) -> Read:
     return max(reads, key=lambda read: len(read[1]))
 
 
-def _check_elements(known: Inference, key: Any, reads: list[Read]) -> list[Read]:
+def _check_elements(inference: Inference, key: Any, reads: list[Read]) -> list[Read]:
     """Check each element that was read. Return the reads without the invalid elements."""
     longest = _longest(reads)
     distinct = [longest, *(read for read in reads if read[1] != longest[1][: len(read[1])])]
@@ -74,67 +78,77 @@ def _check_elements(known: Inference, key: Any, reads: list[Read]) -> list[Read]
             invalid.update(repeated)
             text = "{T[0]} read {0} = {1}, which contains {2} more than once."
             values = (key, seen, repeated[0])
-            known.report("duplicate-elements", READ_UNCOMMITTED, [reader], text, *values)
+            inference.report("duplicate-elements", READ_UNCOMMITTED, [reader], text, *values)
         aborted = None
         for element in seen:
-            writer = known.observe(reader, key, element)
+            writer = inference.observe(reader, key, element)
             if writer is None:
                 invalid.add(element)
-                aborted = known.writers.get(key, {}).get(element, aborted)
+                aborted = inference.writers.get(key, {}).get(element, aborted)
             elif aborted is not None:
                 text = "{T[0]} appended {1} to {0} on top of an append by {T[1]}, which aborted."
-                known.report("dirty-update", READ_COMMITTED, [writer, aborted], text, key, element)
+                inference.report(
+                    "dirty-update", READ_COMMITTED, [writer, aborted], text, key, element
+                )
     if not invalid:
         return reads
     return [(reader, tuple(e for e in seen if e not in invalid)) for reader, seen in reads]
 
 
-def _version_order(known: Inference, key: Any, reads: list[Read]) -> Elements | None:
+def _version_order(inference: Inference, key: Any, reads: list[Read]) -> Elements | None:
     """Return the order of the appends that were read, or None if there is no consistent order."""
     if not reads:
         return ()
-    witness, order = _longest(reads)
-    writers, is_consistent = known.writers[key], True
+    longest_reader, order = _longest(reads)
+    writers, is_consistent = inference.writers[key], True
     for reader, seen in reads:
         if seen != order[: len(seen)]:
             is_consistent = False
             text = (
                 "{T[0]} read {0} = {1} and {T[1]} read {2}, but neither is a prefix of the other."
             )
-            known.report(
-                "incompatible-order", READ_UNCOMMITTED, [reader, witness], text, key, seen, order
+            inference.report(
+                "incompatible-order",
+                READ_UNCOMMITTED,
+                [reader, longest_reader],
+                text,
+                key,
+                seen,
+                order,
             )
     counts: dict[int, int] = {}
     for element in order if is_consistent else ():
         writer = writers[element]
         counts[writer] = position = counts.get(writer, -1) + 1
-        expected = known.writes[key][writer][position]
+        expected = inference.writes[key][writer][position]
         if element != expected:
             text = "{T[1]} appended {1} to {0} before {2}, but {T[0]} read {3}."
             values = (key, expected, element, order)
-            known.report("cyclic-versions", READ_UNCOMMITTED, [witness, writer], text, *values)
+            inference.report(
+                "cyclic-versions", READ_UNCOMMITTED, [longest_reader, writer], text, *values
+            )
             return None
     return order if is_consistent else None
 
 
-def _add_reads_from(known: Inference, key: Any, reads: list[Read]) -> None:
-    writers = known.writers[key]
+def _add_reads_from(inference: Inference, key: Any, reads: list[Read]) -> None:
+    writers = inference.writers[key]
     for reader, seen in reads:
         if seen and (writer := writers[seen[-1]]) != reader:
-            known.check_final(reader, writer, key, seen[-1])
-            known.graph.add(writer, reader, WR, (key, seen, None))
+            inference.check_final(reader, writer, key, seen[-1])
+            inference.graph.add(writer, reader, WR, (key, seen, None))
 
 
-def _add_overwrites(known: Inference, key: Any, reads: list[Read], order: Elements) -> None:
+def _add_overwrites(inference: Inference, key: Any, reads: list[Read], order: Elements) -> None:
     """Add the ww and rw edges of one key."""
-    graph, writers = known.graph, known.writers[key]
+    graph, writers = inference.graph, inference.writers[key]
     for earlier, later in pairwise(order):
         graph.add(writers[earlier], writers[later], WW, (key, earlier, later))
     observed = set(order)
     unread = {
         writer: next(element for element in elements if element not in observed)
-        for writer, elements in known.writes[key].items()
-        if writer in known.committed and elements[-1] not in observed
+        for writer, elements in inference.writes[key].items()
+        if writer in inference.committed and elements[-1] not in observed
     }
     if order:
         for writer, element in unread.items():
@@ -151,4 +165,4 @@ def _add_overwrites(known: Inference, key: Any, reads: list[Read], order: Elemen
     if unread and saw_everything:
         graph.add_overwrites(saw_everything, list(unread), (key, order, None))
     if len(unread) > 1:
-        known.unordered.append(Unordered(key, dict.fromkeys(unread, ())))
+        inference.unordered.append(UnorderedWrites(key, dict.fromkeys(unread, ())))

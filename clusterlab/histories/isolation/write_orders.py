@@ -13,7 +13,7 @@ from math import comb
 from typing import NamedTuple, TypeAlias
 
 from clusterlab.histories.isolation.graph import DATA, ORDER_KINDS, Adjacency, cyclic_components
-from clusterlab.histories.isolation.inference import Inference, Unordered
+from clusterlab.histories.isolation.inference import Inference, UnorderedWrites
 from clusterlab.histories.isolation.levels import Level, Strength
 
 MAX_STEPS = 1_000_000
@@ -21,43 +21,43 @@ MAX_STEPS = 1_000_000
 MAX_TRANSACTIONS, MAX_PAIRS = 10_000, 300_000
 """A larger history only gets one guess, because the search needs quadratic memory."""
 
-Choice: TypeAlias = tuple[Unordered, int, int]
+Choice: TypeAlias = tuple[UnorderedWrites, int, int]
 """A decision that one writer of a key comes before another."""
 
 
-class Outcome(NamedTuple):
+class WriteOrderResult(NamedTuple):
     """Whether an order exists, or None if the budget ran out."""
 
     exists: bool | None
-    culprits: list[Choice]
+    conflicts: list[Choice]
     """The choices that led to cycles."""
 
 
 class WriteOrderSearch:
     """A backtracking search that decides the order of two writes at a time."""
 
-    def __init__(self, known: Inference, level: Level) -> None:
-        graph = known.graph
-        self._size, self._unordered = graph.size, known.unordered
+    def __init__(self, inference: Inference, level: Level) -> None:
+        graph = inference.graph
+        self._size, self._unordered = graph.size, inference.unordered
         self._has_snapshots = level.strength == Strength.SNAPSHOT
         build = graph.event_adjacency if self._has_snapshots else graph.adjacency
         self._graph = build(range(len(graph.edges)), DATA | ORDER_KINDS[level.order])
         # Writes usually take effect in the order in which they complete, so try that order first.
         self._times = dict.fromkeys(self._graph, -1.0)
-        for node, txn in enumerate(known.transactions):
+        for node, txn in enumerate(inference.transactions):
             self._times[~node] = txn.start
             self._times[node] = txn.end if txn.outcome == "ok" else txn.start
 
-    def run(self) -> Outcome:
+    def run(self) -> WriteOrderResult:
         """Search until an order is found, all orders have failed, or the budget runs out."""
         ranks = self._sort(self._graph)
         if ranks is None:
-            return Outcome(False, [])
+            return WriteOrderResult(False, [])
         if not self._conflicts(ranks):
-            return Outcome(True, [])
+            return WriteOrderResult(True, [])
         pair_count = sum(comb(len(writes.readers), 2) for writes in self._unordered)
         if self._size > MAX_TRANSACTIONS or pair_count > MAX_PAIRS:
-            return Outcome(None, [])
+            return WriteOrderResult(None, [])
         pairs = [(w, a, b) for w in self._unordered for a, b in combinations(w.readers, 2)]
         pending: list[tuple[Adjacency, list[Choice], list[Choice]]] = [(self._graph, [], pairs)]
         culprits: list[Choice] = []
@@ -76,12 +76,12 @@ class WriteOrderSearch:
                 continue
             conflicts = self._conflicts(ranks)
             if not conflicts:
-                return Outcome(True, [])
+                return WriteOrderResult(True, [])
             writes, earlier, later = conflicts[0]
             pending += [(graph, [(writes, later, earlier)], pairs), (graph, conflicts[:1], pairs)]
             if len(conflicts) > 1:
                 pending.append((graph, conflicts, pairs))  # a shortcut: decide them all at once
-        return Outcome(None if pending else False, culprits)
+        return WriteOrderResult(None if pending else False, culprits)
 
     def _edges(self, choice: Choice) -> Iterator[tuple[int, int]]:
         """Yield the ww edge and the rw edges that follow from a choice."""
@@ -117,8 +117,8 @@ class WriteOrderSearch:
             return ranks[source] < ranks[target] and bool(reachable[source] >> (size + target) & 1)
 
         forced, undecided = [], []
-        for writes, one, other in pairs:
-            forward, backward = (writes, one, other), (writes, other, one)
+        for writes, writer, other in pairs:
+            forward, backward = (writes, writer, other), (writes, other, writer)
             for choice, opposite in ((forward, backward), (backward, forward)):
                 if any(has_path(target, source) for source, target in self._edges(opposite)):
                     if not all(has_path(*edge) for edge in self._edges(choice)):

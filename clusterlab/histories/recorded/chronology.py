@@ -14,12 +14,12 @@ from typing import Any, cast
 from clusterlab.core.errors import TraceError
 from clusterlab.histories.recorded.fields import KEY, OUTPUT, VERSION
 from clusterlab.histories.recorded.formats import Entry
-from clusterlab.histories.recorded.timed import BEGIN, END, when
-from clusterlab.histories.recorded.timestamps import UNIT, is_unitless, moment, on_one_clock
+from clusterlab.histories.recorded.timed import BEGIN, END, find_time
+from clusterlab.histories.recorded.timestamps import UNIT, is_unitless, parse_time, unify_units
 
 _CLOCKS = ("time", "timestamp", "ts", "t", "at", "when", "datetime", "date", "clock")
-_SAYS_MORE = rf"(?:event|log|wall|mono|unix)?(?:time|timestamp|ts|at|datetime){UNIT}"
-_TIMES = tuple(map(re.compile, (rf"(?!(?:{'|'.join(_CLOCKS)})$){_SAYS_MORE}", *_CLOCKS)))
+_QUALIFIER = rf"(?:event|log|wall|mono|unix)?(?:time|timestamp|ts|at|datetime){UNIT}"
+_TIMES = tuple(map(re.compile, (rf"(?!(?:{'|'.join(_CLOCKS)})$){_QUALIFIER}", *_CLOCKS)))
 """Field names for an event's time. The more specific names, such as `time_ms`, come first."""
 _RARE_TIMES = (
     re.compile(rf"(?:t|clock|epoch|wall(?:clock)?|mono(?:tonic)?|unix){UNIT[:-1]}"),
@@ -42,28 +42,28 @@ class Event:
     process: str
     type: str
     f: str
-    left: dict[str, Any]
+    remaining: dict[str, Any]
     """The fields that have not been interpreted yet."""
     clock: str = ""
     """The name of the field that gives the time."""
     at: float | None = None
     """The time in ns."""
 
-    def wrong(self, what: str, mend: str) -> TraceError:
+    def error(self, problem: str, advice: str) -> TraceError:
         """Return an error that says what is wrong with this event and how to fix it."""
         summary = " ".join(filter(None, (self.process, self.type, self.f)))
-        return self.entry.wrong(f"({summary}) {what}" if summary else what, mend)
+        return self.entry.error(f"({summary}) {problem}" if summary else problem, advice)
 
 
 def sort_by_index(events: list[Event]) -> str:
     """If each event has a unique sequence number, sort the events by it and return its name."""
     for name in _NUMBERS:
-        if name not in events[0].entry.says:
+        if name not in events[0].entry.fields:
             continue
-        numbers = [event.entry.says.get(name) for event in events]
+        numbers = [event.entry.fields.get(name) for event in events]
         if {*map(type, numbers)} == {int} and len(set(numbers)) == len(numbers):
             events[0].entry.report.fields[name, "order"] = None
-            events.sort(key=lambda event: cast(int, event.entry.says[name]))
+            events.sort(key=lambda event: cast(int, event.entry.fields[name]))
             return name
     return ""
 
@@ -71,14 +71,17 @@ def sort_by_index(events: list[Event]) -> str:
 def read_times(events: Sequence[Event]) -> None:
     """Give each event its time, if its entry has one."""
     for event in events:
-        if event.left.keys() <= _JEPSEN_FIELDS and type(event.left.get("time")) is int:
-            event.clock, event.at = "time", event.left["time"]  # a shortcut for large histories
+        if event.remaining.keys() <= _JEPSEN_FIELDS and type(event.remaining.get("time")) is int:
+            event.clock, event.at = (
+                "time",
+                event.remaining["time"],
+            )  # a shortcut for large histories
         else:
-            event.clock, event.at = when(event.entry, *_TIMES) or ("", None)
+            event.clock, event.at = find_time(event.entry, *_TIMES) or ("", None)
     if not any(event.clock for event in events):
         try:
             times = [
-                when(event.entry, *_RARE_TIMES, BEGIN if event.type == "invoke" else END)
+                find_time(event.entry, *_RARE_TIMES, BEGIN if event.type == "invoke" else END)
                 for event in events
             ]
         except TraceError:
@@ -87,7 +90,7 @@ def read_times(events: Sequence[Event]) -> None:
             for event, time in zip(events, times, strict=True):
                 event.clock, event.at = cast(tuple[str, float], time)
     for event in events:
-        event.left.pop(event.clock, None)
+        event.remaining.pop(event.clock, None)
 
 
 def real_time_order(events: list[Event], index: str) -> Sequence[int] | None:
@@ -104,14 +107,14 @@ def real_time_order(events: list[Event], index: str) -> Sequence[int] | None:
         TraceError: The real-time order is unknown.
     """
     report = events[0].entry.report
-    written = [event.entry.says.get(event.clock) for event in events]
-    times = on_one_clock([event.at for event in events], written)
+    written = [event.entry.fields.get(event.clock) for event in events]
+    times = unify_units([event.at for event in events], written)
     known = [at for at in times if at is not None]
     rises = all(a <= b for a, b in pairwise(known))
     fallback = f"`{index}`" if index else "the order of the entries"
     if len(known) < len(times):
         if not rises:
-            raise events[times.index(None)].wrong(
+            raise events[times.index(None)].error(
                 "has no timestamp, and the other entries aren't in time order",
                 "add its time, or sort the file",
             )
@@ -128,7 +131,7 @@ def real_time_order(events: list[Event], index: str) -> Sequence[int] | None:
     is_newest_first = events[-1].type == "invoke" or all(e.type != "invoke" for e in events)
     if not (rises and is_one_list):
         if not (is_newest_first and all(a >= b for a, b in pairwise(known))):
-            return _merged(events, known)
+            return _merge_by_time(events, known)
         events.reverse()
     if known[0] == known[-1]:
         report.real_time = f"{fallback}, because all entries have the same time"
@@ -146,7 +149,7 @@ def _describe_clocks(events: Sequence[Event], written: Sequence[Any]) -> str:
         event = next(event for event in events if event.clock == unitless[0])
         if cast(float, event.at) < _UNIX_TIME_MIN:
             other = next(name for name in examples if name not in unitless)
-            raise event.wrong(
+            raise event.error(
                 f"has its time in `{event.clock}`, without a unit, but other entries use `{other}`",
                 "use the same field and unit in all entries",
             )
@@ -161,20 +164,20 @@ def backward_step(events: Sequence[Event]) -> str:
     for event in events:
         if event.at is not None and event.process:
             if event.at < last.get(event.process, event.at):
-                what = "is earlier than the previous entry of its process"
-                return str(event.wrong(what, OWN_PROCESS))
+                problem = "is earlier than the previous entry of its process"
+                return str(event.error(problem, OWN_PROCESS))
             last[event.process] = event.at
     return ""
 
 
-def _merged(events: Sequence[Event], times: Sequence[float]) -> list[int]:
+def _merge_by_time(events: Sequence[Event], times: Sequence[float]) -> list[int]:
     if problem := backward_step(events):
         raise TraceError(problem)
-    places = [0] * len(events)
+    positions = [0] * len(events)
     order = sorted(range(len(events)), key=lambda n: (times[n], events[n].type != "invoke", n))
-    for place, number in enumerate(order):
-        places[number] = place
-    return places
+    for position, number in enumerate(order):
+        positions[number] = position
+    return positions
 
 
 def _check_not_joined(events: Sequence[Event]) -> None:
@@ -182,14 +185,14 @@ def _check_not_joined(events: Sequence[Event]) -> None:
     advice = "give each entry a time, so that the {} can be merged"
     for event in events:
         if event.entry.part != events[0].entry.part:
-            raise event.wrong("is in a second list, and has no time", advice.format("lists"))
+            raise event.error("is in a second list, and has no time", advice.format("lists"))
     for name in _INDEXES:
-        numbers: list[Any] = [event.entry.says.get(name) for event in events]
+        numbers: list[Any] = [event.entry.fields.get(name) for event in events]
         if {*map(type, numbers)} != {int}:
             continue
         drops = [n for n in range(1, len(numbers)) if numbers[n] <= numbers[n - 1]]
         if drops and drops[0] > 1 and all(numbers[n] <= numbers[0] + 1 for n in drops):
-            raise events[drops[0]].wrong(
+            raise events[drops[0]].error(
                 f"starts `{name}` again, so several files were joined, and it has no time",
                 advice.format("files") + ", or check each run separately",
             )
@@ -197,15 +200,15 @@ def _check_not_joined(events: Sequence[Event]) -> None:
 
 def _check_no_other_clock(events: Sequence[Event]) -> None:
     """Raise TraceError if an unknown field behaves like a time, and gives another order."""
-    for name in events[0].left:
-        if name in _NOT_CLOCKS or moment(events[0].left[name]) is None:
+    for name in events[0].remaining:
+        if name in _NOT_CLOCKS or parse_time(events[0].remaining[name]) is None:
             continue
-        times: list[Any] = [moment(event.left.get(name)) for event in events]
+        times: list[Any] = [parse_time(event.remaining.get(name)) for event in events]
         if None in times or not _advances_like_a_clock(events, times):
             continue
         for event, (before, at) in zip(events[1:], pairwise(times), strict=True):
             if at < before:
-                raise event.wrong(
+                raise event.error(
                     f"has a field `{name}` that looks like a time, and is out of order",
                     f"if it is the time, rename it to `time`; otherwise add --ignore {name}",
                 )

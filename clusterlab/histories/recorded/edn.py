@@ -81,12 +81,12 @@ class Map(dict[Any, Any]):
     line = 1
 
 
-def oversized(where: str, problem: str) -> TraceError:
+def oversized_error(where: str, problem: str) -> TraceError:
     """The error for a value that is too large to check."""
     return TraceError(f"{where} has {problem}: check that the file is a history.")
 
 
-def plain(value: Any, depth: int = 0) -> Any:
+def hashable(value: Any, depth: int = 0) -> Any:
     """Make a value hashable. Lists become tuples, and maps become sets of pairs."""
     if value is None or type(value) is str:
         return value
@@ -97,11 +97,11 @@ def plain(value: Any, depth: int = 0) -> Any:
     if depth > MAX_DEPTH:
         raise OversizedValueError(TOO_DEEP)
     if isinstance(value, (list, tuple)):
-        return tuple([plain(inner, depth + 1) for inner in value])
+        return tuple([hashable(inner, depth + 1) for inner in value])
     if isinstance(value, Mapping):
-        return frozenset((plain(k, depth + 1), plain(v, depth + 1)) for k, v in value.items())
+        return frozenset((hashable(k, depth + 1), hashable(v, depth + 1)) for k, v in value.items())
     if isinstance(value, (set, frozenset)):
-        return frozenset([plain(inner, depth + 1) for inner in value])
+        return frozenset([hashable(inner, depth + 1) for inner in value])
     return str(value) if isinstance(value, str) else value
 
 
@@ -128,26 +128,26 @@ def read_line_maps(text: str) -> list[tuple[int, dict[Any, Any]]] | None:
         return None
     maps = []
     for number, line in enumerate(text.split("\n"), 1):
-        found = _simple_map(line)
-        if found is None:
+        entry = _simple_map(line)
+        if entry is None:
             try:
                 forms = list(read_edn(line))
             except TraceError:
                 return None
             if not forms:
                 continue
-            if len(forms) > 1 or not isinstance(found := forms[0], dict):
+            if len(forms) > 1 or not isinstance(entry := forms[0], dict):
                 return None
-        maps.append((number, found))
+        maps.append((number, entry))
     return maps if len(maps) > 1 else None
 
 
 def _simple_map(line: str) -> dict[Any, Any] | None:
     """Parse a line with one map of integers, keywords, vectors and nil. Otherwise return None."""
-    found = _SIMPLE_MAP.fullmatch(line)
-    if found is None or "null" in line:
+    match = _SIMPLE_MAP.fullmatch(line)
+    if match is None or "null" in line:
         return None
-    spaced = found[1].replace(",", " ").replace(" nil", " null")
+    spaced = match[1].replace(",", " ").replace(" nil", " null")
     try:
         translated = "[" + ",".join('"'.join(_KEYWORD.split(spaced)).split()) + "]"
         items, end = _JSON.raw_decode(translated)
@@ -161,7 +161,7 @@ class _Reader:
     def __init__(self, text: str, name: str) -> None:
         self._text = text
         self._name = name
-        self._at = 0
+        self._position = 0
         self._line, self._counted = 1, 0
 
     def forms(self) -> Iterator[Any]:
@@ -170,12 +170,12 @@ class _Reader:
             while (form := self._form(None)) is not _END:
                 yield form
         except RecursionError:
-            raise self._wrong("it is nested too deeply") from None
+            raise self._error("it is nested too deeply") from None
         except ValueError as error:
-            raise self._wrong(f"it has {error}") from None
+            raise self._error(f"it has {error}") from None
 
-    def _wrong(self, why: str) -> TraceError:
-        line = self._text.count("\n", 0, self._at) + 1
+    def _error(self, why: str) -> TraceError:
+        line = self._text.count("\n", 0, self._position) + 1
         return TraceError(
             f"line {line} of {self._name} cannot be read as EDN, since {why}. "
             "Check that the file is a history and is not truncated."
@@ -187,80 +187,82 @@ class _Reader:
         Return _END on reaching the delimiter `closing`. If `closing` is None, return _END at the
         end of the text.
         """
-        while self._at < len(self._text):
-            found = _TOKEN.match(self._text, self._at)
-            if found is None:
-                raise self._wrong(f"{self._text[self._at : self._at + 20]!r} is not valid EDN")
-            kind = found.lastgroup
+        while self._position < len(self._text):
+            match = _TOKEN.match(self._text, self._position)
+            if match is None:
+                raise self._error(
+                    f"{self._text[self._position : self._position + 20]!r} is not valid EDN"
+                )
+            kind = match.lastgroup
             if kind == "close":
-                if found[kind] != closing:
-                    raise self._wrong(f"there is a {found[kind]} that closes nothing")
-                self._at = found.end()
+                if match[kind] != closing:
+                    raise self._error(f"there is a {match[kind]} that closes nothing")
+                self._position = match.end()
                 return _END
             if kind is None:
-                self._at = found.end()
+                self._position = match.end()
                 continue
             if kind == "discard":
-                self._at = found.end()
-                self._needed(closing)
+                self._position = match.end()
+                self._required_form(closing)
                 continue
-            return self._value(kind, found, closing)
+            return self._value(kind, match, closing)
         if closing is not None:
-            raise self._wrong(f"it ends before a {closing}")
+            raise self._error(f"it ends before a {closing}")
         return _END
 
-    def _value(self, kind: str, found: re.Match[str], closing: str | None) -> Any:
-        token = found[kind]
-        self._at = found.end()
+    def _value(self, kind: str, match: re.Match[str], closing: str | None) -> Any:
+        token = match[kind]
+        self._position = match.end()
         if kind == "open":
             return self._collection(token)
         if kind == "tag":
-            return self._needed(closing)
+            return self._required_form(closing)
         if kind == "space":
-            inside = self._needed(closing)
+            inside = self._required_form(closing)
             if not isinstance(inside, Map):
-                raise self._wrong(f"#:{token} is not followed by a map")
-            return _spaced(token.lstrip(":"), inside)
+                raise self._error(f"#:{token} is not followed by a map")
+            return _with_namespace(token.lstrip(":"), inside)
         if kind == "special":
             if token not in _SPECIAL:
-                raise self._wrong(f"##{token} is not a number")
+                raise self._error(f"##{token} is not a number")
             return _SPECIAL[token]
         if kind == "string":
-            return re.sub(r"\\(u[0-9A-Fa-f]{4}|.)", _unescaped, token, flags=re.DOTALL)
+            return re.sub(r"\\(u[0-9A-Fa-f]{4}|.)", _unescape, token, flags=re.DOTALL)
         if kind == "char":
             if token in _CHARS or len(token) == 1:
                 return _CHARS.get(token, token)
             return chr(int(token[1:], 16))
         return _atom(token)
 
-    def _needed(self, closing: str | None) -> Any:
+    def _required_form(self, closing: str | None) -> Any:
         form = self._form(closing)
         if form is _END:
-            raise self._wrong("a form is missing after a #")
+            raise self._error("a form is missing after a #")
         return form
 
     def _collection(self, opening: str) -> Any:
-        self._line += self._text.count("\n", self._counted, self._at)
-        self._counted, line = self._at, self._line
+        self._line += self._text.count("\n", self._counted, self._position)
+        self._counted, line = self._position, self._line
         items: list[Any] = []
         while True:
-            if run := _SIMPLE_ITEMS.match(self._text, self._at):
+            if run := _SIMPLE_ITEMS.match(self._text, self._position):
                 items += map(_atom, _SIMPLE_ITEM.findall(run[0]))
-                self._at = run.end()
+                self._position = run.end()
             if (item := self._form(_PAIRS[opening])) is _END:
                 break
             items.append(item)
         if opening == "#{":
-            return frozenset(plain(item) for item in items)
+            return frozenset(hashable(item) for item in items)
         if opening == "{":
             if len(items) % 2:
-                raise self._wrong("a map has a key without a value")
+                raise self._error("a map has a key without a value")
             try:
-                found = Map(zip(items[::2], items[1::2], strict=True))
+                mapping = Map(zip(items[::2], items[1::2], strict=True))
             except TypeError:
-                raise self._wrong("a map is a key or in a set") from None
-            found.line = line
-            return found
+                raise self._error("a map is a key or in a set") from None
+            mapping.line = line
+            return mapping
         return tuple(items)
 
 
@@ -292,16 +294,16 @@ def _number(token: str) -> Any:
     return token
 
 
-def _spaced(space: str, inside: Map) -> Map:
+def _with_namespace(space: str, inside: Map) -> Map:
     """Apply a namespace to a map's keywords, unless they already have a namespace."""
-    found = Map(
+    mapping = Map(
         (Keyword(f"{space}/{k}") if isinstance(k, Keyword) and "/" not in k else k, v)
         for k, v in inside.items()
     )
-    found.line = inside.line
-    return found
+    mapping.line = inside.line
+    return mapping
 
 
-def _unescaped(found: re.Match[str]) -> str:
-    escaped = found[1]
+def _unescape(match: re.Match[str]) -> str:
+    escaped = match[1]
     return chr(int(escaped[1:], 16)) if len(escaped) == 5 else _ESCAPES.get(escaped, escaped)

@@ -15,17 +15,17 @@ from clusterlab.histories.recorded.chronology import (
     real_time_order,
     sort_by_index,
 )
-from clusterlab.histories.recorded.fields import CLIENT, DID, WHAT, Fields
+from clusterlab.histories.recorded.fields import CLIENT, OPERATION, SUCCEEDED, Fields
 from clusterlab.histories.recorded.formats import Entry
-from clusterlab.histories.recorded.timed import NOBODY, Recorded, has_ended
-from clusterlab.histories.recorded.timestamps import check_fine
+from clusterlab.histories.recorded.timed import ANONYMOUS_PREFIX, RawOperation, has_ended
+from clusterlab.histories.recorded.timestamps import check_resolution
 
 TYPES = ("invoke", "ok", "fail", "info")
 MAX_OPEN = 1_000
 """The maximum number of transactions that one process may have open at the same time."""
-_TYPED = ("type", "event", "eventtype", "phase", "stage", "kind")
+_TYPE_FIELDS = ("type", "event", "eventtype", "phase", "stage", "kind")
 """The possible names of the field that gives the type of an entry."""
-_WORDS = {
+_TYPE_PATTERNS = {
     "invoke": r"invok\w*|invocation|call(ed)?|begin|began|start(ed)?|req(uest(ed)?)?|issued?",
     "ok": r"ok|success|succeeded|committed",
     "fail": r"fail(ed|ure)?|refused|rejected|abort(ed)?|roll(ed)?[_ -]?back",
@@ -34,7 +34,7 @@ _WORDS = {
 }
 _RETURN = "return"
 """The entry type that ends an operation without giving its outcome, which is in other fields."""
-_OUTCOMES = ("outcome", "status", *DID)
+_OUTCOMES = ("outcome", "status", *SUCCEEDED)
 _COMPLETE_FILE = (
     "check that the file is complete, and that either each entry has a type (invoke, ok, fail, "
     "info) or each operation has the times of its call and return"
@@ -44,9 +44,9 @@ RequestOf: TypeAlias = Callable[[Mapping[str, Any], str], Hashable | None]
 """Given an entry's fields and location, returns what its transaction requested, if it says."""
 
 
-def begins(entry: Entry) -> bool:
+def is_invocation(entry: Entry) -> bool:
     """Whether an entry is an invocation, as opposed to a whole operation."""
-    return (entry_type(entry.says) or ("", ""))[1] == "invoke" and not has_ended(entry)
+    return (entry_type(entry.fields) or ("", ""))[1] == "invoke" and not has_ended(entry)
 
 
 def check_entries(entries: Sequence[Entry], *, transactions: bool = False) -> None:
@@ -55,7 +55,9 @@ def check_entries(entries: Sequence[Entry], *, transactions: bool = False) -> No
         _event(entry, transactions=transactions)
 
 
-def events(entries: Sequence[Entry], request_of: RequestOf | None = None) -> list[Recorded]:
+def pair_events(
+    entries: Sequence[Entry], request_of: RequestOf | None = None
+) -> list[RawOperation]:
     """Pair invocations with completions, and return the operations in order of invocation.
 
     Args:
@@ -65,40 +67,42 @@ def events(entries: Sequence[Entry], request_of: RequestOf | None = None) -> lis
             is recorded in the report instead of being refused.
     """
     transactions = request_of is not None
-    found = [_event(entry, transactions=transactions) for entry in entries]
+    events = [_event(entry, transactions=transactions) for entry in entries]
     report = entries[0].report
-    index, places = sort_by_index(found), None
+    index, positions = sort_by_index(events), None
     with report.needing_real_time(is_optional=transactions):
-        read_times(found)
-        places = real_time_order(found, index)
-    if disorder := report.no_real_time:
-        report.lacks_process_order(backward_step(found))
-    is_timed = not disorder and all(event.at is not None for event in found)
+        read_times(events)
+        positions = real_time_order(events, index)
+    if problem := report.no_real_time:
+        report.lacks_process_order(backward_step(events))
+    is_timed = not problem and all(event.at is not None for event in events)
     if not is_timed and not transactions:
         report.remarks["Times are shown as if each entry took 1 ms"] = 1
-    pairing = _Pairing(found, request_of)
+    pairing = _Pairing(events, request_of)
     try:
-        for place, event in zip(places or range(len(found)), found, strict=True):
-            pairing.add(event, (place, cast(float, event.at) if is_timed else place * 1e6))
+        for position, event in zip(positions or range(len(events)), events, strict=True):
+            pairing.add(event, (position, cast(float, event.at) if is_timed else position * 1e6))
     except TraceError as error:
-        raise TraceError(f"{error} Also, {disorder}") if disorder else error from None
+        raise TraceError(f"{error} Also, {problem}") if problem else error from None
     records = pairing.records
-    if places is not None and pairing.has_invocations:
+    if positions is not None and pairing.has_invocations:
         with report.needing_real_time(is_optional=transactions):
-            check_fine([(one.begin[1], one.end and one.end[1]) for one in records])
-    return sorted(records, key=lambda one: one.begin[0]) if places else records
+            check_resolution(
+                [(record.begin[1], record.end and record.end[1]) for record in records]
+            )
+    return sorted(records, key=lambda record: record.begin[0]) if positions else records
 
 
 class _Pairing:
     """Matches each completion with the open invocation of its process."""
 
-    def __init__(self, found: Sequence[Event], request_of: RequestOf | None) -> None:
-        self.records: list[Recorded] = []
+    def __init__(self, events: Sequence[Event], request_of: RequestOf | None) -> None:
+        self.records: list[RawOperation] = []
         self._request_of = request_of
-        self._report = found[0].entry.report
+        self._report = events[0].entry.report
         self._open: dict[str, list[int]] = {}
         self._requests: dict[int, Hashable] = {}
-        self.has_invocations = request_of is None or any(e.type == "invoke" for e in found)
+        self.has_invocations = request_of is None or any(e.type == "invoke" for e in events)
         if not self.has_invocations:
             self._report.no_real_time = (
                 "the history has no invocations: add an `invoke` entry where each transaction "
@@ -107,99 +111,105 @@ class _Pairing:
 
     def add(self, event: Event, when: tuple[int, float]) -> None:
         """Add an event, given its position and its time."""
-        fields = Fields(event.entry, event.left)
-        client = event.process or f"{NOBODY}{len(self.records) + 1}"
+        fields = Fields(event.entry, event.remaining)
+        client = event.process or f"{ANONYMOUS_PREFIX}{len(self.records) + 1}"
         if event.type == "invoke":
             self._invoke(event)
-            self.records.append(Recorded(client, event.f, fields, None, "info", when, None, True))
+            self.records.append(
+                RawOperation(client, event.f, fields, None, "info", when, None, True)
+            )
             return
         type_ = None if event.type == _RETURN else cast(Outcome, event.type)
         if not self.has_invocations:
-            self.records.append(Recorded(client, event.f, fields, fields, type_, when, when))
+            self.records.append(RawOperation(client, event.f, fields, fields, type_, when, when))
             return
         at = self._take_invocation(event)
         if at is None:
             self._report.remarks["Skipped an info entry that completes no operation"] += 1
             return
-        client, f, asked, _, _, begin, _, _ = self.records[at]
+        client, f, request, _, _, begin, _, _ = self.records[at]
         if f != event.f and f and event.f and f.lower() != event.f.lower():
-            raise event.wrong(f"doesn't match the {f} that its process invoked", _COMPLETE_FILE)
-        self.records[at] = Recorded(client, f, asked, fields, type_, begin, when, True)
+            raise event.error(f"doesn't match the {f} that its process invoked", _COMPLETE_FILE)
+        self.records[at] = RawOperation(client, f, request, fields, type_, begin, when, True)
 
     def _invoke(self, event: Event) -> None:
         waiting = self._open.setdefault(event.process, [])
         if waiting and event.process:
-            what = "starts while the previous operation of its process is still open"
+            problem = "starts while the previous operation of its process is still open"
             if self._request_of is None:
-                raise event.wrong(what, OWN_PROCESS)
-            self._report.lacks_process_order(str(event.wrong(what, OWN_PROCESS)))
+                raise event.error(problem, OWN_PROCESS)
+            self._report.lacks_process_order(str(event.error(problem, OWN_PROCESS)))
             self._report.remarks["A process has several transactions open at the same time"] = 1
         if len(waiting) >= MAX_OPEN:
-            raise event.wrong(f"starts while its process has {MAX_OPEN:,} others open", OWN_PROCESS)
+            raise event.error(f"starts while its process has {MAX_OPEN:,} others open", OWN_PROCESS)
         waiting.append(len(self.records))
 
     def _take_invocation(self, event: Event) -> int | None:
         """Close the operation that an event completes. Return None if the event is a remark."""
         waiting = self._open.get(event.process)
         if not waiting:
-            is_transaction = self._request_of and isinstance(event.left.get("value"), (list, tuple))
+            is_transaction = self._request_of and isinstance(
+                event.remaining.get("value"), (list, tuple)
+            )
             if event.type == "info" and not is_transaction:
                 return None
-            what = "completes an operation, but its process has not invoked one"
-            raise event.wrong(what, _COMPLETE_FILE)
+            problem = "completes an operation, but its process has not invoked one"
+            raise event.error(problem, _COMPLETE_FILE)
         if len(waiting) == 1 or self._request_of is None:
             return waiting.pop()
-        request = self._request_of(event.left, event.entry.where)
+        request = self._request_of(event.remaining, event.entry.where)
         if request is None:
-            what = "could complete several open transactions"
-            raise event.wrong(what, f"give it a value, or {OWN_PROCESS}")
+            problem = "could complete several open transactions"
+            raise event.error(problem, f"give it a value, or {OWN_PROCESS}")
         for at in waiting:
             if at not in self._requests:
-                asked = self.records[at].asked
-                fields = asked.layers[0] if asked.layers else {}
-                self._requests[at] = self._request_of(fields, asked.entry.where)
+                request_fields = self.records[at].request
+                fields = request_fields.layers[0] if request_fields.layers else {}
+                self._requests[at] = self._request_of(fields, request_fields.entry.where)
         matches = [at for at in waiting if self._requests[at] == request] or waiting[-1:]
         if len(matches) > 1:
-            error = event.wrong("could complete several invocations", OWN_PROCESS)
+            error = event.error("could complete several invocations", OWN_PROCESS)
             self._report.lacks_real_time(str(error))
         waiting.remove(matches[0])
         return matches[0]
 
 
 @lru_cache
-def _meant(word: str) -> str | None:
+def _standard_type(word: str) -> str | None:
     word = word.strip().lstrip(":").lower()
-    return next((type_ for type_, known in _WORDS.items() if re.fullmatch(known, word)), None)
+    return next(
+        (type_ for type_, known in _TYPE_PATTERNS.items() if re.fullmatch(known, word)), None
+    )
 
 
-def entry_type(says: Mapping[str, Any]) -> tuple[str, str] | None:
+def entry_type(fields: Mapping[str, Any]) -> tuple[str, str] | None:
     """Return the field that gives an entry's type, and that type. Return None if there is none."""
-    for name in _TYPED:
-        word = says.get(name)
-        if isinstance(word, str) and (meant := _meant(word)):
-            return name, meant
+    for name in _TYPE_FIELDS:
+        word = fields.get(name)
+        if isinstance(word, str) and (standard := _standard_type(word)):
+            return name, standard
     return None
 
 
 def _event(entry: Entry, *, transactions: bool) -> Event:
-    says = entry.says
-    typed, type_ = entry_type(says) or ("type", "")
-    client = "process" if says.get("process") is not None else _first(says, CLIENT)
-    named = "f" if isinstance(says.get("f"), str) else _operation_field(says, typed)
-    left = dict(says)
+    fields = entry.fields
+    typed, type_ = entry_type(fields) or ("type", "")
+    client = "process" if fields.get("process") is not None else _first_present(fields, CLIENT)
+    named = "f" if isinstance(fields.get("f"), str) else _operation_field(fields, typed)
+    left = dict(fields)
     word, process, f = left.pop(typed, None), left.pop(client, None), left.pop(named, None)
     event = Event(entry, _text(process), type_, _text(f), left)
-    if not type_ and word is None and transactions and not says.keys().isdisjoint(_OUTCOMES):
+    if not type_ and word is None and transactions and not fields.keys().isdisjoint(_OUTCOMES):
         event.type = _RETURN  # a whole transaction without times
     elif not type_ or process is None or (f is None and type_ == "invoke"):
         needed = {"type": word}
         if not transactions:
             needed |= {"process": process, "f": f if type_ in ("", "invoke") else ""}
         if missing := [name for name, value in needed.items() if value is None]:
-            raise event.wrong(f"has no {' and no '.join(missing)}", _COMPLETE_FILE)
+            raise event.error(f"has no {' and no '.join(missing)}", _COMPLETE_FILE)
         if not type_:
-            what = f"has the type {str(word)[:40]!r}, which is not one of {', '.join(TYPES)}"
-            raise event.wrong(what, _COMPLETE_FILE)
+            problem = f"has the type {str(word)[:40]!r}, which is not one of {', '.join(TYPES)}"
+            raise event.error(problem, _COMPLETE_FILE)
     if type_ == "invoke" or transactions:
         roles = entry.report.fields
         roles[typed, "entry type"] = roles[client or "process", "client"] = None
@@ -213,12 +223,12 @@ def _text(value: Any) -> str:
     return "" if value is None else str(value).strip().lstrip(":")
 
 
-def _first(says: Mapping[str, Any], names: Sequence[str]) -> str:
+def _first_present(fields: Mapping[str, Any], names: Sequence[str]) -> str:
     """Return the name of the first field that has a value, or ""."""
-    return next((name for name in names if says.get(name) is not None), "")
+    return next((name for name in names if fields.get(name) is not None), "")
 
 
-def _operation_field(says: Mapping[str, Any], typed: str) -> str:
+def _operation_field(fields: Mapping[str, Any], typed: str) -> str:
     """Return the name of the field that names the operation, or ""."""
-    names = (name for name in WHAT if name != typed and name in says)
-    return next((name for name in names if isinstance(says[name], (str, int, float))), "")
+    names = (name for name in OPERATION if name != typed and name in fields)
+    return next((name for name in names if isinstance(fields[name], (str, int, float))), "")

@@ -11,9 +11,10 @@ from functools import lru_cache
 from typing import Any
 
 from clusterlab.core.errors import TraceError
-from clusterlab.histories.recorded.edn import OversizedValueError, plain
+from clusterlab.core.naming.aliases import aliases
+from clusterlab.histories.recorded.edn import OversizedValueError, hashable
 from clusterlab.histories.recorded.formats import Entry
-from clusterlab.histories.recorded.statuses import MEANINGS, Word, word_of
+from clusterlab.histories.recorded.statuses import MEANINGS, Status, parse_status
 
 
 def _names(text: str) -> tuple[str, ...]:
@@ -24,7 +25,7 @@ CLIENT = _names(
     "clientid client process processid proc session sessionid threadid thread worker workerid "
     "user id"
 )
-WHAT = _names("f op operation optype opkind kind method command cmd action function type")
+OPERATION = _names("f op operation optype opkind kind method command cmd action function type")
 KEY = _names("key k keyname register reg object obj account variable var resource")
 VALUE = _names(
     "value val v inputval inputvalue newvalue newval argument arg element amount delta input "
@@ -43,20 +44,22 @@ OUTPUT = (*RESULT, *VALUE)
 VERSION = ("version", "ver", "expectedversion")
 FOUND = ("found", "exists", "exist", "present", "existed")
 CHANGED = ("swapped", "casapplied", "matched", "changed")
-HOW = _names(
+STATUS = _names(
     "outcome status state err error errmsg errorcode errormessage code statuscode httpstatus "
     "exception reason type"
 )
-DID = _names(
+SUCCEEDED = _names(
     "ok success succeeded successful acked acknowledged committed applied completed done isok"
 )
-DID_NOT = ("failed", "refused", "rejected", "aborted", "rolledback", "iserror")
-NOT_KNOWN = _names("unknown uncertain indeterminate timeout timedout pending crashed")
+FAILED = ("failed", "refused", "rejected", "aborted", "rolledback", "iserror")
+UNCERTAIN = _names("unknown uncertain indeterminate timeout timedout pending crashed")
 
 _ACKNOWLEDGED = ("acked", "acknowledged", "completed", "done")
 """If one of these is false, the client got no answer, but the operation may have taken effect."""
-_OUTCOME_FIELDS = (*HOW, *DID, *DID_NOT, *NOT_KNOWN)
-_ESSENTIAL = frozenset((*VALUE, *RESULT, *OLD, *NEW, *FOUND, *CHANGED, *DID, *DID_NOT, *NOT_KNOWN))
+_OUTCOME_FIELDS = (*STATUS, *SUCCEEDED, *FAILED, *UNCERTAIN)
+_ESSENTIAL = frozenset(
+    (*VALUE, *RESULT, *OLD, *NEW, *FOUND, *CHANGED, *SUCCEEDED, *FAILED, *UNCERTAIN)
+)
 """Fields that an error message must never suggest ignoring."""
 
 _METADATA = re.compile(
@@ -83,6 +86,7 @@ def is_metadata(name: str) -> bool:
     return bool(_METADATA.fullmatch(name)) and not _MAY_MATTER.search(name)
 
 
+@aliases(how="take_outcome", wrong="error", left="remaining")
 class Fields:
     """The fields of an entry. The reader removes the fields it recognizes, and rejects the rest.
 
@@ -113,13 +117,15 @@ class Fields:
 
     def peek(self, name: str) -> Any:
         """Return the value of a field without removing it."""
-        return self._hashable(name, next((one[name] for one in self.layers if name in one), None))
+        return self._hashable(
+            name, next((layer[name] for layer in self.layers if name in layer), None)
+        )
 
     def _hashable(self, name: str, value: Any) -> Any:
         try:
-            return plain(value)
+            return hashable(value)
         except OversizedValueError as error:
-            raise self.entry.wrong(f"has {error} in `{name}`", "record a smaller value") from None
+            raise self.entry.error(f"has {error} in `{name}`", "record a smaller value") from None
 
     def has(self, *names: str) -> bool:
         """Whether one of these fields exists, even if it is null."""
@@ -135,15 +141,15 @@ class Fields:
                 if name not in layer:
                     continue
                 value = layer[name]
-                said = _YES_NO.get(str(value).strip().lower())
-                if said is not None and not (name == "timeout" and type(value) is int and said):
+                flag = _YES_NO.get(str(value).strip().lower())
+                if flag is not None and not (name == "timeout" and type(value) is int and flag):
                     del layer[name]
                     if role:
                         self.entry.report.fields[name, role] = None
-                    return said
+                    return flag
         return None
 
-    def how(self, *, strict: bool = True) -> Word | None:
+    def take_outcome(self, *, strict: bool = True) -> Status | None:
         """Remove the outcome fields and return the outcome.
 
         Return None if there are no such fields. With `strict`, a status that isn't understood
@@ -151,74 +157,76 @@ class Fields:
         """
         if not self.has(*_OUTCOME_FIELDS):
             return None
-        words: list[Word] = []
-        if self.flag(DID_NOT, "outcome (true: failed with no effect)"):
-            words.append("fail")
-        if self.flag(NOT_KNOWN, "outcome (true: unknown)"):
-            words.append("info")
+        statuses: list[Status] = []
+        if self.flag(FAILED, "outcome (true: failed with no effect)"):
+            statuses.append("fail")
+        if self.flag(UNCERTAIN, "outcome (true: unknown)"):
+            statuses.append("info")
         acknowledged = self.flag(_ACKNOWLEDGED, "outcome (false: unknown)")
-        did = self.flag(DID, "outcome")
-        words += self._statuses(strict=strict)
-        worst: tuple[Word, ...] = ("info", "unmatched", "absent", "fail")
-        bad = next((word for word in worst if word in words), None)
-        if (did and bad) or (did is False and not bad and self._contradicts(words)):
-            raise self.entry.wrong("is marked as both successful and unsuccessful", "keep one")
+        succeeded = self.flag(SUCCEEDED, "outcome")
+        statuses += self._statuses(strict=strict)
+        worst: tuple[Status, ...] = ("info", "unmatched", "absent", "fail")
+        bad = next((status for status in worst if status in statuses), None)
+        if (succeeded and bad) or (succeeded is False and not bad and self._contradicts(statuses)):
+            raise self.entry.error("is marked as both successful and unsuccessful", "keep one")
         if bad:
             return bad
         if acknowledged is False:
             return "info"
-        if did is False:
+        if succeeded is False:
             self.entry.report.meanings[f"a false success flag = {MEANINGS['fail']}"] = None
             return "fail"
-        return "ok" if words or did or acknowledged else None
+        return "ok" if statuses or succeeded or acknowledged else None
 
-    def _contradicts(self, words: list[Word]) -> bool:
+    def _contradicts(self, statuses: list[Status]) -> bool:
         """Whether a status explicitly says "ok". An empty error field doesn't count."""
-        return "ok" in words and any(self.entry.says.get(name) for name in ("status", "outcome"))
+        return "ok" in statuses and any(
+            self.entry.fields.get(name) for name in ("status", "outcome")
+        )
 
-    def _statuses(self, *, strict: bool) -> Iterator[Word]:
-        for layer, name in [(layer, name) for layer in self.layers for name in HOW]:
+    def _statuses(self, *, strict: bool) -> Iterator[Status]:
+        for layer, name in [(layer, name) for layer in self.layers for name in STATUS]:
             if layer.get(name) is None:
                 continue
-            said = self._hashable(name, layer.pop(name))
-            word: Word | None
-            if name.startswith(("err", "exc")) and str(said).lower() in ("true", "false"):
-                word = "info" if str(said).lower() == "true" else "ok"
+            text = self._hashable(name, layer.pop(name))
+            status: Status | None
+            if name.startswith(("err", "exc")) and str(text).lower() in ("true", "false"):
+                status = "info" if str(text).lower() == "true" else "ok"
             else:
-                word = word_of(str(said))
-            if word is None and strict:
-                raise self.entry.wrong(
-                    f"has a field `{name}`, {str(said)[:40]!r}, that doesn't say whether the "
+                status = parse_status(str(text))
+            if status is None and strict:
+                raise self.entry.error(
+                    f"has a field `{name}`, {str(text)[:40]!r}, that doesn't say whether the "
                     "operation took effect",
                     "replace it with ok (it did), fail (it certainly didn't) or info (unknown)",
                 )
-            if word is None:
+            if status is None:
                 self.entry.report.unused.add(name)
                 continue
             self.entry.report.fields[name, "outcome"] = None
-            if str(said).lower() not in ("ok", "fail", "info", "unknown", ""):
-                self.entry.report.meanings[f"{name} {str(said)[:40]!r} = {MEANINGS[word]}"] = None
-            yield word
+            if str(text).lower() not in ("ok", "fail", "info", "unknown", ""):
+                self.entry.report.meanings[f"{name} {str(text)[:40]!r} = {MEANINGS[status]}"] = None
+            yield status
 
-    def wrong(self, name: str, value: Any, what: str, mend: str = "") -> TraceError:
+    def error(self, name: str, value: Any, complaint: str, fix: str = "") -> TraceError:
         """Build an error about one field.
 
-        `mend` is the suggested fix. In the message, it is followed by `--ignore NAME`.
+        `fix` is the suggested fix. In the message, it is followed by `--ignore NAME`.
         """
-        problem = f"has a field `{name}`, {str(value)[:40]!r}, that {what}"
-        is_status = type(value) in (str, int) and value not in (0, "0") and word_of(value)
+        problem = f"has a field `{name}`, {str(value)[:40]!r}, that {complaint}"
+        is_status = type(value) in (str, int) and value not in (0, "0") and parse_status(value)
         if name in _ESSENTIAL or _MAY_MATTER.search(name) or is_status:
             advice = "rename it to `key`, `value`, `result` or `outcome`, or remove it"
-            return self.entry.wrong(problem, advice)
-        return self.entry.wrong(problem, f"{mend or 'if it is irrelevant, add'} --ignore {name}")
+            return self.entry.error(problem, advice)
+        return self.entry.error(problem, f"{fix or 'if it is irrelevant, add'} --ignore {name}")
 
     def finish(self) -> None:
         """Raise TraceError if any remaining field could affect the verdict."""
-        for name, value in self.left():
+        for name, value in self.remaining():
             advice = "if it isn't a key, a value or an outcome, add"
-            raise self.wrong(name, value, "is not understood", advice)
+            raise self.error(name, value, "is not understood", advice)
 
-    def left(self) -> Iterator[tuple[str, Any]]:
+    def remaining(self) -> Iterator[tuple[str, Any]]:
         """Yield the remaining fields that could affect the verdict."""
         for layer in self.layers:
             for name, value in layer.items():

@@ -15,17 +15,18 @@ from types import MappingProxyType
 from typing import IO, Any, NamedTuple
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.histories.recorded.edn import (
     TOO_DEEP,
     TOO_LONG,
-    oversized,
+    oversized_error,
     read_edn,
     read_line_maps,
 )
 from clusterlab.histories.recorded.report import Report
 from clusterlab.histories.recorded.sampling import complete_entries, complete_lines
 from clusterlab.histories.recorded.tables import read_table
-from clusterlab.histories.recorded.timestamps import moment
+from clusterlab.histories.recorded.timestamps import parse_time
 
 _JSON = re.compile(r"[\[\s]*(\{\s*(\"|\}))")
 _PYTHON = re.compile(r"[\[\s]*\{\s*'")
@@ -35,7 +36,7 @@ _LOG = re.compile(r"(?:^|\s)(:?[\w-]+)\s+:(invoke|ok|fail|info)\s+:([\w-]+)(?:\s
 _MAX_SETUP_CHARS = 25_000_000
 """The maximum number of characters in a Jepsen log before its first operation."""
 _LOGGED_CALL = re.compile(r":invoke\s+:[\w-]")
-_STAMP = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d+")
+_TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d+")
 _LATE_NS = 1_000_000_000
 """Threads log slightly out of order.
 
@@ -43,7 +44,7 @@ If time jumps back by more than this, the file is assumed to hold concatenated l
 """
 _BLANK = re.compile(r"(?:[\s,]++|(?://|#)[^\n]*)*+")
 """Spaces, commas and comments between JSON values."""
-_COLOUR = re.compile(r"\x1b\[[0-9;]*m")
+_COLOR = re.compile(r"\x1b\[[0-9;]*m")
 _OPERATIONS = ("operations", "ops", "history", "events", "entries", "records")
 """Names of the list of operations, in files that have other lists as well."""
 
@@ -53,13 +54,15 @@ _FENCE = re.compile(r"\A\s*```\w*\n|\n```\s*\Z")
 """Matches Markdown code fences that were copied along with the history."""
 
 
+@aliases(says="fields")
 class _Located(NamedTuple):
     where: str
-    says: Mapping[str, Any]
+    fields: Mapping[str, Any]
     part: int = 0
     """The number of the list or table that the entry belongs to."""
 
 
+@aliases(wrong="error")
 class Entry(_Located):
     """One entry of a file: its location, and its fields keyed by normalized name."""
 
@@ -72,19 +75,20 @@ class Entry(_Located):
         return Report()
 
     def with_fields(
-        self, says: Mapping[str, Any], report: Report, ignored: Mapping[str, Any]
+        self, fields: Mapping[str, Any], report: Report, ignored: Mapping[str, Any]
     ) -> "Entry":
         """Return a copy with different fields.
 
         The copy shares `report` with the rest of the file.
         """
-        entry = Entry(self.where, says, self.part)
+        entry = Entry(self.where, fields, self.part)
         entry.report, entry.ignored = report, ignored
         return entry
 
-    def wrong(self, what: str, mend: str) -> TraceError:
+    @aliases(mend="advice", what="problem")
+    def error(self, problem: str, advice: str) -> TraceError:
         """An error that says what is wrong with this entry and how to fix it."""
-        return TraceError(f"{self.where} {what}: {mend}.")
+        return TraceError(f"{self.where} {problem}: {advice}.")
 
 
 def entries_of(text: str, name: str) -> list[Entry]:
@@ -93,12 +97,12 @@ def entries_of(text: str, name: str) -> list[Entry]:
     if parser := _parser(text):
         forms = list(parser(text, name))
     elif any(_LOG.search(line) for line in text.splitlines() if ":" in line):
-        forms = list(_log(text, name))
+        forms = list(_parse_log(text, name))
     elif (table := read_table(text, name)) is not None:
-        forms = [Entry(f"line {line} of {name}", says, part) for line, part, says in table]
+        forms = [Entry(f"line {line} of {name}", fields, part) for line, part, fields in table]
     else:
-        raise unknown_form(text, name)
-    return [normalized(form) for form in (_unpacked(forms[0], name) if len(forms) == 1 else forms)]
+        raise unknown_format_error(text, name)
+    return [normalized(form) for form in (_unpack(forms[0], name) if len(forms) == 1 else forms)]
 
 
 def sample_of(file: IO[str], size: int) -> str:
@@ -116,50 +120,52 @@ def sample_of(file: IO[str], size: int) -> str:
 
 
 def _cleaned(text: str) -> str:
-    text = _COLOUR.sub("", text.removeprefix("\ufeff").replace("\n\ufeff", "\n"))
+    text = _COLOR.sub("", text.removeprefix("\ufeff").replace("\n\ufeff", "\n"))
     return _FENCE.sub("\n", text) if "```" in text else text
 
 
 def _parser(text: str) -> Callable[[str, str], Iterator[Entry]] | None:
     """Return the parser for text that consists of maps, or None for logs and tables."""
-    if _JSON.match(text, _past_blanks(text, 0)):
-        return _json
+    if _JSON.match(text, _skip_blanks(text, 0)):
+        return _parse_json
     if _PYTHON.match(text):
-        return _python
-    return _edn if _EDN.match(text) else None
+        return _parse_python
+    return _parse_edn if _EDN.match(text) else None
 
 
 def normalized(form: Entry) -> Entry:
-    """Return the entry with its field names normalized by `plain_name`."""
-    if form.says.keys() <= _COMMON_FIELDS:
+    """Return the entry with its field names normalized by `normalize_name`."""
+    if form.fields.keys() <= _COMMON_FIELDS:
         return form
-    says = {plain_name(k): v for k, v in form.says.items()}
-    if len(says) < len(form.says):
-        names = [str(k) for k in form.says]
+    fields = {normalize_name(k): v for k, v in form.fields.items()}
+    if len(fields) < len(form.fields):
+        names = [str(k) for k in form.fields]
         twice = next(
-            k for k in names if [plain_name(one) for one in names].count(plain_name(k)) > 1
+            k
+            for k in names
+            if [normalize_name(name) for name in names].count(normalize_name(k)) > 1
         )
-        raise form.wrong(f"has the field `{twice}` twice, spelled differently", "remove one")
-    return Entry(form.where, says, form.part)
+        raise form.error(f"has the field `{twice}` twice, spelled differently", "remove one")
+    return Entry(form.where, fields, form.part)
 
 
-def _unpacked(only: Entry, name: str) -> Iterable[Entry]:
+def _unpack(only: Entry, name: str) -> Iterable[Entry]:
     """Extract the entries from a file that consists of a single object.
 
     The object holds either one list of operations or one list per client.
     """
     lists = {
-        k: v for k, v in only.says.items()
-        if isinstance(v, (list, tuple)) and v and all(isinstance(one, Mapping) for one in v)
+        k: v for k, v in only.fields.items()
+        if isinstance(v, (list, tuple)) and v and all(isinstance(item, Mapping) for item in v)
     }  # fmt: skip
-    known = [k for k in lists if plain_name(k) in _OPERATIONS]
+    known = [k for k in lists if normalize_name(k) in _OPERATIONS]
     taken = known if len(known) == 1 else list(lists)
     if taken and len(set.intersection(*(set(lists[k][0]) for k in taken))) < min(len(taken), 3):
-        raise only.wrong(f"has several lists ({', '.join(map(str, taken))})",
+        raise only.error(f"has several lists ({', '.join(map(str, taken))})",
                          "keep only the list of operations")  # fmt: skip
-    rest = {k: v for k, v in only.says.items() if k not in taken}
+    rest = {k: v for k, v in only.fields.items() if k not in taken}
     if rest or not taken:
-        yield only._replace(says=rest)
+        yield only._replace(fields=rest)
     for part, key in enumerate(taken):
         for number, form in enumerate(lists[key], 1):
             line = getattr(form, "line", None)
@@ -168,45 +174,45 @@ def _unpacked(only: Entry, name: str) -> Iterable[Entry]:
 
 
 @lru_cache
-def plain_name(name: Any) -> str:
+def normalize_name(name: Any) -> str:
     """Normalize a field's name: `:Client-Id` and `client_id` both become `clientid`."""
     return re.sub(r"[^\w]|_", "", str(name)).lower() or str(name)
 
 
-def _json(text: str, name: str) -> Iterator[Entry]:
+def _parse_json(text: str, name: str) -> Iterator[Entry]:
     """Yield the objects in JSON text, which may be concatenated or in arrays."""
     decoder, line, counted, depth, part = json.JSONDecoder(), 1, 0, 0, 0
-    at = _past_blanks(text, 0)
+    at = _skip_blanks(text, 0)
     while at < len(text):
         line, counted = line + text.count("\n", counted, at), at
         if text[at] in "[]":
             depth, part = depth + (1 if text[at] == "[" else -1), part + 1
-            at = _past_blanks(text, at + 1)
+            at = _skip_blanks(text, at + 1)
             continue
         try:
             value, at = decoder.raw_decode(text, at)
         except json.JSONDecodeError as error:
-            raise _cut(error.lineno, name, f"JSON ({error})") from error
+            raise _truncated_error(error.lineno, name, f"JSON ({error})") from error
         except (RecursionError, ValueError) as error:
             problem = TOO_DEEP if isinstance(error, RecursionError) else TOO_LONG
-            raise oversized(f"line {line} of {name}", problem) from None
+            raise oversized_error(f"line {line} of {name}", problem) from None
         if not isinstance(value, dict):
-            raise unknown_form(text, name)
+            raise unknown_format_error(text, name)
         yield Entry(f"line {line} of {name}", value, part)
-        at = _past_blanks(text, at)
+        at = _skip_blanks(text, at)
     if depth:
-        raise _cut(line, name, f"JSON (a {'[' if depth < 0 else ']'} is missing)")
+        raise _truncated_error(line, name, f"JSON (a {'[' if depth < 0 else ']'} is missing)")
 
 
-def _past_blanks(text: str, at: int) -> int:
-    found = _BLANK.match(text, at)
-    return found.end() if found else at
+def _skip_blanks(text: str, at: int) -> int:
+    match = _BLANK.match(text, at)
+    return match.end() if match else at
 
 
-def _python(text: str, name: str) -> Iterator[Entry]:
+def _parse_python(text: str, name: str) -> Iterator[Entry]:
     """Parse Python dicts in the format that `print` writes, either one per line or in a list."""
-    whole = text.lstrip().startswith("[")
-    for line, part in enumerate([text] if whole else text.splitlines(), 1):
+    is_list = text.lstrip().startswith("[")
+    for line, part in enumerate([text] if is_list else text.splitlines(), 1):
         if not part.strip():
             continue
         try:
@@ -214,16 +220,16 @@ def _python(text: str, name: str) -> Iterator[Entry]:
         except (ValueError, TypeError, SyntaxError, RecursionError, MemoryError) as error:
             problem = f"line {line} of {name} cannot be read as Python dicts ({str(error)[:80]})"
             raise TraceError(f"{problem}: write each entry with json.dumps.") from error
-        for one in value if isinstance(value, (list, tuple)) else (value,):
-            if not isinstance(one, dict):
-                raise unknown_form(text, name)
-            yield Entry(f"line {line} of {name}", one)
+        for item in value if isinstance(value, (list, tuple)) else (value,):
+            if not isinstance(item, dict):
+                raise unknown_format_error(text, name)
+            yield Entry(f"line {line} of {name}", item)
 
 
-def _edn(text: str, name: str) -> Iterator[Entry]:
+def _parse_edn(text: str, name: str) -> Iterator[Entry]:
     """Yield the maps in EDN text, which may be concatenated or in lists. Reject anything else."""
     if (lines := read_line_maps(text)) is not None:
-        return (Entry(f"line {number} of {name}", says) for number, says in lines)
+        return (Entry(f"line {number} of {name}", fields) for number, fields in lines)
     parts = count()
 
     def maps(forms: Iterable[Any], part: int) -> Iterator[Entry]:
@@ -234,21 +240,21 @@ def _edn(text: str, name: str) -> Iterator[Entry]:
             elif isinstance(form, Mapping):
                 yield Entry(f"line {getattr(form, 'line', 1)} of {name}", form, part)
             else:
-                raise unknown_form(text, name)
+                raise unknown_format_error(text, name)
 
     return maps(read_edn(text, name), next(parts))
 
 
-def _log(text: str, name: str) -> Iterator[Entry]:
+def _parse_log(text: str, name: str) -> Iterator[Entry]:
     """The operations in a log with lines such as `INFO jepsen.util - 0 :invoke :write 3`."""
     newest = 0.0
     for number, line in enumerate(text.split("\n"), 1):
-        found = _LOG.search(line)
-        if found is None:
+        match = _LOG.search(line)
+        if match is None:
             continue
         where = f"line {number} of {name}"
-        stamp = _STAMP.search(line, 0, found.start(1))
-        at = moment(stamp[0]) if stamp else None
+        stamp = _TIMESTAMP.search(line, 0, match.start(1))
+        at = parse_time(stamp[0]) if stamp else None
         if at is not None:
             if at < newest - _LATE_NS:
                 raise TraceError(
@@ -256,18 +262,23 @@ def _log(text: str, name: str) -> Iterator[Entry]:
                     "check each one separately, or check Jepsen's history.edn."
                 )
             newest = max(newest, at)
-        process, type_, f, rest = found.groups()
+        process, type_, f, rest = match.groups()
         try:
             values = list(read_edn(rest or "nil", where))
         except TraceError:
             if type_ not in ("info", "fail"):
                 raise
             values = []  # the text of an exception, not a value
-        says = {"process": process.lstrip(":"), "type": type_, "f": f, "value": (*values, None)[0]}
-        yield Entry(where, says)
+        fields = {
+            "process": process.lstrip(":"),
+            "type": type_,
+            "f": f,
+            "value": (*values, None)[0],
+        }
+        yield Entry(where, fields)
 
 
-def unknown_form(text: str, name: str) -> TraceError:
+def unknown_format_error(text: str, name: str) -> TraceError:
     """Return the error for text that isn't a history in any supported format."""
     return TraceError(
         f"{name} begins with {text.strip()[:40]!r}, which is not a supported format. A history is "
@@ -276,8 +287,8 @@ def unknown_form(text: str, name: str) -> TraceError:
     )
 
 
-def _cut(line: int, name: str, what: str) -> TraceError:
+def _truncated_error(line: int, name: str, problem: str) -> TraceError:
     return TraceError(
-        f"line {line} of {name} cannot be read as {what}: "
+        f"line {line} of {name} cannot be read as {problem}: "
         "check that the file is a history and is not truncated."
     )

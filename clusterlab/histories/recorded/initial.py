@@ -31,17 +31,17 @@ from clusterlab.histories.models import AddElement, Set, TextStore, VersionedSto
 from clusterlab.histories.versions import written
 
 UNKNOWN = "unknown"
-BEFORE = "before"
+SETUP_CLIENT = "before"
 """The name of the client whose synthetic operations create the initial state."""
 GUESSES_MAX = 50
-GUESSING = 10_000
+GUESS_STATES_MAX = 10_000
 """The state limit for a search whose only purpose is to suggest an initial value in a hint."""
 
 Initial: TypeAlias = Mapping[Hashable, Any]
 """The initial state of each key. If the object has no keys, its state is stored under None."""
 
 
-class Started:
+class SpecWithInitialState:
     """A wrapper that gives a spec a different initial state."""
 
     def __init__(self, spec: Spec, state: Any) -> None:
@@ -67,43 +67,45 @@ def initial_of(history: History, spec: Spec, given: Any) -> Initial:
     for operation in history:
         parts.setdefault(spec.part(operation.call), []).append(operation)
     if given != UNKNOWN:
-        return dict.fromkeys(parts, _state(spec, given))
-    return {part: _guessed(spec, part, operations) for part, operations in parts.items()}
+        return dict.fromkeys(parts, _parse_state(spec, given))
+    return {part: _guess_state(spec, part, operations) for part, operations in parts.items()}
 
 
-def started(spec: Spec, initial: Initial) -> Spec:
+def with_initial_state(spec: Spec, initial: Initial) -> Spec:
     """The spec with the given initial state."""
     if isinstance(spec, TextStore):
         return TextStore(initial)
-    return Started(spec, initial.get(None, spec.initial()))
+    return SpecWithInitialState(spec, initial.get(None, spec.initial()))
 
 
-def with_the_past(history: History, spec: Spec, initial: Initial) -> History:
+def with_setup_operations(history: History, spec: Spec, initial: Initial) -> History:
     """Prepend synthetic operations that create the initial state."""
-    calls = [call for part, state in initial.items() for call in _made_by(spec, part, state)]
+    calls = [
+        call for part, state in initial.items() for call in _setup_operations(spec, part, state)
+    ]
     begin = min((op.invoked_ms for op in history), default=0.0) - len(calls) - 1
     past = [
-        Operation(BEFORE, call, begin + at, begin + at + 0.5, "ok", None, 2 * at, 2 * at + 1)
+        Operation(SETUP_CLIENT, call, begin + at, begin + at + 0.5, "ok", None, 2 * at, 2 * at + 1)
         for at, call in enumerate(calls)
     ]
     return History([*past, *history.operations], history.faults)
 
 
-def was_there(history: History, spec: Spec) -> Any:
+def unwritten_value(history: History, spec: Spec) -> Any:
     """Return a value that was read but never written, or None if there is no such value.
 
     Such a value suggests that the object had an initial value. For a counter or a lock, return the
     initial state that would explain the whole history.
     """
     if isinstance(spec, (Counter, Lock)):
-        guess = _guessed(spec, None, history.operations, states_max=GUESSING)
+        guess = _guess_state(spec, None, history.operations, states_max=GUESS_STATES_MAX)
         return "held" if guess == "holder" else guess or None
     if isinstance(spec, VersionedStore):
         return None
     if isinstance(spec, Set):
         added = {freeze(getattr(op.call, "element", None)) for op in history}
-        seen = {freeze(one): one for op in history.ok() for one in op.value or ()}
-        return frozenset(one for key, one in seen.items() if key not in added) or None
+        seen = {freeze(element): element for op in history.ok() for element in op.value or ()}
+        return frozenset(element for key, element in seen.items() if key not in added) or None
     wrote = {write for op in history if (write := written(op.call)) is not None}
     for op in history.ok():
         call = op.call
@@ -114,19 +116,21 @@ def was_there(history: History, spec: Spec) -> Any:
     return None
 
 
-def _state(spec: Spec, given: Any) -> Any:
+def _parse_state(spec: Spec, option: Any) -> Any:
     """Convert the value of `--initial` to a state of the spec."""
     if isinstance(spec, Lock):
-        return "holder" if given in (True, "held", "locked", "holder") else None
-    if isinstance(spec, Set) and isinstance(given, (tuple, frozenset)):
-        return frozenset(given)
-    if isinstance(spec, Set) or (isinstance(spec, Counter) and type(given) is not int):
+        return "holder" if option in (True, "held", "locked", "holder") else None
+    if isinstance(spec, Set) and isinstance(option, (tuple, frozenset)):
+        return frozenset(option)
+    if isinstance(spec, Set) or (isinstance(spec, Counter) and type(option) is not int):
         wants = "elements, such as '#{1 2}'" if isinstance(spec, Set) else "a number"
-        raise ScenarioError(f"--initial {given!r} is not a valid state for {spec!r}. Pass {wants}.")
-    return given
+        raise ScenarioError(
+            f"--initial {option!r} is not a valid state for {spec!r}. Pass {wants}."
+        )
+    return option
 
 
-def _made_by(spec: Spec, part: Hashable, state: Any) -> Iterator[Message]:
+def _setup_operations(spec: Spec, part: Hashable, state: Any) -> Iterator[Message]:
     """Return operations that turn the empty state into the given state."""
     if isinstance(spec, Set):
         yield from map(AddElement, sorted(state, key=repr))
@@ -142,7 +146,7 @@ def _made_by(spec: Spec, part: Hashable, state: Any) -> Iterator[Message]:
         yield Put(str(part) if isinstance(part, str) else part, state)  # type: ignore[arg-type]
 
 
-def _guessed(
+def _guess_state(
     spec: Spec, part: Hashable, operations: list[Operation], *, states_max: int = STATES_MAX
 ) -> Any:
     """Return the first candidate state that explains a part.
@@ -150,15 +154,18 @@ def _guessed(
     If no candidate does, return the empty state.
     """
     nothing = None if isinstance(spec, TextStore) else spec.initial()
-    guesses = [nothing, *_guesses(spec, operations)]
+    guesses = [nothing, *_candidate_states(spec, operations)]
     for guess in guesses[:GUESSES_MAX]:
-        begun = started(spec, {part: guess})
-        if check_linearizability(operations, begun, states_max=states_max).valid is not False:
+        started_spec = with_initial_state(spec, {part: guess})
+        if (
+            check_linearizability(operations, started_spec, states_max=states_max).valid
+            is not False
+        ):
             return guess
     return nothing
 
 
-def _guesses(spec: Spec, operations: Iterable[Operation]) -> Iterator[Any]:
+def _candidate_states(spec: Spec, operations: Iterable[Operation]) -> Iterator[Any]:
     """Yield candidates for the initial state, based on the earliest reads."""
     done = [op for op in operations if op.outcome == "ok" and op.returned_ms is not None]
     reads = [op for op in done if spec.is_read(op.call)]
@@ -171,8 +178,8 @@ def _guesses(spec: Spec, operations: Iterable[Operation]) -> Iterator[Any]:
         # The first read saw the initial state, plus some of the adds that had started by then.
         first = min(reads, key=lambda op: op.invoked_ms, default=None)
         if first is not None and type(first.value) is int:
-            begun = (op for op in operations if op.invoked_ms <= (first.returned_ms or 0.0))
-            amounts = [getattr(op.call, "amount", 0) for op in begun]
+            started = (op for op in operations if op.invoked_ms <= (first.returned_ms or 0.0))
+            amounts = [getattr(op.call, "amount", 0) for op in started]
             low, high = sum(n for n in amounts if n < 0), sum(n for n in amounts if n > 0)
             yield from range(first.value - high, first.value - low + 1)
     else:

@@ -33,7 +33,7 @@ NS_PER_MS = 1e6
 HOLDER = "holder"
 ONLY_KEY = "register"
 
-SAME = (
+SYNONYMS = (
     ("read", "get", "r", "load", "fetch", "query"),
     ("write", "put", "w", "set", "store", "update", "insert"),
     ("cas", "compareandset", "compareandswap", "compareandput", "testandset"),
@@ -46,7 +46,7 @@ SAME = (
 )
 """Groups of names with the same meaning."""
 TRANSACTION_OPERATIONS = {
-    name: f for f in ("r", "w", "append") for names in SAME if f in names for name in names
+    name: f for f in ("r", "w", "append") for names in SYNONYMS if f in names for name in names
 }
 """The standard name of each operation that a transaction can contain."""
 

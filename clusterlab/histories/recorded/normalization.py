@@ -13,14 +13,14 @@ from clusterlab.core.spec import Add, CompareAndSet, Put, Write
 from clusterlab.histories.models import AddElement, GenerateId, GetVersion, PutVersion
 
 
-def alike(operations: Sequence[Operation]) -> list[Operation]:
+def normalize_values(operations: Sequence[Operation]) -> list[Operation]:
     """Return the operations with each key and value in one consistent representation.
 
     Many stores return numbers as strings, so a read of `"5"` matches a write of `5`. If the history
     writes both `5` and `"5"`, they are treated as different values.
     """
-    operations = _with_keys_alike(operations)
-    written = {v for op in operations for v in _given(op) if type(v) in (int, float, str)}
+    operations = _normalize_keys(operations)
+    written = {v for op in operations for v in _written_value(op) if type(v) in (int, float, str)}
     ids = any(isinstance(op.call, GenerateId) for op in operations)
     by_text = {str(value): value for value in written} if ids else values_by_text(written)
     if by_text is None:
@@ -36,7 +36,7 @@ def alike(operations: Sequence[Operation]) -> list[Operation]:
             return int(value)
         return by_text.get(str(value), value)
 
-    found = []
+    normalized = []
     for op in operations:
         call, value = op.call, op.value
         if isinstance(call, CompareAndSet):
@@ -45,10 +45,10 @@ def alike(operations: Sequence[Operation]) -> list[Operation]:
             value = known(value[0]), value[1]
         elif type(value) is not bool:
             value = known(value)
-        found.append(
+        normalized.append(
             op if (call, value) == (op.call, op.value) else replace(op, call=call, value=value)
         )
-    return found
+    return normalized
 
 
 def values_by_text(written: AbstractSet[Any]) -> dict[str, Any] | None:
@@ -62,7 +62,7 @@ def keys_as_text(keys: AbstractSet[Any]) -> dict[int, str]:
     return {key: str(key) for key in keys if type(key) is int and str(key) in keys}
 
 
-def _with_keys_alike(operations: Sequence[Operation]) -> Sequence[Operation]:
+def _normalize_keys(operations: Sequence[Operation]) -> Sequence[Operation]:
     as_text = keys_as_text({getattr(op.call, "key", None) for op in operations})
     return [
         replace(op, call=type(op.call)(**{**vars(op.call), "key": as_text[vars(op.call)["key"]]}))
@@ -72,7 +72,7 @@ def _with_keys_alike(operations: Sequence[Operation]) -> Sequence[Operation]:
     ]
 
 
-def _given(operation: Operation) -> Iterator[Any]:
+def _written_value(operation: Operation) -> Iterator[Any]:
     call = operation.call
     if isinstance(call, (Put, Write, PutVersion)):
         yield call.value
@@ -90,6 +90,6 @@ def without_empty(operation: Operation) -> Operation:
     if isinstance(call, Put) and call.value == "":
         call = Put(call.key, None)
     elif isinstance(call, CompareAndSet) and "" in (call.expected, call.new):
-        old, new = (None if one == "" else one for one in (call.expected, call.new))
+        old, new = (None if value == "" else value for value in (call.expected, call.new))
         call = CompareAndSet(call.key, old, new)
     return replace(operation, call=call, value=value)

@@ -42,26 +42,31 @@ from clusterlab.core.files.text import open_text
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.trace import Trace, no_garbage_collection
-from clusterlab.histories.recorded.conversion import Words
-from clusterlab.histories.recorded.edn import TOO_DEEP, TOO_LONG, OversizedValueError, oversized
+from clusterlab.histories.recorded.conversion import OperationConverter
+from clusterlab.histories.recorded.edn import (
+    TOO_DEEP,
+    TOO_LONG,
+    OversizedValueError,
+    oversized_error,
+)
 from clusterlab.histories.recorded.events import (
     RequestOf,
-    begins,
     check_entries,
     entry_type,
-    events,
+    is_invocation,
+    pair_events,
 )
 from clusterlab.histories.recorded.fields import CLIENT
-from clusterlab.histories.recorded.formats import Entry, entries_of, plain_name, sample_of
+from clusterlab.histories.recorded.formats import Entry, entries_of, normalize_name, sample_of
 from clusterlab.histories.recorded.models import MODELS, Model
 from clusterlab.histories.recorded.report import Report
-from clusterlab.histories.recorded.telemetry import without_spans
-from clusterlab.histories.recorded.timed import Recorded, is_timed, recorded
+from clusterlab.histories.recorded.telemetry import spans_to_entries
+from clusterlab.histories.recorded.timed import RawOperation, is_timed, read_timed
 
 FIRST = 10
-SKIPPED = "nemesis"
+NEMESIS_PROCESS = "nemesis"
 """The name of the process that injects faults. Its entries are skipped."""
-_NEMESIS, _CLIENT = (SKIPPED, f":{SKIPPED}"), frozenset(CLIENT)
+_NEMESIS, _CLIENT = (NEMESIS_PROCESS, f":{NEMESIS_PROCESS}"), frozenset(CLIENT)
 LARGE_CHARS = 1_000_000
 """A file longer than this is loaded only if a sample from its beginning looks like a history."""
 SAMPLE_CHARS = 250_000
@@ -78,7 +83,7 @@ def read_history(
     empty: bool = True,
     report: Report | None = None,
 ) -> History:
-    """Read the operations in a file as calls of a model. See `checks.judge_file` for details.
+    """Read the operations in a file as calls of a model. See `checks.check_file` for details.
 
     `empty` means that the object initially had no value, so a read of "" may stand for a missing
     value. `report` records how the file was interpreted.
@@ -86,7 +91,8 @@ def read_history(
     model_of(model)
     reader = Reader(str(path), ignored, report or Report())
     text = reader.load(
-        path, lambda records: Words(model, records, nil_is_unknown=False).convert_each()
+        path,
+        lambda records: OperationConverter(model, records, nil_is_unknown=False).convert_each(),
     )
     if is_trace(text):
         history = reader.trace_history(text)
@@ -131,7 +137,9 @@ def _operations(
         records = reader.records(reader.split(text))
         if not records:
             return []
-        return Words(model, records, nil_is_unknown=nil_is_unknown).operations(empty=empty)
+        return OperationConverter(model, records, nil_is_unknown=nil_is_unknown).operations(
+            empty=empty
+        )
 
 
 class Reader:
@@ -143,7 +151,7 @@ class Reader:
         name: The name of the history, for error messages.
         ignored: The names of fields that are irrelevant to the verdict.
         report: Records how the history was interpreted.
-        request_of: Given if the operations are transactions. See `events`.
+        request_of: Given if the operations are transactions. See `pair_events`.
     """
 
     def __init__(
@@ -151,10 +159,10 @@ class Reader:
     ) -> None:
         self.name = name
         self.report = report
-        self._ignored = {plain_name(field) for field in ignored}
+        self._ignored = {normalize_name(field) for field in ignored}
         self._request_of = request_of
 
-    def load(self, path: str | Path, check_sample: Callable[[list[Recorded]], object]) -> str:
+    def load(self, path: str | Path, check_sample: Callable[[list[RawOperation]], object]) -> str:
         """Return the text of a file. If a large file isn't a history, reject it before loading it.
 
         `check_sample` raises an error unless it understands the first operations.
@@ -177,7 +185,7 @@ class Reader:
         except OSError as error:
             raise TraceError(f"cannot read {path}: {error}. Name a file with a history.") from error
 
-    def _check_sample(self, sample: str, check: Callable[[list[Recorded]], object]) -> None:
+    def _check_sample(self, sample: str, check: Callable[[list[RawOperation]], object]) -> None:
         with self.reading():
             entries = self._client_entries(self.split(sample))
             if not entries:
@@ -187,7 +195,7 @@ class Reader:
                 )
             transactions = self._request_of is not None
             if _are_timed(entries):
-                check(recorded(entries, self._ignored, transactions=transactions))
+                check(read_timed(entries, self._ignored, transactions=transactions))
             else:
                 check_entries(entries, transactions=transactions)
 
@@ -198,17 +206,17 @@ class Reader:
 
     def split(self, text: str) -> Sequence[Entry]:
         """Split text in any supported format into entries."""
-        return without_spans(entries_of(text, self.name), self.name, self.report)
+        return spans_to_entries(entries_of(text, self.name), self.name, self.report)
 
-    def records(self, everything: Sequence[Entry]) -> list[Recorded]:
+    def records(self, everything: Sequence[Entry]) -> list[RawOperation]:
         """Return the client operations that the entries describe."""
         entries = self._client_entries(everything)
         if not entries:
             return []
         _check_one_run(entries)
         if _are_timed(entries):
-            return recorded(entries, self._ignored, transactions=self._request_of is not None)
-        return events(entries, self._request_of)
+            return read_timed(entries, self._ignored, transactions=self._request_of is not None)
+        return pair_events(entries, self._request_of)
 
     def _client_entries(self, everything: Sequence[Entry]) -> list[Entry]:
         """Return the entries that describe client operations, without the ignored fields."""
@@ -220,9 +228,9 @@ class Reader:
             if _is_nemesis(entry):
                 self.report.remarks["Skipped an entry of the nemesis"] += 1
             elif self._ignored:
-                says = dict(entry.says)
-                removed = {field: says.pop(field) for field in self._ignored if field in says}
-                entries.append(entry.with_fields(says, self.report, removed))
+                fields = dict(entry.fields)
+                removed = {field: fields.pop(field) for field in self._ignored if field in fields}
+                entries.append(entry.with_fields(fields, self.report, removed))
             else:
                 entry.report = self.report
                 entries.append(entry)
@@ -238,11 +246,11 @@ class Reader:
             with no_garbage_collection():
                 yield
         except RecursionError:
-            raise oversized(self.name, TOO_DEEP) from None
+            raise oversized_error(self.name, TOO_DEEP) from None
         except OverflowError:
-            raise oversized(self.name, TOO_LONG) from None
+            raise oversized_error(self.name, TOO_LONG) from None
         except OversizedValueError as error:
-            raise oversized(self.name, str(error)) from None
+            raise oversized_error(self.name, str(error)) from None
 
 
 def _are_timed(entries: Sequence[Entry]) -> bool:
@@ -250,7 +258,7 @@ def _are_timed(entries: Sequence[Entry]) -> bool:
 
     The first entry may lack a time even if the other entries have times.
     """
-    return not begins(entries[0]) and any(map(is_timed, entries[:FIRST]))
+    return not is_invocation(entries[0]) and any(map(is_timed, entries[:FIRST]))
 
 
 def model_of(name: str) -> Model:
@@ -263,39 +271,41 @@ def _without_settings(entries: Sequence[Entry]) -> Sequence[Entry]:
     """Return the entries, omitting the first entry if it only describes the run."""
     if len(entries) < 2 or not _describes_the_run(entries[0], entries[1]):
         return entries
-    before = entries[0].says.get("initial", entries[0].says.get("init"))
+    before = entries[0].fields.get("initial", entries[0].fields.get("init"))
     if before is not None:
-        told = f"gives the initial value {before!r}"
-        raise entries[0].wrong(told, "pass it with --initial, and remove it from the file")
+        detail = f"gives the initial value {before!r}"
+        raise entries[0].error(detail, "pass it with --initial, and remove it from the file")
     return entries[1:]
 
 
 def _describes_the_run(first: Entry, second: Entry) -> bool:
-    clients, says = {"process", "client", "clientid"}, first.says
+    clients, fields = {"process", "client", "clientid"}, first.fields
     is_operation = (
-        not says.keys().isdisjoint((*clients, "f", "op"))
-        or (entry_type(says) is not None and not _CLIENT.isdisjoint(says))
-        or any(isinstance(says.get(name), (list, tuple)) for name in ("value", "ops", "txn"))
+        not fields.keys().isdisjoint((*clients, "f", "op"))
+        or (entry_type(fields) is not None and not _CLIENT.isdisjoint(fields))
+        or any(isinstance(fields.get(name), (list, tuple)) for name in ("value", "ops", "txn"))
         or is_timed(first)
     )
     if is_operation:
         return False
-    return not clients.isdisjoint(second.says) or bool(entry_type(second.says)) or is_timed(second)
+    return (
+        not clients.isdisjoint(second.fields) or bool(entry_type(second.fields)) or is_timed(second)
+    )
 
 
 def _is_nemesis(entry: Entry) -> bool:
-    for name in _CLIENT.intersection(entry.says):  # noqa: SIM110 - faster than any()
-        if entry.says[name] in _NEMESIS:
+    for name in _CLIENT.intersection(entry.fields):  # noqa: SIM110 - faster than any()
+        if entry.fields[name] in _NEMESIS:
             return True
     return False
 
 
 def _check_one_run(entries: list[Entry]) -> None:
     """Raise TraceError if a file holds several runs, because each run starts from scratch."""
-    names = set[str]().union(*(entry.says for entry in entries))
+    names = set[str]().union(*(entry.fields for entry in entries))
     for name in filter(names.__contains__, ("run", "runid", "test", "testid", "seed")):
-        runs = {str(entry.says[name]) for entry in entries if entry.says.get(name) is not None}
+        runs = {str(entry.fields[name]) for entry in entries if entry.fields.get(name) is not None}
         if len(runs) > 1:
-            told = ", ".join(sorted(runs)[:3])
-            mend = f"check each run separately, or, if they share one object, add --ignore {name}"
-            raise entries[0].wrong(f"belongs to one of several runs (`{name}`: {told})", mend)
+            listed = ", ".join(sorted(runs)[:3])
+            advice = f"check each run separately, or, if they share one object, add --ignore {name}"
+            raise entries[0].error(f"belongs to one of several runs (`{name}`: {listed})", advice)

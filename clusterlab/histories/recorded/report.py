@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.history import Operation
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 
 MAX_LISTED = 12
 _OBVIOUS = {
@@ -77,7 +77,7 @@ class Report:
         """Describe what was read, one sentence per line."""
         outcomes = Counter(operation.outcome for operation in operations)
         summary = (
-            f"Read {count_of(len(operations), 'operation')}: {outcomes['ok']} succeeded, "
+            f"Read {pluralize(len(operations), 'operation')}: {outcomes['ok']} succeeded, "
             f"{outcomes['fail']} failed, {outcomes['info']} with an unknown outcome."
         )
         roles = [

@@ -11,14 +11,14 @@ from typing import Literal, TypeAlias
 
 from clusterlab.core.history import Outcome
 
-Word: TypeAlias = Outcome | Literal["absent", "unmatched"]
+Status: TypeAlias = Outcome | Literal["absent", "unmatched"]
 """The meaning of a status.
 
 This is an outcome, "absent" (the key didn't exist) or "unmatched" (the condition of a conditional
 write was false).
 """
 
-MEANINGS: dict[Word, str] = {
+MEANINGS: dict[Status, str] = {
     "ok": "succeeded",
     "fail": "failed with no effect",
     "info": "unknown outcome",
@@ -75,7 +75,7 @@ _FAILURE = _any_of(
     "deadlock( detected)?", "40001", "40p01",
 )  # fmt: skip
 
-_RULES: tuple[tuple[Word, str], ...] = (
+_RULES: tuple[tuple[Status, str], ...] = (
     ("info", _NO_ANSWER),  # first, since a refusal after a timeout proves nothing
     ("ok", _SUCCESS),
     ("absent", _NO_KEY),
@@ -87,13 +87,16 @@ _RULES: tuple[tuple[Word, str], ...] = (
 
 
 @lru_cache
-def word_of(said: str | int) -> Word | None:
+def parse_status(status: str | int) -> Status | None:
     """The outcome that a status, error message or HTTP code stands for, or None if unknown.
 
-    >>> [word_of(said) for said in ("OK", "ErrNoKey", "ErrVersion", "ErrMaybe", 503, "blocked")]
+    >>> [
+    ...     parse_status(said)
+    ...     for said in ("OK", "ErrNoKey", "ErrVersion", "ErrMaybe", 503, "blocked")
+    ... ]
     ['ok', 'absent', 'unmatched', 'info', 'info', None]
     """
-    text = str(said).strip()
+    text = str(status).strip()
     if not text:
         return "ok"
     if re.match(r"-\d", text):
@@ -103,4 +106,4 @@ def word_of(said: str | int) -> Word | None:
     if words == ["no", "error"]:
         return "ok"
     phrase = " ".join(word for word in words if word not in _FILLER)
-    return next((word for word, rule in _RULES if re.fullmatch(rule, phrase)), None)
+    return next((status for status, rule in _RULES if re.fullmatch(rule, phrase)), None)

@@ -16,17 +16,17 @@ from clusterlab.histories.recorded.edn import (
     TOO_DEEP,
     TOO_LONG,
     OversizedValueError,
-    oversized,
-    plain,
+    hashable,
+    oversized_error,
     read_edn,
 )
 
 NAMES_MIN = 3
 """The minimum number of columns in a history."""
-_NOTHING = ("", "nil", "null", "none", "nan", "n/a", "na", "<nil>", "undefined")
+_NULL_CELLS = ("", "nil", "null", "none", "nan", "n/a", "na", "<nil>", "undefined")
 _NUMBER = re.compile(r"-?(0|[1-9]\d*)([.,]\d+)?")
-_NO_NAME = re.compile(r"^[-\d]|[{}<>\"=]")
-_POWER = re.compile(r"-?\d(?:[.,](\d+))?[eE]\+(\d+)")
+_NOT_A_NAME = re.compile(r"^[-\d]|[{}<>\"=]")
+_SCIENTIFIC = re.compile(r"-?\d(?:[.,](\d+))?[eE]\+(\d+)")
 _SPACED = re.compile(r"-?\d{1,3}(?:[ \u00a0\u202f']\d{3})+")
 _GROUPED = re.compile(r"-?\d{1,3}([.,]\d{3})+")
 _SMALL = re.compile(r"-?\d{1,3}")
@@ -49,7 +49,7 @@ def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | 
     """
     delimiter = max(";,\t|", key=lambda sign: _width(list(islice(_rows(text, sign), 50))))
     rows = list(_rows(text, delimiter, name))
-    start = next((at for at, (_, cells) in enumerate(rows) if _are_names(cells)), None)
+    start = next((at for at, (_, cells) in enumerate(rows) if _is_header(cells)), None)
     if start is None:
         if _width(rows[:1]) < NAMES_MIN:
             return None
@@ -58,13 +58,13 @@ def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | 
             "names the columns, such as process,type,f,value,time."
         )
     names = rows[start][1]
-    twice = next((one for one, times in Counter(names).items() if one and times > 1), None)
+    twice = next((name for name, times in Counter(names).items() if name and times > 1), None)
     if twice is not None:
         raise TraceError(f"{name} has two columns named {twice!r}: rename one of them.")
     body = _without_comments(rows[start + 1 :], len(names))
     _remove_thousands_separators(names, body)
     _check_numbers(names, body, name)
-    found, part = [], 0
+    parsed, part = [], 0
     for line, cells in body:
         if cells == names:
             part += 1
@@ -74,13 +74,13 @@ def read_table(text: str, name: str) -> list[tuple[int, int, dict[str, Any]]] | 
                 f"line {line} of {name} has more cells than the table has columns: put quotes "
                 "around any cell that contains the delimiter."
             )
-        says = {
+        fields = {
             column: _value(cell, f"line {line} of {name}")
             for column, cell in zip(names, cells, strict=False)
             if column and not column.startswith("Unnamed")
         }
-        found.append((line, part, says))
-    return found
+        parsed.append((line, part, fields))
+    return parsed
 
 
 def _rows(text: str, sign: str, name: str | None = None) -> Iterator[tuple[int, list[str]]]:
@@ -133,23 +133,23 @@ def _width(rows: list[tuple[int, list[str]]]) -> int:
     return max((sum(map(bool, cells)) for _, cells in rows if not _is_comment(cells)), default=0)
 
 
-def _are_names(cells: list[str]) -> bool:
+def _is_header(cells: list[str]) -> bool:
     """Whether a row is a header, which holds the column names."""
     words = [cell for cell in cells if cell]
     if _is_comment(cells):
         return False
-    return len(words) >= NAMES_MIN and not any(_NO_NAME.search(word) for word in words)
+    return len(words) >= NAMES_MIN and not any(_NOT_A_NAME.search(word) for word in words)
 
 
 def _check_numbers(names: list[str], rows: list[tuple[int, list[str]]], name: str) -> None:
     """Raise TraceError if `1.234` in a column could mean either a decimal fraction or 1234."""
     for column, title in enumerate(names):
         cells = [(line, row[column]) for line, row in rows if column < len(row) and row[column]]
-        grouped = next(((line, one) for line, one in cells if _GROUPED.fullmatch(one)), None)
+        grouped = next(((line, cell) for line, cell in cells if _GROUPED.fullmatch(cell)), None)
         if grouped is None:
             continue
-        marks = {found[1] for _, one in cells if (found := _DECIMAL.fullmatch(one))}
-        others = [one for _, one in cells if not _GROUPED.fullmatch(one)]
+        marks = {match[1] for _, cell in cells if (match := _DECIMAL.fullmatch(cell))}
+        others = [cell for _, cell in cells if not _GROUPED.fullmatch(cell)]
         if len(marks) > 1 or (others and all(map(_SMALL.fullmatch, others))):
             raise TraceError(
                 f"line {grouped[0]} of {name} has {grouped[1]!r} as {title}, which may be a "
@@ -159,25 +159,25 @@ def _check_numbers(names: list[str], rows: list[tuple[int, list[str]]], name: st
 
 def _value(cell: str, where: str) -> Any:
     """Parse a cell. Return None if the cell is empty."""
-    if cell.lower() in _NOTHING:
+    if cell.lower() in _NULL_CELLS:
         return None
     if cell.lower() in ("true", "false"):
         return cell.lower() == "true"
     if _SPREADSHEET_ERROR.fullmatch(cell):
         raise TraceError(f"{where} has the spreadsheet error {cell}: use the original file.")
     if len(cell) > MAX_DIGITS and (_NUMBER.fullmatch(cell) or _SPACED.fullmatch(cell)):
-        raise oversized(where, TOO_LONG)
+        raise oversized_error(where, TOO_LONG)
     if _SPACED.fullmatch(cell):
         return int(re.sub(r"[^\d-]", "", cell))
-    if found := _POWER.fullmatch(cell):
-        if int(found[2]) <= len(found[1] or ""):
+    if match := _SCIENTIFIC.fullmatch(cell):
+        if int(match[2]) <= len(match[1] or ""):
             return float(cell.replace(",", "."))
         raise TraceError(
             f"{where} has the number {cell}, which a spreadsheet has rounded: "
             "use the original file."
         )
-    if found := _NUMBER.fullmatch(cell):
-        return int(cell) if found[2] is None else float(cell.replace(",", "."))
+    if match := _NUMBER.fullmatch(cell):
+        return int(cell) if match[2] is None else float(cell.replace(",", "."))
     return parse_collection(cell, where) if cell[0] in "[({#" else cell
 
 
@@ -185,11 +185,11 @@ def parse_collection(cell: str, where: str) -> Any:
     """Parse a list or set in JSON, Python or EDN syntax. Return any other text unchanged."""
     for read in (json.loads, ast.literal_eval, lambda text: next(read_edn(text, where))):
         try:
-            return plain(read(cell))
+            return hashable(read(cell))
         except (RecursionError, MemoryError):
-            raise oversized(where, TOO_DEEP) from None
+            raise oversized_error(where, TOO_DEEP) from None
         except OversizedValueError as error:
-            raise oversized(where, str(error)) from None
+            raise oversized_error(where, str(error)) from None
         except (ValueError, TypeError, SyntaxError, TraceError, StopIteration):
             continue
     return cell

@@ -14,28 +14,38 @@ from typing import Any
 from clusterlab.core.errors import TraceError
 from clusterlab.histories.recorded.fields import (
     CHANGED,
-    DID,
-    DID_NOT,
+    FAILED,
     FOUND,
     KEY,
     NEW,
-    NOT_KNOWN,
     OLD,
     RESULT,
+    SUCCEEDED,
+    UNCERTAIN,
     VALUE,
     VERSION,
 )
-from clusterlab.histories.recorded.formats import Entry, plain_name
-from clusterlab.histories.recorded.models import MODELS, SAME
+from clusterlab.histories.recorded.formats import Entry, normalize_name
+from clusterlab.histories.recorded.models import MODELS, SYNONYMS
 from clusterlab.histories.recorded.report import Report
 
 _TRACES = {"resourcespans", "scopespans", "spans", "traceid", "context"}
-_WHAT = ("op", "operation", "method", "command")
+_OPERATION_FIELDS = ("op", "operation", "method", "command")
 _OBJECT = {*KEY, *VALUE, *RESULT, "ops", "txn"}
 _CLIENT = ("client", "clientid", "process", "session", "worker")
-_OUTCOME = ("outcome", "status", *DID, *DID_NOT, *NOT_KNOWN)
-_UNDERSTOOD = {*_OBJECT, *OLD, *NEW, *VERSION, *FOUND, *CHANGED, *_WHAT, *_CLIENT, *_OUTCOME}
-_OPERATIONS = {name for names in (*SAME, *(m.calls for m in MODELS.values())) for name in names}
+_OUTCOME = ("outcome", "status", *SUCCEEDED, *FAILED, *UNCERTAIN)
+_UNDERSTOOD = {
+    *_OBJECT,
+    *OLD,
+    *NEW,
+    *VERSION,
+    *FOUND,
+    *CHANGED,
+    *_OPERATION_FIELDS,
+    *_CLIENT,
+    *_OUTCOME,
+}
+_OPERATIONS = {name for names in (*SYNONYMS, *(m.calls for m in MODELS.values())) for name in names}
 _FAILED = {"2", "ERROR", "STATUS_CODE_ERROR"}
 _HTTP_STATUS = ("http.response.status_code", "http.status_code")
 _STANDARD = re.compile(
@@ -46,47 +56,49 @@ _STANDARD = re.compile(
 """Namespaces of OpenTelemetry's semantic conventions and of the tracers themselves."""
 
 
-def without_spans(
+def spans_to_entries(
     entries: Sequence[Entry], name: str, report: Report | None = None
 ) -> Sequence[Entry]:
     """Convert the spans of a trace to entries. Return any other entries unchanged."""
-    if not any(_TRACES & entry.says.keys() for entry in entries[:2]):
+    if not any(_TRACES & entry.fields.keys() for entry in entries[:2]):
         return entries
-    spans = [span for entry in entries for span in _spans(entry.says)]
+    spans = [span for entry in entries for span in _spans(entry.fields)]
     if not spans:
         return entries
     report = report or Report()
-    places = [f"span {number} of {name}" for number in range(1, len(spans) + 1)]
-    fields = [_fields(span, where, report) for span, where in zip(spans, places, strict=True)]
-    by_id = {_ids(span)[0]: says for span, says in zip(spans, fields, strict=True)}
-    operations = [says for says in fields if _OBJECT & says.keys()]
-    has_keys = any(says.keys() & KEY for says in operations)
+    locations = [f"span {number} of {name}" for number in range(1, len(spans) + 1)]
+    fields = [_fields(span, where, report) for span, where in zip(spans, locations, strict=True)]
+    by_id = {_ids(span)[0]: span_fields for span, span_fields in zip(spans, fields, strict=True)}
+    operations = [span_fields for span_fields in fields if _OBJECT & span_fields.keys()]
+    has_keys = any(span_fields.keys() & KEY for span_fields in operations)
     # A single register needs no key, so a read that found nothing may have no attributes at all.
-    bare_reads = set() if has_keys else {says["op"] for says in operations} - {"GET"}
-    operation_ids = {id_ for id_, says in by_id.items() if _OBJECT & says.keys()}
-    found = []
-    for span, where, says in zip(spans, places, fields, strict=True):
+    bare_reads = set() if has_keys else {span_fields["op"] for span_fields in operations} - {"GET"}
+    operation_ids = {id_ for id_, span_fields in by_id.items() if _OBJECT & span_fields.keys()}
+    converted = []
+    for span, where, span_fields in zip(spans, locations, fields, strict=True):
         parent = _ids(span)[1]
-        is_bare_read = says["op"] in bare_reads and says["op"].lower() in SAME[0]
-        if not _OBJECT & says.keys() and (not is_bare_read or parent in operation_ids):
+        is_bare_read = span_fields["op"] in bare_reads and span_fields["op"].lower() in SYNONYMS[0]
+        if not _OBJECT & span_fields.keys() and (not is_bare_read or parent in operation_ids):
             report.remarks["Skipped a span without a key, value or result"] += 1
-        elif parent in by_id and _repeats(says, by_id[parent]):
+        elif parent in by_id and _duplicates_parent(span_fields, by_id[parent]):
             report.remarks["Skipped a span that repeats the operation of its parent"] += 1
         else:
-            found.append(Entry(where, {**says, **_times(span)}))
-    reads = [entry.says for entry in found if entry.says["op"].lower() in SAME[0]]
-    if not found or (reads and not any({*RESULT, *VALUE} & says.keys() for says in reads)):
+            converted.append(Entry(where, {**span_fields, **_times(span)}))
+    reads = [entry.fields for entry in converted if entry.fields["op"].lower() in SYNONYMS[0]]
+    if not converted or (
+        reads and not any({*RESULT, *VALUE} & span_fields.keys() for span_fields in reads)
+    ):
         raise TraceError(
             f"{name} has {len(spans)} spans, but they don't say what was read or written: "
             "give each the attributes `key` and `value`, and give reads the attribute `result`."
         )
-    return found
+    return converted
 
 
 def _spans(value: Any) -> Iterator[Mapping[str, Any]]:
     """Yield every span in a value, at any depth, with normalized field names."""
     if isinstance(value, Mapping):
-        names = {plain_name(k): v for k, v in value.items()}
+        names = {normalize_name(k): v for k, v in value.items()}
         is_described = {"name", "operationname", "tags", "attributes"} & names.keys()
         if is_described and "spans" not in names and {"traceid", "context"} & names.keys():
             yield names
@@ -109,7 +121,7 @@ def _ids(span: Mapping[str, Any]) -> tuple[str, str | None]:
     return f"{trace}/{own}", f"{trace}/{parent}" if parent and parent != own else None
 
 
-def _repeats(child: Mapping[str, Any], parent: Mapping[str, Any]) -> bool:
+def _duplicates_parent(child: Mapping[str, Any], parent: Mapping[str, Any]) -> bool:
     """Whether a span is the same operation as its parent, seen from a lower layer."""
     names = _OBJECT & child.keys()
     is_same = child["op"].lower() == parent["op"].lower()
@@ -117,11 +129,11 @@ def _repeats(child: Mapping[str, Any], parent: Mapping[str, Any]) -> bool:
 
 
 def _attributes(span: Mapping[str, Any], where: str) -> Mapping[str, Any]:
-    given = span.get("attributes") or span.get("tags") or {}
-    if isinstance(given, Mapping):
-        return given
+    raw = span.get("attributes") or span.get("tags") or {}
+    if isinstance(raw, Mapping):
+        return raw
     try:
-        return {str(one["key"]): _bare(one.get("value")) for one in given}
+        return {str(item["key"]): _unwrap(item.get("value")) for item in raw}
     except (TypeError, KeyError, AttributeError):
         raise TraceError(f"{where} has malformed attributes: export the trace again.") from None
 
@@ -129,27 +141,27 @@ def _attributes(span: Mapping[str, Any], where: str) -> Mapping[str, Any]:
 def _fields(span: Mapping[str, Any], where: str, report: Report) -> dict[str, Any]:
     """The fields of the operation that a span describes, without its times."""
     attributes = _attributes(span, where)
-    says: dict[str, Any] = {}
+    fields: dict[str, Any] = {}
     sources: dict[str, str] = {}
     for attribute, value in attributes.items():
-        name = plain_name(attribute.rpartition(".")[2])
+        name = normalize_name(attribute.rpartition(".")[2])
         if _STANDARD.match(attribute) or name not in _UNDERSTOOD or _is_release(name, value):
             continue
-        if name in says and says[name] != value:
+        if name in fields and fields[name] != value:
             raise TraceError(
                 f"{where} has both `{sources[name]}` and `{attribute}`, and either could be the "
                 f"{name} of the operation: remove or rename one of them."
             )
-        says[name], sources[name] = value, attribute
-    says["op"] = _operation(span, says, attributes)
-    if _has_error(span, attributes) and not {"outcome", "status"} & says.keys():
+        fields[name], sources[name] = value, attribute
+    fields["op"] = _operation(span, fields, attributes)
+    if _has_error(span, attributes) and not {"outcome", "status"} & fields.keys():
         is_missing_key = any(str(attributes.get(name)) == "404" for name in _HTTP_STATUS)
-        says["outcome"] = "not found" if is_missing_key else "unknown"
-        report.meanings[f"a span marked as an error = {says['outcome']}"] = None
-    if _OBJECT & says.keys():
+        fields["outcome"] = "not found" if is_missing_key else "unknown"
+        report.meanings[f"a span marked as an error = {fields['outcome']}"] = None
+    if _OBJECT & fields.keys():
         report.fields.update({(full, name): None for name, full in sources.items() if "." in full})
         report.unused |= attributes.keys() - {*sources.values(), "error", "otel.status_code"}
-    return says
+    return fields
 
 
 def _is_release(name: str, value: Any) -> bool:
@@ -157,16 +169,20 @@ def _is_release(name: str, value: Any) -> bool:
     return name in VERSION and not str(value).isdigit()
 
 
-def _operation(span: Mapping[str, Any], says: dict[str, Any], attributes: Mapping[str, Any]) -> str:
+def _operation(
+    span: Mapping[str, Any], fields: dict[str, Any], attributes: Mapping[str, Any]
+) -> str:
     """Remove and return the operation's name.
 
     If no attribute names the operation, the name of the span is used.
     """
-    given = [says.pop(name) for name in _WHAT if name in says]
+    given = [fields.pop(name) for name in _OPERATION_FIELDS if name in fields]
     title = str(span.get("operationname", span.get("name")) or "").split() or [""]
     methods = [v for k, v in attributes.items() if k.endswith((".method", "operation.name"))]
-    names = [str(one).replace("/", ".").rpartition(".")[2] for one in given or [title[0], *methods]]
-    return next((name for name in names if plain_name(name) in _OPERATIONS), names[0])
+    names = [
+        str(name).replace("/", ".").rpartition(".")[2] for name in given or [title[0], *methods]
+    ]
+    return next((name for name in names if normalize_name(name) in _OPERATIONS), names[0])
 
 
 def _has_error(span: Mapping[str, Any], attributes: Mapping[str, Any]) -> bool:
@@ -191,11 +207,11 @@ def _times(span: Mapping[str, Any]) -> dict[str, Any]:
     return {"startus": begin, "durationus": span.get("duration")}
 
 
-def _bare(value: Any) -> Any:
+def _unwrap(value: Any) -> Any:
     """Unwrap an OTLP value such as `{"intValue": "5"}`."""
     if not isinstance(value, Mapping):
         return value
     inner: Any = next(iter(value.values()), None)
     if "arrayValue" in value:
-        return [_bare(one) for one in inner.get("values", ())]
+        return [_unwrap(item) for item in inner.get("values", ())]
     return int(inner) if "intValue" in value else inner

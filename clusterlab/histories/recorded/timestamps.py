@@ -27,14 +27,14 @@ UNIT = r"(ns|nano(?:s|seconds)?|us|micro(?:s|seconds)?|ms|milli(?:s|seconds)?|s|
 """A unit of time at the end of a field's name."""
 EXAMPLE = "write a number of ns, or 2026-01-05T10:00:00.123"
 _NUMBER = re.compile(r"-?\d+(?:[.,]\d+)?")
-_SPAN = re.compile(r"(\d+(?:\.\d+)?)\s*(ns|us|µs|μs|ms|s|m|h)")  # as Go prints them: 1m2.5s
+_DURATION = re.compile(r"(\d+(?:\.\d+)?)\s*(ns|us|µs|μs|ms|s|m|h)")  # as Go prints them: 1m2.5s
 _DATE = re.compile(
     r"(?:([\w/., -]{0,20}\d{4}[\w/., -]{0,9}?)[ T,:]+)?"
     r"(\d\d?):(\d\d)(?::(\d\d))?(?:[.,](\d+))?\s*([AP]M)?\s*(Z|UTC|GMT|([+-]\d\d):?(\d\d)?)?",
     re.IGNORECASE,
 )
 """Matches a time of day, optionally preceded by a date."""
-_DAYS = (
+_DATE_FORMATS = (
     "%Y %m %d",
     "%Y%m%d",
     "%d %m %Y",
@@ -46,13 +46,13 @@ _DAYS = (
     "%a %d %b %Y",
 )
 """The supported date formats, with each separator replaced by a space."""
-_EITHER = re.compile(r"\d\d?([/-])\d\d?\1\d{4}")
+_AMBIGUOUS_DATE = re.compile(r"\d\d?([/-])\d\d?\1\d{4}")
 """A date in which either the day or the month could come first."""
 _HALF_A_DAY = 12 * 3600 * 10**9
 _SINCE_2001, _UNTIL_2100 = 10**18, 4_102_444_800 * 10**9
 
 
-def moment(value: Any, unit: str | None = None) -> int | float | None:
+def parse_time(value: Any, unit: str | None = None) -> int | float | None:
     """Convert a time to ns. Return None if the value isn't a valid time.
 
     A plain number is interpreted in `unit`, which defaults to ns.
@@ -67,16 +67,16 @@ def moment(value: Any, unit: str | None = None) -> int | float | None:
         return None
     if _NUMBER.fullmatch(text):
         return (int(text) if text.lstrip("-").isdigit() else float(text.replace(",", "."))) * scale
-    if found := _DATE.fullmatch(text):
-        return _date(found)
-    spans = _SPAN.findall(text)
+    if match := _DATE.fullmatch(text):
+        return _date(match)
+    spans = _DURATION.findall(text)
     if spans and "".join(map("".join, spans)) == text.replace(" ", ""):
         return sum(float(number) * UNITS[name] for number, name in spans)
     return None
 
 
-def _date(found: re.Match[str]) -> int | None:
-    day, hour, minute, second, part, half, _, ahead, ahead_minutes = found.groups()
+def _date(match: re.Match[str]) -> int | None:
+    day, hour, minute, second, part, half, _, ahead, ahead_minutes = match.groups()
     since_1970 = _day(day) if day else 0
     hours = int(hour) % 12 + 12 * (half.upper() == "PM") if half else int(hour)
     if since_1970 is None or not (day or second) or hours > (23 if day else 99) or minute > "59":
@@ -92,13 +92,13 @@ def _date(found: re.Match[str]) -> int | None:
 def _day(text: str) -> int | None:
     """The start of a day in seconds since 1970, or None if the text isn't a date."""
     words = re.sub(r"\W+", " ", text)
-    for form in _DAYS:
+    for form in _DATE_FORMATS:
         with suppress(ValueError):
             return timegm(strptime(words, form))
     return None
 
 
-def on_one_clock(times: Sequence[float | None], written: Sequence[Any]) -> Sequence[float | None]:
+def unify_units(times: Sequence[float | None], written: Sequence[Any]) -> Sequence[float | None]:
     """Convert Unix times in a mix of s, ms, us and ns to one unit.
 
     `written` holds the original values. Raises TraceError if the times have no dates and cross
@@ -107,8 +107,8 @@ def on_one_clock(times: Sequence[float | None], written: Sequence[Any]) -> Seque
     known = [at for at in times if at is not None]
     if not known:
         return times
-    texts = [one.strip() for one in written if isinstance(one, str)]
-    dates = [found for text in texts if (found := _DATE.fullmatch(text))]
+    texts = [value.strip() for value in written if isinstance(value, str)]
+    dates = [match for text in texts if (match := _DATE.fullmatch(text))]
     if dates and not dates[0][1]:
         if max(known) - min(known) > _HALF_A_DAY:
             raise TraceError(
@@ -116,13 +116,13 @@ def on_one_clock(times: Sequence[float | None], written: Sequence[Any]) -> Seque
                 "as in 2026-01-05T10:00:00.123."
             )
         return times
-    unclear = {found[1] for found in dates if _EITHER.fullmatch(found[1] or "")}
+    unclear = {match[1] for match in dates if _AMBIGUOUS_DATE.fullmatch(match[1] or "")}
     if len(unclear) > 1:
         raise TraceError(
             f"it is unclear whether the day or the month comes first in {min(unclear)} and "
             f"{max(unclear)}: write them as 2026-01-05."
         )
-    zones = {bool(found[7]): found[0] for found in dates}
+    zones = {bool(match[7]): match[0] for match in dates}
     if len(zones) == 2:
         raise TraceError(
             f"{zones[True]} has a time zone and {zones[False]} has none, so their order is "
@@ -134,7 +134,7 @@ def on_one_clock(times: Sequence[float | None], written: Sequence[Any]) -> Seque
     return [None if at is None else at * (_scale(at) or 1) for at in times]
 
 
-def check_fine(spans: Sequence[tuple[float, float | None]]) -> None:
+def check_resolution(spans: Sequence[tuple[float, float | None]]) -> None:
     """Raise TraceError if most operations start and end at the same instant as others.
 
     These operations would all count as concurrent, and then almost any history would pass.
@@ -161,4 +161,4 @@ def _scale(at: float) -> int | None:
     Return None if no factor gives a time in this century.
     """
     scales = (1, 10**3, 10**6, 10**9)
-    return next((one for one in scales if _SINCE_2001 <= at * one < _UNTIL_2100), None)
+    return next((scale for scale in scales if _SINCE_2001 <= at * scale < _UNTIL_2100), None)

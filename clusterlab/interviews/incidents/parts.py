@@ -7,7 +7,7 @@ from clusterlab.core.cluster import LEADING
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Node, NodeId
-from clusterlab.histories.durability import not_in
+from clusterlab.histories.durability import missing_from_log
 from clusterlab.interviews.incidents.scene import NEAR, Happening, Plan, Scene
 from clusterlab.protocols.client import Client, Workload, counting_writes, scramble
 from clusterlab.protocols.load_balancing import Users, behind_balancer
@@ -116,4 +116,4 @@ def lost(now: Scene) -> list[Operation]:
         if now.cluster.status(name).get("role") in LEADING
     }
     leader = max(epochs, key=lambda name: epochs[name], default=None)
-    return [] if leader is None else not_in(logs[leader], now.history)
+    return [] if leader is None else missing_from_log(logs[leader], now.history)

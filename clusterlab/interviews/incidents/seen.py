@@ -5,7 +5,7 @@ from collections import Counter
 from clusterlab.core.display.tables import Table
 from clusterlab.core.history import History
 from clusterlab.core.trace import Trace
-from clusterlab.histories.load import Served
+from clusterlab.histories.load import ServiceStats
 
 BARS, PLAIN_BARS = " ▁▂▃▄▅▆▇█", " .:-=+*#@"
 """Bar characters from empty to full. The second set is for terminals without Unicode."""
@@ -27,7 +27,7 @@ def users(trace: Trace, within_ms: float, width: int = 60, bars: str = BARS) -> 
     history = History.of(trace)
     last = int(max((one.invoked_ms for one in history), default=0) // 1000)
     seconds = [
-        Served.of(history, since_ms=at * 1000, until_ms=(at + 1) * 1000, within_ms=within_ms)
+        ServiceStats.of(history, since_ms=at * 1000, until_ms=(at + 1) * 1000, within_ms=within_ms)
         for at in range(max(0, last + 1 - width), last)
     ]
     most = max((one.offered for one in seconds), default=1)
@@ -44,7 +44,7 @@ def users(trace: Trace, within_ms: float, width: int = 60, bars: str = BARS) -> 
             f"within {within_ms:,.0f} ms."
         )
     # Use a longer window for latency, because the slowest requests are still in flight.
-    recent = Served.of(history, since_ms=last * 1000 - LATELY_MS)
+    recent = ServiceStats.of(history, since_ms=last * 1000 - LATELY_MS)
     if recent.answered:
         lines.append(
             f"Latency in the last {LATELY_MS // 1000} s: "

@@ -26,7 +26,7 @@ class Problem:
 
     kind: str
     """A short name for this class of problems, such as `lost element`."""
-    sentence: str
+    message: str
     ops: tuple[Op, ...] = ()
     """The operations that demonstrate the problem. The last one reveals it."""
     element: Any = None
@@ -134,8 +134,8 @@ def problems_in(verdict: Verdict, ops: Sequence[Op]) -> list[Problem]:
     """Convert the violations that a checker in `clusterlab.histories` found."""
     by_index: Mapping[int, Op] = {op.index: op for op in ops}
     return [
-        Problem(one.what, one.sentence, tuple(by_index[op.invoke_seq] for op in one.operations))
-        for one in verdict.breaches
+        Problem(one.kind, one.message, tuple(by_index[op.invoke_seq] for op in one.operations))
+        for one in verdict.violations
     ]
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from clusterlab.core.spec import Add, Read
 from clusterlab.histories.convergence import check_final_reads
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.verdict import Verdict, pluralize
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import Body, is_integer
@@ -53,13 +53,13 @@ class Counter(Workload):
         """Check the final reads. The strict check also bounds the earlier reads."""
         verdict = _check_final_reads(without_probes(ops))
         findings = Findings(
-            f"{count_of(verdict.judged, 'final read')} included every acknowledged add.",
+            f"{pluralize(verdict.checked, 'final read')} included every acknowledged add.",
             _wrong_totals(verdict, ops),
         )
         if not findings.problems:
             findings.strict = _wrong_totals(_check_final_reads(ops), ops) or _refused_adds(ops)
         findings.strict += [*_impossible_reads(ops), *failed_final_reads(ops)]
-        if not verdict.judged:
+        if not verdict.checked:
             findings.strict_unknown = "No final read succeeded."
         return findings
 
@@ -83,11 +83,11 @@ def _refused_adds(ops: Sequence[Op]) -> list[Problem]:
         return []
     verdict = _check_final_reads([op for op in ops if not op.is_refused])
     advice = (
-        f" The nodes answered {count_of(len(refused), 'add')} with an error code that promises "
+        f" The nodes answered {pluralize(len(refused), 'add')} with an error code that promises "
         "that the request had no effect. If an add may have taken effect, reply with code 0 or 13."
     )
     return [
-        Problem("refused add applied", problem.sentence + advice, (refused[0], *problem.ops))
+        Problem("refused add applied", problem.message + advice, (refused[0], *problem.ops))
         for problem in problems_in(verdict, ops)
     ]
 

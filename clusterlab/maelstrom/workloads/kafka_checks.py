@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Any
 
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import show
 from clusterlab.maelstrom.workloads.base import Findings, Problem, without_probes
@@ -30,8 +30,8 @@ def check_logs(ops: Sequence[Op]) -> Findings:
     """Check a history of sends, polls and assigns."""
     logs = _Logs(without_probes(ops))
     findings = Findings(
-        f"{count_of(len(logs.acknowledged), 'acknowledged message')} in "
-        f"{count_of(len(logs.offsets), 'log')}, all polled in order.",
+        f"{pluralize(len(logs.acknowledged), 'acknowledged message')} in "
+        f"{pluralize(len(logs.offsets), 'log')}, all polled in order.",
         logs.anomalies(),
     )
     if any(logs.invented()):
@@ -171,8 +171,8 @@ class _Logs:
             if missing:
                 key, message = missing[0]
                 text = (
-                    f"The final polls on {node} miss {count_of(len(missing), 'message')}, starting "
-                    f"with message {message} of key {show(key)}."
+                    f"The final polls on {node} miss {pluralize(len(missing), 'message')}, "
+                    f"starting with message {message} of key {show(key)}."
                 )
                 shown = (self.sends[key, message], last[node])
                 yield Problem("not converged", text, shown, is_stale=True)

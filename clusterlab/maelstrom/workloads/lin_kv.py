@@ -9,7 +9,7 @@ from typing import Any
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put
 from clusterlab.histories.linearizability import check_linearizability
-from clusterlab.histories.verdict import Verdict, count_of
+from clusterlab.histories.verdict import Verdict, pluralize
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
@@ -76,14 +76,14 @@ class LinKv(Workload):
         if not strict.valid:
             kept = (op for op in ops if op.f != "read" or op.result[1] is not None)
             verdict = check_linearizability(map(_as_operation, kept), KeyValue())
-        keys = count_of(len({op.value[0] for op in ops}), "key")
+        keys = pluralize(len({op.value[0] for op in ops}), "key")
         findings = Findings(f"The operations on {keys} are linearizable.")
         if verdict.valid is False:
             findings.problems.append(_problem(verdict, ops))
         elif strict.valid is False:
             findings.strict.append(_problem(strict, ops))
-        findings.unknown = verdict.sentence if verdict.valid is None else ""
-        findings.strict_unknown = strict.sentence if strict.valid is None else ""
+        findings.unknown = verdict.message if verdict.valid is None else ""
+        findings.strict_unknown = strict.message if strict.valid is None else ""
         return findings
 
 
@@ -107,9 +107,9 @@ def _with_errors_as_results(op: Op) -> Operation:
 
 
 def _problem(verdict: Verdict, ops: Sequence[Op]) -> Problem:
-    assert verdict.misfit is not None
+    assert verdict.failing_operation is not None
     by_index = {op.index: op for op in ops}
-    misfit = by_index[verdict.misfit.invoke_seq]
+    misfit = by_index[verdict.failing_operation.invoke_seq]
     changes = [
         by_index[one.invoke_seq]
         for one in verdict.order

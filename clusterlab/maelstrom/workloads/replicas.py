@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from typing import Any
 
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import show
 from clusterlab.maelstrom.workloads.base import Problem, failed_final_read
@@ -71,7 +71,7 @@ class Replicas:
         if committed and not values:
             sentence = (
                 f"At the end, {node} still had no value for key {key}, although "
-                f"{count_of(len(set(committed.values())), 'transaction')} wrote to it and "
+                f"{pluralize(len(set(committed.values())), 'transaction')} wrote to it and "
                 "committed."
             )
             return Problem(

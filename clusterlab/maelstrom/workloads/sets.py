@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 from clusterlab.core.history import Operation
 from clusterlab.histories.models import AddElement, ReadSet
 from clusterlab.histories.sets_and_counters import check_set
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.client import Client, Failures
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
@@ -111,9 +111,9 @@ class GrowOnlySet(Workload):
     def check(self, ops: Sequence[Op]) -> Findings:
         """Look for lost elements. The strict check also looks at each node's final read."""
         verdict = check_set([_as_operation(op) for op in without_probes(ops)])
-        figures = verdict.figures
+        figures = verdict.metrics
         findings = Findings(
-            f"{count_of(figures['stable'], 'element')} became stable, and none was lost.",
+            f"{pluralize(figures['stable'], 'element')} became stable, and none was lost.",
             [_lost(one, ops) for one in problems_in(verdict, ops) if one.kind == "lost elements"],
             [*_unexpected(ops), *_repeated(ops), *_unconverged(ops), *failed_final_reads(ops)],
         )
@@ -162,13 +162,13 @@ def _as_operation(op: Op) -> Operation:
 def _lost(problem: Problem, ops: Sequence[Op]) -> Problem:
     first, read = problem.ops[0], problem.ops[-1]
     if first.f == "read":  # a read saw the element before its add was acknowledged
-        element = int(problem.sentence.partition(" ")[0])
+        element = int(problem.message.partition(" ")[0])
         first = next(op for op in ops if op.f != "read" and op.value == element)
     sentence = (
         f"{first.value} was added through {first.node or first.who}, but it is missing from the "
         f"last read, by {read.who}."
     )
-    return replace(problem, sentence=sentence, ops=(first, read), element=first.value)
+    return replace(problem, message=sentence, ops=(first, read), element=first.value)
 
 
 def _unconverged(ops: Sequence[Op]) -> list[Problem]:
@@ -180,7 +180,7 @@ def _unconverged(ops: Sequence[Op]) -> list[Problem]:
             element = min(missing)
             sentence = (
                 f"The final read by {read.who} is missing "
-                f"{count_of(len(missing), 'acknowledged element')}, starting with {element}."
+                f"{pluralize(len(missing), 'acknowledged element')}, starting with {element}."
             )
             problems.append(Problem("not converged", sentence, (adds[element], read), element))
     return problems

@@ -4,7 +4,7 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import Body, show
@@ -30,7 +30,7 @@ class Echo(Workload):
 
     def check(self, ops: Sequence[Op]) -> Findings:
         """Compare each reply with its request."""
-        findings = Findings(f"{count_of(len(ops), 'request')} came back unchanged.")
+        findings = Findings(f"{pluralize(len(ops), 'request')} came back unchanged.")
         for op in ops:
             if not op.is_ok:
                 sentence = f"{op.who} got no valid reply to {show(op.value)}."
@@ -64,5 +64,5 @@ class UniqueIds(Workload):
                 if earlier is not op:
                     sentence = f"{earlier.who} and {op.who} both got the ID {show(op.result)}."
                     findings.problems.append(Problem("duplicate ID", sentence, (earlier, op)))
-        findings.summary = f"{count_of(len(first), 'ID')}, all different."
+        findings.summary = f"{pluralize(len(first), 'ID')}, all different."
         return findings

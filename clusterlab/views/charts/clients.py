@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from clusterlab.core.history import Operation, Outcome
 from clusterlab.core.spec import Get
 from clusterlab.core.trace import Trace
-from clusterlab.histories.staleness import Missing, missing_writes
+from clusterlab.histories.staleness import MissingWrites, missing_writes
 from clusterlab.views.charts.parts import (
     DECADES,
     DOWN,
@@ -193,7 +193,7 @@ def outages(trace: Trace, gap_ms: float = 150.0, lost: Iterable[Operation] | Non
     """
     trace = so_far(trace)
     history = history_of(trace)
-    missing = missing_writes(history) if lost is None else Missing(tuple(lost), 0)
+    missing = missing_writes(history) if lost is None else MissingWrites(tuple(lost), 0)
     long = gaps(trace, gap_ms)
     summary = f"the longest outage lasted {long[0].ms:,.0f} ms" if long else "no outage"
     summary += f"; acknowledged writes lost: {len(missing.lost):,}"

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.views.charts.parts import (
     AROUND_MS,
     DOWN,
@@ -171,22 +171,22 @@ def _summary(done: list[Task]) -> str:
     if not done:
         return "no task has started, so there is no result"
     if not used:
-        begun = count_of(len({task.number for task in done}), "task")
+        begun = pluralize(len({task.number for task in done}), "task")
         return f"{begun} started, with no result yet"
     last = max(used, key=lambda task: task.until_ms)
     numbers = {task.number for task in used}
     together = len(numbers) < len(used)  # the members of a gang-scheduled job share one task
-    workers = count_of(len({task.worker for task in used}), "worker")
+    workers = pluralize(len({task.worker for task in used}), "worker")
     where = "" if together else f" on {last.worker}"
     summary = (
-        f"{count_of(len(numbers), 'task')} completed by {workers}{' together' * together}; "
+        f"{pluralize(len(numbers), 'task')} completed by {workers}{' together' * together}; "
         f"the last to finish was task {last.number}{where}, which took "
         f"{seconds(last.until_ms - last.since_ms):.2g} s"
     )
     unfinished = {task.number for task in done if task.became == OPEN}
     if unfinished:
-        summary += f"; {count_of(len(unfinished), 'task')} still without a result"
+        summary += f"; {pluralize(len(unfinished), 'task')} still without a result"
     wasted = [task.number for task in done if task.became in (UNUSED, CUT)]
     count = len({*wasted}) if together else len(wasted)
-    executions = count_of(count, "execution")
+    executions = pluralize(count, "execution")
     return summary + (f"; {executions} {'was' if count == 1 else 'were'} wasted" if wasted else "")

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.trace import Trace, TraceEvent, epoch_of
-from clusterlab.histories.verdict import count_of
+from clusterlab.histories.verdict import pluralize
 from clusterlab.views.charts.parts import (
     DOWN,
     Chart,
@@ -96,7 +96,9 @@ def _roles_summary(spans: list[_Span]) -> str:
     leaders = [span.node for span in in_order if span.role in LEADS]
     if leaders:
         changes = sum(before != after for before, after in pairwise(leaders))
-        return f"leaders: {', '.join(dict.fromkeys(leaders))}; {count_of(changes, 'leader change')}"
+        return (
+            f"leaders: {', '.join(dict.fromkeys(leaders))}; {pluralize(changes, 'leader change')}"
+        )
     total_ms: dict[str, float] = {}
     for span in spans:
         total_ms[span.role] = total_ms.get(span.role, 0.0) + span.until_ms - span.since_ms

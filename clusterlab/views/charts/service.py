@@ -14,7 +14,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.histories.load import Served, percentile
+from clusterlab.histories.load import ServiceStats, percentile
 from clusterlab.views.charts.parts import (
     COLOURS,
     DASHES,
@@ -127,7 +127,7 @@ def goodput(runs: Runs, within_ms: float = math.inf, every_ms: float = 500.0) ->
     drawn = _runs(runs, eventful_only=True)
     summaries = []
     for run in drawn:
-        total = Served.of(run.operations, within_ms=within_ms)
+        total = ServiceStats.of(run.operations, within_ms=within_ms)
         answered = "answered" if within_ms == math.inf else f"answered within {within_ms:,.0f} ms"
         summaries.append(run.of(f"{total.share:.0%} of {total.offered:,} requests {answered}"))
     figure = _figure("Goodput", summaries, "Requests per second", drawn)
@@ -141,7 +141,7 @@ def goodput(runs: Runs, within_ms: float = math.inf, every_ms: float = 500.0) ->
 
 def _add_rates(figure: Chart, run: _Run, panel: int, within_ms: float, every_ms: float) -> None:
     """Draw one run's request rates in the panel with this index."""
-    served = [Served.of(window, within_ms=within_ms) for window in run.windows(every_ms)]
+    served = [ServiceStats.of(window, within_ms=within_ms) for window in run.windows(every_ms)]
 
     def add(name: str, counts: list[int], dash: str, color: str, **fill: str) -> None:
         figure.add_scatter(
@@ -212,13 +212,13 @@ def latency(runs: Runs, every_ms: float = 500.0) -> Chart:
     drawn = _runs(runs, eventful_only=True)
     summaries = []
     for run in drawn:
-        total = Served.of(run.operations)
+        total = ServiceStats.of(run.operations)
         summary = f"median {total.median_ms:,.0f} ms, p95 {total.p95_ms:,.0f} ms"
         summary += f", p99 {total.p99_ms:,.0f} ms"
         summaries.append(run.of(summary if total.answered else "no responses"))
     figure = _figure("Latency", summaries, "Latency (ms)", drawn)
     for run in drawn:
-        windows = [Served.of(window).latencies_ms for window in run.windows(every_ms)]
+        windows = [ServiceStats.of(window).latencies_ms for window in run.windows(every_ms)]
         shares = (("median", 0.5), ("p95", 0.95), ("p99", 0.99))
         for (name, share), dash in zip(shares, DASHES, strict=False):
             figure.add_scatter(
@@ -251,7 +251,7 @@ def latency_distribution(runs: Runs, than_ms: float | None = None) -> Chart:
     drawn = _runs(runs)
     summaries, lines = [], []
     for run in drawn:
-        ordered = sorted(Served.of(run.operations).latencies_ms)
+        ordered = sorted(ServiceStats.of(run.operations).latencies_ms)
         if not ordered:
             summaries.append(run.of("no responses"))
             continue

@@ -8,7 +8,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError, TraceError
-from clusterlab.histories import check_isolation, judge_file
+from clusterlab.histories import check_file, check_isolation
 from clusterlab.histories.recorded.edn import read_edn, read_line_maps
 from tests.bench.isolation import history
 from tests.histories.isolation.notation import WRITE_SKEW, concurrent
@@ -44,13 +44,13 @@ FORMATS = {
 def check(tmp_path, text, level="serializable", **options):
     path = tmp_path / "history.gz"
     path.write_bytes(gzip.compress(text.encode()))
-    return judge_file(path, check=level, **options)
+    return check_file(path, check=level, **options)
 
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_each_format_gives_the_same_verdict(tmp_path, name):
     verdict = check(tmp_path, FORMATS[name])
-    assert (verdict.names, verdict.judged) == (("G2-item",), 2)
+    assert (verdict.names, verdict.checked) == (("G2-item",), 2)
 
 
 @pytest.mark.parametrize(
@@ -110,7 +110,7 @@ def test_a_level_is_refused_if_the_history_lacks_its_order(tmp_path, text, level
 
 
 def test_an_irrelevant_field_can_be_ignored(tmp_path):
-    assert check(tmp_path, EDN.replace(":ok", ":ok, :status 1"), ignored=["status"]).judged == 2
+    assert check(tmp_path, EDN.replace(":ok", ":ok, :status 1"), ignored=["status"]).checked == 2
 
 
 @pytest.mark.parametrize("options", [{"model": "kv"}, {"nil_is_unknown": True}, {"initial": "0"}])
@@ -149,7 +149,7 @@ def test_the_command_prints_the_verdict_and_saves_the_diagram(tmp_path, capsys, 
 )
 def test_the_suggested_initial_value_explains_the_reads(tmp_path, transactions, option, remaining):
     text = json.dumps(concurrent(*transactions))
-    sentence = check(tmp_path, text).sentence
+    sentence = check(tmp_path, text).message
     assert f"add --initial {option}." in sentence
     assert ("still violates" in sentence) == bool(remaining)
     violation = check(tmp_path, text, initial=shlex.split(option)[0]).violation
@@ -161,4 +161,4 @@ def test_the_suggested_initial_value_explains_the_reads(tmp_path, transactions, 
 def test_no_initial_value_is_suggested_if_none_explains_the_reads(tmp_path, reads):
     verdict = check(tmp_path, json.dumps(concurrent(*reads.split(", "))))
     assert verdict.violation.name == "unwritten-read"
-    assert "initial" not in verdict.sentence
+    assert "initial" not in verdict.message
