@@ -145,7 +145,7 @@ class FuzzReport(Result):
     def coverage(self) -> tuple[str, ...]:
         """The number of seeds and faults, and each bounded model that was explored."""
         faults = sum(self.fired.values())
-        return (f"{count_of(self.seeds, 'seed')} with {count_of(faults, 'fault')}", *self.models)
+        return (f"{pluralize(self.seeds, 'seed')} with {pluralize(faults, 'fault')}", *self.models)
 
     @builtins.property
     def seed(self) -> int | None:

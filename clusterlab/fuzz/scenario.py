@@ -75,7 +75,7 @@ class Scenario(Result):
     @property
     def coverage(self) -> tuple[str, ...]:
         """The length of the scenario."""
-        return (count_of(len(self.steps), "step"),)
+        return (pluralize(len(self.steps), "step"),)
 
     @property
     def path(self) -> tuple[Move, ...]:

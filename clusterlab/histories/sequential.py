@@ -282,7 +282,7 @@ class SequentialSearch:
         return successors[::-1]
 
     def _try_move(self, configuration: _Configuration, index: int) -> _Configuration | None:
-        """Return the configuration after an operation and any matching reads. Return None at a dead end."""
+        """Apply an operation and any matching reads. Return None at a dead end."""
         after = self._move(configuration, index)
         if after is None or self._is_dead_end(configuration, after):
             return None
