@@ -10,8 +10,8 @@ from unicodedata import normalize
 import pytest
 
 from clusterlab import Put, Raft, Trace
-from clusterlab.classroom.grading import reports
-from clusterlab.classroom.grading.reports import Grade, Work
+from clusterlab.classroom.grading.grades import Grade, StudentWork
+from clusterlab.classroom.grading.reports.pages import save_pages
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import paragraphs, save_text
 from clusterlab.fuzz.scenario import play_scenario
@@ -148,7 +148,7 @@ def test_whatever_nodes_and_learners_are_called_each_has_a_file_of_its_own(tmp_p
         assert list((tmp_path / "disks").glob(f"{file_stem(name)}.*.journal")) == [path]
     alike = ("n1", "N1", "\N{LATIN SMALL LETTER U WITH DIAERESIS}", "u\N{COMBINING DIAERESIS}")
     assert len({normalize("NFD", file_stem(name)).casefold() for name in alike}) == 4, "on macOS"
-    reports.save([Grade(Work(name, False, {}), {}, {}, 0) for name in learners], tmp_path)
+    save_pages([Grade(StudentWork(name, False, {}), {}, {}, 0) for name in learners], tmp_path)
     index = (tmp_path / "index.html").read_text()
     pages = set(re.findall("<td><a href='(.*?)'>", index))
     assert {file.name for file in tmp_path.glob("*.html")} == {*pages, "index.html"}

@@ -36,10 +36,10 @@ def run(options: argparse.Namespace) -> int:
     console = Console(highlight=False)
     names = options.labs or my_labs.names()
     if options.form is not None:
-        from clusterlab.classroom.grading.courses import hand_out
+        from clusterlab.classroom.grading.platforms.notebook_graders import export_lab
 
         for name in names:
-            path = hand_out(name, options.form, options.to or Path())
+            path = export_lab(name, options.form, options.to or Path())
             console.print(f"Wrote {path}", markup=False)
         return 0
     copies = [my_labs.lay_out(name, to=options.to) for name in names]

@@ -149,7 +149,7 @@ def _build(options: argparse.Namespace) -> int:
 
 
 def _hunts(options: argparse.Namespace) -> int:
-    from clusterlab.classroom.grading.hunt_handout import write_hunts
+    from clusterlab.classroom.grading.tasks.hunt_handout import write_hunts
 
     lines = write_hunts(options.assignment, options.roster, options.to, options.key)
     sys.stdout.writelines(f"{line}\n" for line in lines)
@@ -157,7 +157,7 @@ def _hunts(options: argparse.Namespace) -> int:
 
 
 def _gradescope(options: argparse.Namespace) -> int:
-    from clusterlab.classroom.grading.gradescope import write_autograder
+    from clusterlab.classroom.grading.platforms.gradescope import write_autograder
 
     minutes = getattr(options, "timeout", None)
     advice = write_autograder(options.assignment, options.to, options.visibility, minutes)

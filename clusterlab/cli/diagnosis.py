@@ -206,7 +206,7 @@ def diagnose(machine: Machine | None = None) -> list[Finding]:
 
 def try_exercise() -> Finding:
     """Check a correct answer as a notebook does, and then in the grader's sandbox."""
-    from clusterlab.classroom.grading.workers import verdicts
+    from clusterlab.classroom.grading.checkers.pool import verdicts
     from clusterlab.exercises.answer_code import find_attempts
     from clusterlab.exercises.catalog import find_exercise
     from clusterlab.exercises.exercise import Exercise

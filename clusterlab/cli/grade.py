@@ -86,6 +86,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Grade the submissions."""
-    from clusterlab.classroom.grading import grades
+    from clusterlab.classroom.grading import command
 
-    return grades.run(options)
+    return command.run(options)

@@ -90,7 +90,7 @@ def _read(path: Path) -> str:
 
 
 def _check(text: str) -> int:
-    from clusterlab.classroom.grading.hunt_judge import request_for, verdict_on_hunt
+    from clusterlab.classroom.grading.checkers.hunt import request_for, verdict_on_hunt
     from clusterlab.exercises.check import feedback_on
     from clusterlab.hunts.hunt import practice_hunt
 

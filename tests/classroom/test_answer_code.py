@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
-from clusterlab.classroom.grading.cells import UnreadableError, attempts_in
+from clusterlab.classroom.grading.checkers.exercise import ENGINES
 from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.judge import ENGINES
-from clusterlab.classroom.grading.stand_in import stand_in
+from clusterlab.classroom.grading.remote.exercise_proxy import stand_in
+from clusterlab.classroom.grading.submissions.notebooks import UnreadableError, attempts_in
 from clusterlab.core.node import Deliver, step
 from clusterlab.exercises.answer_code import CODE_MAX
 from clusterlab.exercises.grader_warning import warning_for

@@ -6,12 +6,12 @@ from datetime import datetime
 
 import pytest
 
-from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.checkers.exercise import with_secret_seeds
 from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.exercise_task import ExerciseTask
-from clusterlab.classroom.grading.gradescope import grade_submission
-from clusterlab.classroom.grading.judge import with_secret_seeds
-from clusterlab.classroom.grading.platforms import original_name
+from clusterlab.classroom.grading.platforms.gradescope import grade_submission
+from clusterlab.classroom.grading.submissions.layouts import original_name
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.values import decode

@@ -6,14 +6,14 @@ from functools import cache
 import pytest
 
 from clusterlab._authoring.handout import leaks
-from clusterlab.classroom.grading.assignment import read_assignment
-from clusterlab.classroom.grading.hunt_handout import write_hunts
-from clusterlab.classroom.grading.hunt_judge import _Grader, _WrongError
-from clusterlab.classroom.grading.hunt_task import HuntTask
-from clusterlab.classroom.grading.names import may_be_same
-from clusterlab.classroom.grading.platforms import Student
-from clusterlab.classroom.grading.reports import Work
-from clusterlab.classroom.grading.roster import Roster
+from clusterlab.classroom.grading.checkers.hunt import _Grader, _WrongError
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.rosters.names import may_be_same
+from clusterlab.classroom.grading.rosters.roster import Roster
+from clusterlab.classroom.grading.submissions.layouts import Student
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
+from clusterlab.classroom.grading.tasks.hunt import HuntTask
+from clusterlab.classroom.grading.tasks.hunt_handout import write_hunts
 from clusterlab.cli import main
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.hunts.catalog import bugs
@@ -48,7 +48,7 @@ def anns_id():
 
 
 def work(name, text, id_=""):
-    return Work(name, False, {}, id=id_, files={"hunt.py": text})
+    return StudentWork(name, False, {}, id=id_, files={"hunt.py": text})
 
 
 def test_a_class_gets_hunts_and_grades_without_seeing_a_secret(tmp_path):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from clusterlab.classroom.grading.class_lists import ClassList
-from clusterlab.classroom.grading.platforms import Student
-from clusterlab.classroom.grading.roster import Roster
+from clusterlab.classroom.grading.rosters.class_lists import ClassList
+from clusterlab.classroom.grading.rosters.roster import Roster
+from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 

@@ -7,9 +7,9 @@ import zipfile
 
 import pytest
 
-from clusterlab.classroom.grading import grades, landlock
-from clusterlab.classroom.grading.cells import attempts_in, misplaced_answers
-from clusterlab.classroom.grading.works import exercise_shapes
+from clusterlab.classroom.grading import landlock, scoring
+from clusterlab.classroom.grading.submissions.notebooks import attempts_in, misplaced_answers
+from clusterlab.classroom.grading.submissions.reading import exercise_shapes
 from clusterlab.cli import main
 from clusterlab.exercises.evaluation import failed
 from clusterlab.workspace.my_labs import labs_folder
@@ -61,7 +61,7 @@ def grade(tmp_path, monkeypatch, capsys):
         return None if code else rows_in("out.csv")
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(grades, "verdicts", verdicts)
+    monkeypatch.setattr(scoring, "verdicts", verdicts)
     return grade
 
 

@@ -9,10 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.classroom.grading import gradescope, landlock, time_budget, workers
-from clusterlab.classroom.grading.assignment import read_assignment
-from clusterlab.classroom.grading.platforms import Student
-from clusterlab.classroom.grading.reports import Work
+from clusterlab.classroom.grading import landlock, time_budget
+from clusterlab.classroom.grading.checkers import pool
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.platforms import gradescope
+from clusterlab.classroom.grading.submissions.layouts import Student
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.cli import main
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.evaluation import failed
@@ -93,7 +95,7 @@ def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, capfd, visib
     files["progress.jsonl"] = json.dumps({"did": "passed", "name": "15/step-down", "value": None})
     hand_in(tmp_path, files, users=[{"name": "Mia Novak"}])
     wrong = failed("The hidden test sends 40.")
-    outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}, workers.OUT_OF_TIME]
+    outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}, pool.OUT_OF_TIME]
     views, scores = [], set()
     for verdict in (None, *(wrong | outcome for outcome in outcomes)):
 
@@ -215,9 +217,7 @@ def test_a_project_is_graded_within_the_timeout(
         clock_s[0] += min(needed_s, timeout_s)
         first_test = passing(request)["results"][:1]
         return (
-            passing(request)
-            if needed_s <= timeout_s
-            else workers.OUT_OF_TIME | {"parts": first_test}
+            passing(request) if needed_s <= timeout_s else pool.OUT_OF_TIME | {"parts": first_test}
         )
 
     check_with(check)
@@ -241,7 +241,7 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
     (task,) = homework(
         tmp_path, "project", more=f"stages = [1]\n[tasks.test_points]\n{points}"
     ).tasks
-    work = Work("Mia", False, {}, files={"store.py": SERVER})
+    work = StudentWork("Mia", False, {}, files={"store.py": SERVER})
     request = task.candidates(work)[0].request
     first, second = request["seeds"]
     request["seeds"][second] = list(range(100_000))
@@ -253,8 +253,8 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
             worker._output = (process.stdout.readline(), b"")
             worker._started_s -= 1000
 
-    monkeypatch.setattr(workers._Worker, "_exchange", exchange)
-    ((_, verdict),) = workers.verdicts({"key": request}, tmp_path / "cache", 1, timeout_s=1000)
+    monkeypatch.setattr(pool._Worker, "_exchange", exchange)
+    ((_, verdict),) = pool.verdicts({"key": request}, tmp_path / "cache", 1, timeout_s=1000)
     combined = task.combine([verdict])
     assert task.earned(combined) == 5
     assert combined["covered"] == [f"{first} passed, 2 of 2", f"{second} not finished, 0 of 2"]

@@ -12,13 +12,13 @@ import pytest
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.classroom.grading import landlock
-from clusterlab.classroom.grading.cells import attempts_in
+from clusterlab.classroom.grading.checkers.mixed_clusters import mixed
+from clusterlab.classroom.grading.command import choose_tasks
 from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.grades import choose_tasks
-from clusterlab.classroom.grading.reports import Work
-from clusterlab.classroom.grading.settings import Settings
-from clusterlab.classroom.grading.stand_in import function
-from clusterlab.classroom.grading.together import mixed
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.remote.exercise_proxy import function
+from clusterlab.classroom.grading.submissions.notebooks import attempts_in
+from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.wire import vocabulary
 from clusterlab.cli import main
 from clusterlab.cli.diagnosis import ANSWER, EXERCISE
@@ -96,7 +96,7 @@ def test_odd_files_of_one_student_do_not_stop_the_reports(tmp_path, capsys):
 
 
 def work(*names):
-    return Work("", late=False, answers={name: [] for name in names})
+    return StudentWork("", late=False, answers={name: [] for name in names})
 
 
 def test_every_submitted_lab_counts_unless_labs_are_chosen():

@@ -12,6 +12,7 @@ from typing import NamedTuple
 import pytest
 
 from clusterlab import Message
+from clusterlab.classroom.grading.checkers.project import run_stage
 from clusterlab.classroom.grading.projects.codec import (
     ClassInfo,
     Codec,
@@ -20,7 +21,6 @@ from clusterlab.classroom.grading.projects.codec import (
     loaded_class,
     placeholder,
 )
-from clusterlab.classroom.grading.projects.judge import run_stage
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values import equal
 from clusterlab.core.values.classes import TraceClasses

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.classroom.grading.assignment import read_assignment
-from clusterlab.classroom.grading.gradescope import grade_submission
-from clusterlab.classroom.grading.projects.task import ProjectTask
-from clusterlab.classroom.grading.reports import Work
-from clusterlab.classroom.grading.works import read_class
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.platforms.gradescope import grade_submission
+from clusterlab.classroom.grading.submissions.reading import read_class
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
+from clusterlab.classroom.grading.tasks.project import ProjectTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.evaluation import failed
@@ -106,7 +106,7 @@ def test_canvas_renames_modules_that_are_uploaded_again(tmp_path):
     ],
 )
 def test_the_lecturer_hears_of_a_missing_or_doubtful_project(files, expected):
-    (problem,) = TASK.problems(Work("Ann", False, {}, files=files))
+    (problem,) = TASK.problems(StudentWork("Ann", False, {}, files=files))
     assert expected in problem
 
 
@@ -130,7 +130,7 @@ def test_a_mistake_in_the_task_is_explained(tmp_path, options, expected):
 
 
 def test_the_seeds_depend_on_the_secret_which_stays_with_the_grader():
-    work = Work("Ann", False, {}, files=MODULES)
+    work = StudentWork("Ann", False, {}, files=MODULES)
     requests = [
         ProjectTask("store", 1, secret, TASK.options).candidates(work)[0].request
         for secret in (SECRET, SECRET + "!", "")

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from clusterlab import Cluster, Raft, observe, predict, share, use_course
-from clusterlab.classroom.grading import beliefs
+from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.classroom.sharing.panel import PlayerChoice, bars, panel
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
@@ -133,8 +133,10 @@ def test_the_class_summary_counts_the_first_answer_after_the_run():
         observe("14/second-wish", "red").choose(index)
     files = {"ann": progress.file().read_text(encoding="utf-8")}
     names = question.option_names
-    assert beliefs.guesses(files) == {"14/second-wish": {"ann": (names[0], names[2])}}
-    assert "0% → 100%" in beliefs.page([], files, names=False)
+    assert class_summary.read_predictions(files) == {
+        "14/second-wish": {"ann": (names[0], names[2])}
+    }
+    assert "0% → 100%" in class_summary.summary_html([], files, names=False)
 
 
 def test_a_closed_room_shows_the_last_answers_and_takes_no_question(room: Room) -> None:

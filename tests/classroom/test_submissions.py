@@ -7,11 +7,12 @@ import zipfile
 
 import pytest
 
-from clusterlab.classroom.grading import archives
-from clusterlab.classroom.grading.platforms import Student
-from clusterlab.classroom.grading.reports import Grade, Work, save_csv
-from clusterlab.classroom.grading.roster import Roster
-from clusterlab.classroom.grading.works import read_class
+from clusterlab.classroom.grading.grades import Grade, StudentWork
+from clusterlab.classroom.grading.reports.tables import save_csv
+from clusterlab.classroom.grading.rosters.roster import Roster
+from clusterlab.classroom.grading.submissions import archives
+from clusterlab.classroom.grading.submissions.layouts import Student
+from clusterlab.classroom.grading.submissions.reading import read_class
 from clusterlab.core.errors import ScenarioError
 from clusterlab.workspace.my_labs import labs_folder
 from tests.sample_class import notebook
@@ -269,7 +270,7 @@ def test_an_unknown_id_does_not_get_the_row_of_a_namesake(tmp_path):
 
 
 def graded(name, row):
-    return Grade(Work(name, late=False, answers={}, roster_row=row), {}, {"15/x": 1.5}, 2.0)
+    return Grade(StudentWork(name, late=False, answers={}, roster_row=row), {}, {"15/x": 1.5}, 2.0)
 
 
 def test_summary_rows_are_not_students(tmp_path):

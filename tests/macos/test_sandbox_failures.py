@@ -7,11 +7,11 @@ import sys
 import pytest
 
 from clusterlab import check_exercise, cli
-from clusterlab.classroom.grading.assignment import read_assignment
+from clusterlab.classroom.grading.checkers.pool import verdicts
 from clusterlab.classroom.grading.conversation import Learner, LeftError
-from clusterlab.classroom.grading.gradescope import grade_submission
-from clusterlab.classroom.grading.projects.remote import Sandbox
-from clusterlab.classroom.grading.workers import verdicts
+from clusterlab.classroom.grading.platforms.gradescope import grade_submission
+from clusterlab.classroom.grading.remote.spot_check import Sandbox
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.cli.diagnosis import ANSWER, EXERCISE, try_exercise
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.exercises import subprocess_check
@@ -23,8 +23,8 @@ from tests.macos.interpreter import LIKE_MACOS, Interpreter
 pytestmark = pytest.mark.slow
 
 SANDBOXES = (
-    "clusterlab.classroom.grading.learner",
-    "clusterlab.classroom.grading.projects.sandbox",
+    "clusterlab.classroom.grading.remote.exercise_host",
+    "clusterlab.classroom.grading.remote.project_host",
 )
 LIMIT_RAISES = """
 import resource, sys

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusterlab.classroom.grading import beliefs
+from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.question import NamedOptions
 from clusterlab.notebook.questions import observe, option_texts, predict
@@ -93,7 +93,7 @@ def test_the_class_page_counts_positions_names_and_retired_options():
         learner: write((at, "guessed", "10/lost-token", value))
         for learner, (at, value) in stored.items()
     }
-    rows = beliefs.page([], files, names=False).split("<tr>")
+    rows = class_summary.summary_html([], files, names=False).split("<tr>")
     assert ">75%<" in next(row for row in rows if "<b>" in row)
     assert ">25%<" in next(row for row in rows if "an earlier version" in row)
 

@@ -1,6 +1,6 @@
 """Calls a student's code, which runs in a separate, sandboxed process.
 
-Each call to `learner.py` is a line of JSON, and so is each reply. If the process ends or a reply
+Each call is a line of JSON, and so is each reply. If the process ends or a reply
 can't be parsed, the student gets a message that explains why.
 """
 
@@ -17,8 +17,9 @@ from typing import Any, Self
 import psutil
 
 from clusterlab._runtime.version import PACKAGE
-from clusterlab.classroom.grading import landlock, learner
+from clusterlab.classroom.grading import landlock
 from clusterlab.classroom.grading.cage import MEMORY_MIB, READY
+from clusterlab.classroom.grading.remote import exercise_host
 from clusterlab.core.errors import NodeError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import Source
@@ -196,7 +197,7 @@ class Learner(SandboxedProcess):
             "modules": [] if base else sorted(filter(_is_loadable, sys.modules)),
             "files": {k: v for course in added() for k, v in student_modules(course).items()},
         }
-        super().__init__(learner.__name__, request)
+        super().__init__(exercise_host.__name__, request)
         cells: dict[str, dict[int, str]] = {}
         for file, text in source.sources:
             lines = {number: line for number, line in enumerate(text.split("\n")) if line}

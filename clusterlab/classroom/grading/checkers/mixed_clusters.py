@@ -1,0 +1,149 @@
+"""Checks a cluster in which each node runs a different student's answer.
+
+If an invariant is violated, the reference solution replaces one student's answer at a time. If
+replacing a student's answer makes the violation go away, the report names that student.
+"""
+
+import inspect
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from typing import Any
+
+from clusterlab.classroom.grading.conversation import Learner
+from clusterlab.classroom.grading.remote.exercise_proxy import stand_in
+from clusterlab.core.errors import ClusterlabError, SandboxFailed, ScenarioError
+from clusterlab.core.node import Node, durable, volatile
+from clusterlab.core.values import copy_value
+from clusterlab.exercises.answer_code import Source
+from clusterlab.exercises.check import unwritten
+from clusterlab.exercises.exercise import Exercise, Say
+from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.report import FuzzReport
+from clusterlab.fuzz.shrinker.pipeline import minimize
+from clusterlab.fuzz.targets import TARGETS, FuzzTarget
+from clusterlab.fuzz.trial import Trial
+from clusterlab.runner.timeouts import start_watchdog
+
+SEEDS = range(6)
+
+
+def target_of(exercise: Exercise) -> FuzzTarget:
+    """Return the fuzz target whose servers can be answers to this exercise.
+
+    Raises:
+        ScenarioError: The exercise's answers aren't complete servers.
+    """
+    for target in TARGETS.values():
+        if target.base is exercise.base and target.sizes and hasattr(target.base, "group"):
+            return target
+    raise ScenarioError(
+        f"Answers to {exercise.name} aren't complete servers, so they can't form a cluster."
+    )
+
+
+def verdict_on_all(
+    exercise: Exercise, answers: Mapping[str, Source], engines: frozenset[str], say: Say
+) -> dict[str, Any]:
+    """Fuzz a cluster with one node per student, starting at `n1`, and return the verdict.
+
+    If a student's answer can't be run, that node runs the reference solution instead.
+    """
+    target = target_of(exercise)
+    without = tuple(item if isinstance(item, str) else item.__name__ for item in exercise.hides)
+    with ExitStack() as stack:
+        classes: list[type[Node]] = []
+        nodes: list[str] = []
+        for learner, source in answers.items():
+            process = Learner(source, exercise.base, (*exercise.writes, *without))
+            try:
+                proxy = stand_in(exercise.base, stack.enter_context(process), engines)
+                missing = unwritten(exercise, proxy)
+            except SandboxFailed:
+                raise
+            except ClusterlabError as error:
+                missing = str(error)
+            classes.append(exercise.base if missing else proxy)
+            whose = (
+                f"the reference solution, because {learner}'s answer can't be run"
+                if missing
+                else learner
+            )
+            nodes.append(f"n{len(classes)}: {whose}")
+        start_watchdog(cpu_time_only=True)
+
+        def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Trial, FuzzReport]:
+            (trial, *_) = target.trials(mixed(exercise.base, members), len(members))
+            return trial, fuzz_trial(trial, SEEDS, until_violation=True, progress=lambda _: None)
+
+        say("fuzzing")
+        trial, report = run_fuzzer(classes)
+        if report.run is None:
+            never = ", ".join(report.never)
+            message = f"No fuzz run reached a state in which {never}." if never else ""
+            covered = [*nodes, f"{len(SEEDS)} fuzz runs with random faults"]
+            return {"passed": not message, "sentence": message, "covered": covered}
+        to_blame = []
+        for at, learner in enumerate(answers):
+            say(f"fuzzing without {learner}'s answer")
+            others = [exercise.base if at == place else item for place, item in enumerate(classes)]
+            if classes[at] is not exercise.base and run_fuzzer(others)[1].run is None:
+                to_blame.append(f"{learner} (n{at + 1})")
+        short = minimize(trial, report.run, search_s=3, shrink_s=5)
+        message = short.explanation[:1].upper() + short.explanation[1:]
+        return {
+            "passed": False,
+            "sentence": f"{message}. {_suspects(to_blame)}",
+            "covered": nodes,
+            "property": short.property,
+            "explanation": short.explanation,
+            "trace": list(short.trace.lines()),
+        }
+
+
+def _suspects(names: Sequence[str]) -> str:
+    if not names:
+        return "No single answer is responsible for the failure."
+    return (
+        f"Check the answer of {' or '.join(names)}: the cluster is correct when the reference "
+        "solution replaces it."
+    )
+
+
+def mixed(base: type[Node], classes: Sequence[type[Node]]) -> type[Any]:
+    """Build a class in which `n1` behaves like the first class, `n2` like the second, and so on."""
+    names = {name for cls in classes if cls is not base for name in vars(cls)}
+    body: dict[str, Any] = {
+        name: _dispatcher(name, base, classes)
+        for name in names
+        if not name.startswith("_") and any(callable(getattr(cls, name, None)) for cls in classes)
+    }
+    fields: dict[str, Any] = {"kept": durable({}), "known": volatile({})}
+    notes = {"__module__": "__main__", "__annotations__": dict.fromkeys(fields, object)}
+    return type(f"{base.__name__}Together", (base,), {**body, **fields, **notes})
+
+
+def _dispatcher(name: str, base: type[Node], classes: Sequence[type[Node]]) -> Callable[..., Any]:
+    """Build a method that dispatches to the class of the student who owns the node."""
+
+    def run(node: Any, *arguments: Any) -> Any:
+        cls = classes[(int(re.sub(r"\D", "", node.id) or 1) - 1) % len(classes)]
+        theirs = object.__new__(cls)
+        own = set(cls._durable + cls._volatile) - set(base._durable + base._volatile)
+        theirs.__dict__.update(node.__dict__)
+        for field in own:
+            memory = node.kept if field in cls._durable else node.known
+            initial = cls.__dataclass_fields__[field].default_factory
+            theirs.__dict__[field] = copy_value(memory[field]) if field in memory else initial()
+        value = getattr(theirs, name)(*arguments)
+        for field in base._durable + base._volatile:
+            node.__dict__[field] = theirs.__dict__[field]
+        for field in own:
+            memory = node.kept if field in cls._durable else node.known
+            memory[field] = theirs.__dict__[field]
+        return value
+
+    has = next(cls for cls in classes if hasattr(cls, name))
+    run.__name__ = run.__qualname__ = name
+    vars(run)["__signature__"] = inspect.signature(getattr(has, name))
+    return run

@@ -1,0 +1,91 @@
+"""Runs tests of the term project on a student's code, which stays in a sandbox."""
+
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+from dataclasses import asdict
+from random import Random
+from typing import Any
+
+from clusterlab.classroom.grading.remote.project_imports import imported_names
+from clusterlab.classroom.grading.remote.project_proxy import SandboxedCode
+from clusterlab.classroom.grading.remote.spot_check import CPU_S, Sandbox, SpotCheck
+from clusterlab.project.results import Borrowed
+from clusterlab.project.runner import Job
+from clusterlab.project.stage import ProjectTest
+from clusterlab.project.stages import find_stage
+from clusterlab.project.systems import System
+from clusterlab.project.worker import run_job
+from clusterlab.runner import limits
+
+
+class _Slot(ExitStack):
+    """Holds a sandbox, which serves one test after another until it breaks."""
+
+    def __init__(self, project: Mapping[str, Any], turn: int) -> None:
+        super().__init__()
+        self._project, self._turn = project, turn
+        self._sandbox: Sandbox | None = None
+
+    def sandbox(self) -> Sandbox:
+        if self._sandbox is None or self._sandbox.is_broken:
+            self.close()
+            self._sandbox = None
+            self._sandbox = self.enter_context(Sandbox(self._project, self._turn))
+        return self._sandbox
+
+
+class _SandboxedProject:
+    """The `Subject` of one test."""
+
+    def __init__(self, first: _Slot, second: _Slot, random: Random) -> None:
+        self._first, self._second = first, second
+        self._spot_check = SpotCheck(random)
+
+    def build(self, test: ProjectTest) -> System:
+        self._code = SandboxedCode(self._first.sandbox(), self._spot_check)
+        return test.system(self._code)
+
+    def inspect(self, system: System) -> tuple[Borrowed, str]:  # noqa: ARG002 - Subject's interface
+        # This is only for the report. The sandbox doesn't have any code that would earn no points.
+        return "provided" if self._code.uses_provided else "", ""
+
+    def review(self, *, has_failed: bool) -> str:
+        problem = self._code.problem or str(self._first.sandbox().call("shared_state"))
+        if problem or has_failed:
+            return problem
+        other = self._second.sandbox()
+        for arguments in self._code.declared:
+            other.call("declare", *arguments)
+        return self._spot_check.repeat(other)
+
+
+def run_stage(
+    request: Mapping[str, Any], report: Callable[[Any], None] = lambda _: None
+) -> list[dict[str, Any]]:
+    """Run some tests of one stage, and return a `ProjectResult` for each, as JSON data.
+
+    Args:
+        request: The number of the "stage", the project's "files", and the "seeds" of each test.
+        report: Called with each result, so that it isn't lost if the stage is stopped.
+    """
+    project = {
+        "files": request["files"],
+        "imports": imported_names(request["files"]),
+        "provided": find_stage(request["stage"]).builds_on_log,
+    }
+    results = []
+    with _Slot(project, 0) as first, _Slot(project, 1) as second:
+        for test, seeds in request["seeds"].items():
+            subject = _SandboxedProject(first, second, Random(repr(request["seeds"]) + test))
+            results.append(asdict(run_job(Job("", test, seeds), subject)))
+            report(results[-1])
+    return results
+
+
+def judge(request: Mapping[str, Any], report: Callable[[Any], None]) -> dict[str, Any]:
+    """Return the verdict on one stage. This limits the process, so only a worker calls it."""
+    # With this limit, running out of memory fails one test instead of the whole stage.
+    limits.set_limits(limits.MEMORY_MIB, 2 * CPU_S)
+    results = run_stage(request, report)
+    passed = all(result["points"] for result in results)
+    return {"passed": passed, "sentence": "", "covered": [], "results": results}

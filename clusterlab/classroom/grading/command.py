@@ -1,0 +1,290 @@
+"""`clusterlab grade FOLDER`: checks each student's answers, adds up the points and reports them."""
+
+import argparse
+import json
+import sys
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import closing, redirect_stdout
+from pathlib import Path
+
+from rich.console import Console
+from rich.progress import Progress
+
+from clusterlab.classroom.grading import landlock
+from clusterlab.classroom.grading.checkers.mixed_clusters import target_of
+from clusterlab.classroom.grading.checkers.pool import Request, key_of, verdicts
+from clusterlab.classroom.grading.grades import Grade, StudentWork
+from clusterlab.classroom.grading.platforms import moodle
+from clusterlab.classroom.grading.reports import class_summary, pages, tables
+from clusterlab.classroom.grading.rosters.roster import Roster
+from clusterlab.classroom.grading.scoring import course_digests, grade_class
+from clusterlab.classroom.grading.submissions.archives import VERDICTS
+from clusterlab.classroom.grading.submissions.deadlines import mark_late
+from clusterlab.classroom.grading.submissions.layouts import Student
+from clusterlab.classroom.grading.submissions.reading import ClassWork, read_class
+from clusterlab.classroom.grading.tasks.assignment import read_assignment
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
+from clusterlab.classroom.grading.tasks.settings import Settings
+from clusterlab.classroom.grading.tasks.task import Task
+from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.text import save_text, writing
+from clusterlab.exercises.catalog import exercises, find_exercise
+from clusterlab.exercises.check import feedback_on
+from clusterlab.exercises.exercise import Quiz
+from clusterlab.exercises.feedback import Feedback
+
+NODES = 5
+"""The size of each cluster that `--together` builds."""
+SKIPPED_SHOWN = 20
+"""The maximum number of skipped files to print. The report lists all skipped files."""
+
+
+def _lab_of(exercise: str) -> str:
+    return exercise.partition("/")[0]
+
+
+def choose_tasks(
+    works: Sequence[StudentWork], labs: Sequence[str], points: Mapping[str, float]
+) -> dict[str, float]:
+    """The exercises that count toward the grade, each with its points.
+
+    If `labs` is given, the exercises in those labs count. Otherwise, the exercises in `points` and
+    in the submissions count.
+
+    Raises:
+        ScenarioError: If one of the labs has no exercises.
+    """
+    chosen = set()
+    for lab in labs:
+        number = lab.partition("_")[0].zfill(2)
+        names = {name for name in exercises() if _lab_of(name) == number}
+        if not names:
+            known = ", ".join(sorted({_lab_of(name) for name in exercises()}))
+            raise ScenarioError(f"there are no exercises in lab {lab}: --lab takes one of {known}.")
+        chosen |= names
+    if not labs:
+        chosen = {name for work in works for name in work.answers} | set(points)
+    return {name: points.get(name, 1.0) for name in exercises() if name in chosen}
+
+
+def _prepare(options: argparse.Namespace) -> tuple[ClassWork, Sequence[Task], Roster | None]:
+    """Read the files that the command line names."""
+    if options.workers < 1:
+        raise ScenarioError("--workers must be at least 1.")
+    if options.column is not None and (options.roster is None or options.csv is None):
+        raise ScenarioError("--column needs a roster (--class) and an output file (--csv).")
+    if options.assignment is not None and (options.labs or options.hidden):
+        raise ScenarioError("--assignment lists the tasks, so leave out --lab and --with.")
+    settings = Settings() if options.hidden is None else Settings.read(options.hidden)
+    with redirect_stdout(sys.stderr):
+        points = settings.points()
+        assignment = options.assignment and read_assignment(options.assignment)
+    title = assignment.title if assignment and options.csv else None
+    roster = None if options.roster is None else Roster(options.roster, options.column, title)
+    _check_gradebook_path(roster, options.csv)
+    # Programs written for earlier releases pass no `groups`.
+    groups = Roster(path) if (path := getattr(options, "groups", None)) else None
+    tasks: Sequence[Task]
+    if assignment:
+        class_ = read_class(options.folder, roster, assignment.needs, groups)
+        works, warnings = mark_late(class_.works, assignment, roster)
+        everyone = [Student(work.learner, work.id) for work in works]
+        class_.works[:] = [work._replace(class_list=everyone) for work in works]
+        class_.warnings.extend(warnings)
+        tasks = assignment.tasks
+    else:
+        class_ = read_class(options.folder, roster, groups=groups)
+        chosen = choose_tasks(class_.works, options.labs, points)
+        tasks = [ExerciseTask(name, worth, settings=settings) for name, worth in chosen.items()]
+        class_.warnings.extend(_other_labs(class_.works, chosen))
+        if not options.labs:
+            class_.warnings.extend(_minority_labs(class_.works, points))
+    if roster is not None:
+        class_.warnings.extend(roster.check_maximum(sum(task.points for task in tasks)))
+    class_.warnings.extend(landlock.warnings())
+    return class_, tasks, roster
+
+
+def _check_gradebook_path(roster: Roster | None, target: Path | None) -> None:
+    if roster is None or target is None or not roster.is_canvas_export:
+        return
+    if target.exists() and target.samefile(roster.class_list.path):
+        raise ScenarioError(
+            "the file for Canvas leaves out the other assignments, so it would replace your "
+            "export. Give --csv another name."
+        )
+
+
+def _other_labs(works: Sequence[StudentWork], tasks: Iterable[str]) -> Iterable[str]:
+    submitted = {_lab_of(name) for work in works for name in work.answers}
+    if others := sorted(submitted - set(map(_lab_of, tasks))):
+        yield (
+            f"These labs were submitted by some students but not graded: {', '.join(others)}. "
+            "Use --lab to choose the labs that count."
+        )
+
+
+def _minority_labs(works: Sequence[StudentWork], points: Iterable[str]) -> Iterable[str]:
+    """Warn if a few uploads of another lab have raised everyone's maximum."""
+    submitted = [set(map(_lab_of, work.answers)) for work in works if work.answers]
+    counts = Counter(lab for labs in submitted for lab in labs)
+    assigned = {lab for lab, count in counts.items() if 2 * count > len(submitted)}
+    assigned |= set(map(_lab_of, points))
+    if assigned and (others := sorted(counts.keys() - assigned)):
+        options = " ".join(f"--lab {lab}" for lab in sorted(assigned))
+        yield (
+            "These labs count toward everyone's maximum, although at most half of the students "
+            f"submitted them: {', '.join(others)}. To leave them out, add {options}."
+        )
+
+
+def run(options: argparse.Namespace) -> int:
+    """Run `clusterlab grade` and return the exit code."""
+    # With --json, standard output holds nothing but the JSON.
+    console = Console(
+        stderr=options.json, highlight=False, markup=False, emoji=False, soft_wrap=True
+    )
+    class_, tasks, roster = _prepare(options)
+    with writing("the reports", options.out, better="a folder"):
+        (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
+    if options.together:
+        for warning in landlock.warnings():
+            console.print(f"Warning: {warning}")
+        return _together(class_.works, options, console)
+    grades: list[Grade] = []
+    interrupted = False
+    try:
+        with Progress(console=Console(stderr=True), transient=True) as progress:
+            cache = options.out / VERDICTS
+            results = grade_class(class_.works, tasks, cache, options.workers, progress)
+            with closing(results):
+                grades.extend(results)
+    except KeyboardInterrupt:
+        interrupted = True
+    grades.sort(key=lambda grade: grade.work.learner.casefold())
+    notes = _notes(class_, grades, roster)
+    _save(grades, notes, roster, options)
+    feedback = _save_moodle_feedback([] if interrupted else grades, options.out)
+    if options.json:
+        print(json.dumps(tables.as_json(grades), indent=2, ensure_ascii=False))  # noqa: T201
+    elif grades:
+        console.print(str(_summary_table(grades)))
+    _print_notes(class_, notes, console)
+    if interrupted:
+        console.print(
+            f"Interrupted. {len(class_.works) - len(grades)} of {len(class_.works)} students "
+            "haven't been graded yet. Run the same command to continue."
+        )
+        return 130
+    console.print(
+        f"The reports are in {options.out}: index.html lists the grades, and class.html summarizes "
+        f"predictions and common mistakes.{feedback}"
+    )
+    if count := sum(bool(result.ungraded) for result in grades):
+        console.print(
+            f"The grader failed for {count} of {len(grades)} students, so their totals are blank. "
+            "Fix the problem listed above, and run the same command to grade them."
+        )
+        return 3
+    return 0
+
+
+def _notes(
+    class_: ClassWork, grades: Sequence[Grade], roster: Roster | None
+) -> dict[str, list[str]]:
+    """Everything that the teacher should check, grouped by heading."""
+    notes = {
+        "Warnings": class_.warnings,
+        "Problems": [f"{g.work.learner}: {text}" for g in grades for text in g.work.problems],
+        **({} if roster is None else roster.unmatched(class_.works)),
+        "Skipped files": [*class_.skipped, *(f for work in class_.works for f in work.skipped)],
+    }
+    return {heading: lines for heading, lines in notes.items() if lines}
+
+
+def _print_notes(class_: ClassWork, notes: Mapping[str, list[str]], console: Console) -> None:
+    count = f"{len(class_.works)} student{'s' * (len(class_.works) != 1)}"
+    console.print(f"\nFound {count} (layout: {', '.join(class_.layouts)}).")
+    for heading, lines in notes.items():
+        shown = lines[:SKIPPED_SHOWN] if heading == "Skipped files" else lines
+        console.print(f"{heading} ({len(lines)}):", *shown, sep="\n  ")
+        if len(shown) < len(lines):
+            console.print(f"  and {len(lines) - len(shown)} more, listed in index.html")
+
+
+def _save(
+    grades: Sequence[Grade],
+    notes: Mapping[str, list[str]],
+    roster: Roster | None,
+    options: argparse.Namespace,
+) -> None:
+    pages.save_pages(grades, options.out, notes)
+    records = {grade.work.learner: grade.work.progress for grade in grades if grade.work.progress}
+    summary = pages.html_page(
+        "Class summary", class_summary.summary_html(grades, records, names=options.names)
+    )
+    save_text("the class summary", options.out / "class.html", [summary])
+    tables.save_csv(tables.grade_rows(grades), options.out / "grades.csv")
+    if options.csv is not None and roster is not None:
+        tables.save_csv(roster.table(grades), options.csv, roster.delimiter, roster.encoding)
+    elif options.csv is not None:
+        tables.save_csv(tables.grade_rows(grades), options.csv)
+
+
+def _save_moodle_feedback(grades: Sequence[Grade], folder: Path) -> str:
+    """Write the reports in Moodle's layout, if they are for Moodle, and say how to return them."""
+    path = folder / moodle.FEEDBACK_ZIP
+    with writing("the feedback", path):
+        path.unlink(missing_ok=True)
+    if not any(grade.work.moodle_upload for grade in grades):
+        return ""
+    moodle.save_feedback(grades, path)
+    advice = f"\nTo return the reports, {moodle.UPLOAD}, and upload {path}."
+    if others := [grade.work.learner for grade in grades if not grade.work.moodle_upload]:
+        advice += f" It lacks those for {', '.join(others)}, whose folders have no number."
+    return advice
+
+
+def _together(works: Iterable[StudentWork], options: argparse.Namespace, console: Console) -> int:
+    """Check five-node clusters in which each node runs a different student's latest answer."""
+    name = options.together
+    exercise = find_exercise(name)
+    if isinstance(exercise, Quiz):
+        raise ScenarioError(f"the answers to {name} aren't nodes, so they can't form a cluster.")
+    target_of(exercise)
+    sources = [(w.learner, w.answers[name][0].source) for w in works if w.answers.get(name)]
+    if len(sources) < 2:
+        raise ScenarioError(f"--together needs at least 2 answers to {name}; found {len(sources)}.")
+    count = -(-len(sources) // NODES)
+    groups: list[Request] = [
+        {"exercise": name, "together": dict(sources[first::count]), **course_digests()}
+        for first in range(count)
+    ]
+    requests = {key_of(request): request for request in groups}
+    found: dict[str, Feedback] = {}
+    with (
+        Progress(console=Console(stderr=True), transient=True) as progress,
+        closing(verdicts(requests, options.out / VERDICTS, options.workers)) as results,
+    ):
+        bar = progress.add_task("Checking clusters", total=len(groups))
+        for key, verdict in results:
+            found[key] = feedback_on(", ".join(requests[key]["together"]), verdict)
+            progress.update(bar, advance=1)
+    feedback = [found[key] for key in requests]
+    pages.save_clusters(feedback, options.out / "together.html")
+    for result in feedback:
+        console.print(f"{result}\n")
+    console.print(f"Open {options.out / 'together.html'} to replay the runs.")
+    return 0
+
+
+def _summary_table(grades: Iterable[Grade]) -> Table:
+    """A table with one row per student."""
+    rows: dict[str, dict[str, Figure]] = {}
+    for result in grades:
+        total = f"{result.total:g} of {result.points_max:g}" if result.has_total else "not graded"
+        rows[result.work.learner] = {name: result.shown(name) for name in result.points}
+        rows[result.work.learner]["points"] = total
+    return Table(rows)

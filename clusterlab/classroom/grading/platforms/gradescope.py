@@ -1,0 +1,235 @@
+"""Writes a Gradescope autograder, and grades one submission inside Gradescope's container.
+
+The formats follow https://gradescope-autograders.readthedocs.io/en/latest/specs/. The zip file
+contains this installation of clusterlab, so Gradescope and `clusterlab grade` run the same code.
+
+`_results` alone decides what a student sees and when. The only text that is visible at once is the
+receipt, which is written before any of the student's code runs.
+"""
+
+import json
+import sys
+import zipfile
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from importlib.metadata import requires, version
+from pathlib import Path
+from time import monotonic
+from typing import Any
+
+from clusterlab._runtime.version import PACKAGE
+from clusterlab.classroom.grading import landlock
+from clusterlab.classroom.grading.grades import Grade, StudentWork
+from clusterlab.classroom.grading.submissions import archives
+from clusterlab.classroom.grading.submissions.authors import File
+from clusterlab.classroom.grading.submissions.deadlines import is_called
+from clusterlab.classroom.grading.submissions.layouts import Student, Upload
+from clusterlab.classroom.grading.submissions.reading import exercise_shapes, read_work
+from clusterlab.classroom.grading.tasks.assignment import Assignment, read_assignment
+from clusterlab.classroom.grading.tasks.hunt import HuntTask
+from clusterlab.classroom.grading.tasks.task import Task
+from clusterlab.classroom.grading.time_budget import grade_until
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.text import save_text, writing
+from clusterlab.exercises.courses import MANIFEST
+from clusterlab.workspace.my_labs import labs_folder
+
+DEFAULT_MINUTES, MAX_MINUTES = 10, 40
+"""Gradescope's default and maximum timeouts. A submission that times out gets 0 points."""
+MARGIN_S = 60
+"""The part of the timeout that is reserved for starting Python and stopping the last check."""
+FEW_TASKS = 5
+
+_SETUP = """#!/usr/bin/env bash
+# Gradescope runs this once, when it builds the image. uv provides a Python that is new enough.
+set -euo pipefail
+cd "$(dirname "$0")"
+python3 -m pip --version || { apt-get update && apt-get install -y python3-pip; }
+python3 -m pip install --target tools uv
+tools/bin/uv venv --python PYTHON_VERSION environment
+tools/bin/uv pip install --python environment --compile-bytecode --requirement requirements.txt
+environment/bin/python -m compileall -q kit || true  # otherwise, every submission would do this
+"""
+_RUN = """#!/usr/bin/env bash
+# Gradescope runs this in /autograder for every submission.
+export PYTHONPATH="$PWD/source/kit"
+exec source/environment/bin/python -P -m MODULE source/course/assignment.toml VISIBILITY MINUTES
+"""
+
+
+def write_autograder(
+    assignment_file: Path, target: Path, visibility: str, minutes: int | None = None
+) -> list[str]:
+    """Write the zip file that Gradescope expects, and return the settings to tell the lecturer.
+
+    Args:
+        assignment_file: The assignment. The course that contains this file is included.
+        target: The zip file to write.
+        visibility: When students see the result of each task, as one of Gradescope's values.
+        minutes: The timeout that is set in Gradescope. By default, it depends on the tasks.
+
+    Raises:
+        ScenarioError: The assignment has a mistake, or the file can't be written.
+    """
+    assignment = read_assignment(assignment_file)
+    course = assignment.course
+    is_long = len(assignment.tasks) > FEW_TASKS or any(task.HAS_PARTS for task in assignment.tasks)
+    if minutes is None:
+        minutes = MAX_MINUTES if is_long else DEFAULT_MINUTES
+    if not 2 <= minutes <= MAX_MINUTES:
+        raise ScenarioError(
+            f"--timeout must be from 2 to {MAX_MINUTES} minutes, Gradescope's maximum."
+        )
+    run = _RUN.replace("MODULE", __name__).replace("VISIBILITY", visibility)
+    python = f"{sys.version_info.major}.{sys.version_info.minor}"
+    needed = [line for line in requires("clusterlab") or () if "extra ==" not in line]
+    number = version("clusterlab")
+    texts = {
+        "setup.sh": _SETUP.replace("PYTHON_VERSION", python),
+        "run_autograder": run.replace("MINUTES", str(minutes)),
+        "requirements.txt": "".join(f"{line}\n" for line in needed),
+        f"kit/clusterlab-{number}.dist-info/METADATA": (
+            f"Metadata-Version: 2.1\nName: clusterlab\nVersion: {number}\n"
+        ),
+    }
+    files = dict(_files_in(PACKAGE, "kit/clusterlab"))
+    files |= _files_in(labs_folder(), "kit/clusterlab/labs")
+    files["course/assignment.toml"] = assignment_file
+    if course is not None:
+        files[f"course/{MANIFEST}"] = course.location / MANIFEST
+        files |= _files_in(course.code, f"course/{course.package}")
+    with (
+        writing("the autograder", target),
+        zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
+    ):
+        for name, text in texts.items():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = (0o100755 if text.startswith("#!") else 0o100644) << 16
+            archive.writestr(entry, text)
+        for name, path in files.items():
+            archive.write(path, name)
+    advice = [
+        f"Set the autograder's timeout to {minutes} minutes in the assignment's settings.",
+        "Then choose Test Autograder, and read its output, which warns you if Landlock is missing.",
+    ]
+    if assignment.due is not None and assignment.due.tzinfo is None:
+        advice.append(
+            "Warning: `due` has no offset from UTC, and Gradescope's clock may be in another time "
+            f"zone than yours. Add the offset, as in {assignment.due.isoformat()}-05:00."
+        )
+    return advice
+
+
+def _files_in(folder: Path, prefix: str) -> Iterator[tuple[str, Path]]:
+    for path in sorted(folder.rglob("*")):
+        name = path.relative_to(folder)
+        if path.is_file() and not any(part.startswith((".", "__pycache__")) for part in name.parts):
+            yield f"{prefix}/{name.as_posix()}", path
+
+
+def grade_submission(
+    folder: Path, assignment: Assignment, visibility: str, minutes: float = MAX_MINUTES
+) -> dict[str, Any]:
+    """Grade the submission in Gradescope's folder, and return the content of `results.json`.
+
+    The file is written before the first check, and again after each one.
+    """
+    deadline_s = monotonic() + 60 * minutes - MARGIN_S
+    work = _read_submission(folder, assignment)
+    receipt = _receipt(work, assignment.tasks)
+    notes = landlock.warnings()
+    if not work.learner and any(isinstance(task, HuntTask) for task in assignment.tasks):
+        notes.append("The submission has no student, so a bug hunt's owner isn't checked.")
+    sys.stdout.writelines(f"Warning: {note}\n" for note in notes)
+    sys.stdout.flush()
+    cache = folder / "results" / archives.VERDICTS
+    with writing("the results", cache, better="a folder"):
+        cache.mkdir(parents=True, exist_ok=True)
+    # The container reports the host's CPU count, but gets only a share of one or two CPUs, so the
+    # checks run one at a time.
+    for grade in grade_until(deadline_s, work, assignment.tasks, cache):
+        results = _results(receipt, grade, assignment.tasks, visibility)
+        save_text("the results", cache.with_name("results.json"), [json.dumps(results, indent=2)])
+    if grade.ungraded:
+        sys.stdout.writelines(f"{problem}\n" for problem in grade.work.problems)
+    return results
+
+
+def _read_submission(folder: Path, assignment: Assignment) -> StudentWork:
+    metadata_file = folder / "submission_metadata.json"
+    metadata = json.loads(metadata_file.read_bytes()) if metadata_file.exists() else {}
+    users = metadata.get("users") or []
+    authors = tuple(map(_student, users))
+    student = authors[0] if authors else Student("")
+    with archives.listing(folder / "submission") as entries:
+        files = [File(entry, Upload(authors, "Gradescope"), 0) for entry in entries]
+        work = read_work(
+            student.name, student, files, exercise_shapes(), needs=assignment.needs, is_known=True
+        )
+    # A group has one result, so an extension for any member counts.
+    extensions = [due for key, due in assignment.extensions.items() if is_called(key, authors)]
+    extensions += [
+        datetime.fromisoformat(due)
+        for due in map(_due_date, users)
+        if due and due != _due_date(metadata)
+    ]
+    created = metadata.get("created_at", "")
+    late = bool(created) and assignment.is_late(datetime.fromisoformat(created), *extensions)
+    return work._replace(late=late)
+
+
+def _student(user: dict[str, Any]) -> Student:
+    ids = [str(user[key]) for key in ("sid", "email") if user.get(key)]
+    return Student(user.get("name") or "student", "".join(ids[:1]), tuple(ids[1:]))
+
+
+def _due_date(owner: dict[str, Any]) -> str:
+    """The due date in the metadata of the whole submission, or of one of its users."""
+    return str((owner.get("assignment") or {}).get("due_date") or "")
+
+
+def _receipt(work: StudentWork, tasks: Sequence[Task]) -> str:
+    """What the student is told at once. This has no access to the result of any test."""
+    found = [task.name for task in tasks if task.has_answer(work)]
+    missing = [task.name for task in tasks if task.name not in found]
+    lines = [f"Answers found: {', '.join(found) or 'none'}."]
+    lines += [f"No answer found: {', '.join(missing)}."] * bool(missing)
+    lines += ["Submitted after the due date."] * work.late
+    lines += work.problems
+    for task in tasks:
+        lines += task.problems(work)
+        for latest in task.candidates(work)[:1]:
+            lines += [f"{task.name}: {latest.error}"] * bool(latest.error)
+            lines += [
+                f"{task.name}: The grader doesn't have `{name}`, which your answer uses."
+                for name in latest.unavailable
+            ]
+    return "\n".join(lines)
+
+
+def _results(receipt: str, grade: Grade, tasks: Sequence[Task], visibility: str) -> dict[str, Any]:
+    """The content of `results.json`. Everything that is derived from `grade` has `visibility`.
+
+    Gradescope hides the total score for as long as it hides any test.
+    """
+    tests = []
+    for task in tasks:
+        feedback = str(grade.tasks.get(task.name, "Not attempted."))
+        outcome = {"score": grade.points[task.name], "output": feedback}
+        if task.name in grade.ungraded:  # without a score, Gradescope rejects the results
+            outcome = {"output": "\n".join(grade.work.problems)}
+        tests.append(
+            {"name": task.name, "max_score": task.points, **outcome, "visibility": visibility}
+        )
+    return {
+        **({} if grade.ungraded else {"score": grade.total}),
+        "output": receipt,
+        "output_format": "text",  # the default would render a file's name as HTML
+        "visibility": "visible",
+        "stdout_visibility": "hidden",
+        "tests": tests,
+    }
+
+
+if __name__ == "__main__":
+    grade_submission(Path.cwd(), read_assignment(Path(sys.argv[1])), sys.argv[2], int(sys.argv[3]))

@@ -1,0 +1,81 @@
+"""The grades as CSV and JSON."""
+
+import csv
+import io
+import re
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any
+
+from clusterlab.classroom.grading.grades import Grade
+from clusterlab.core.files.text import save_text
+from clusterlab.exercises.feedback import Feedback
+
+_CELL_MAX = 2_000
+"""The maximum length of the spreadsheet cell that lists a student's problems, in characters."""
+
+
+def escape_formula(text: str) -> str:
+    """Escape text that a spreadsheet would run as a formula. Numbers and a lone `-` are kept."""
+    is_formula = text.startswith(("=", "+", "-", "@", "\t", "\r", "\n"))
+    return f"'{text}" if is_formula and not re.fullmatch(r"-|[-+][\d.,\s]+", text) else text
+
+
+def grade_rows(grades: Sequence[Grade]) -> list[list[str]]:
+    """The table of grades, starting with its header."""
+    tasks = list(grades[0].points) if grades else []
+    return [
+        ["learner", "late", "points", *tasks, "id", "problems"],
+        *(
+            [
+                grade.work.learner,
+                "late" if grade.work.late else "",
+                f"{grade.total:g}" if grade.has_total else "",
+                *(grade.shown(name) for name in tasks),
+                grade.work.id,
+                " ".join(grade.work.problems)[:_CELL_MAX],
+            ]
+            for grade in grades
+        ),
+    ]
+
+
+def save_csv(
+    table: Iterable[Sequence[str]], path: Path, delimiter: str = ",", encoding: str = "utf-8-sig"
+) -> None:
+    """Write a table for a spreadsheet. Raises ScenarioError if the file can't be written."""
+    text = io.StringIO(newline="")
+    csv.writer(text, delimiter=delimiter).writerows(map(escape_formula, row) for row in table)
+    save_text("the grades", path, [text.getvalue()], encoding=encoding)
+
+
+def as_json(grades: Iterable[Grade]) -> list[dict[str, Any]]:
+    """The grades as JSON, without the counterexamples."""
+    return [
+        {
+            "learner": grade.work.learner,
+            "id": grade.work.id,
+            "late": grade.work.late,
+            "points": grade.total if grade.has_total else None,
+            "problems": list(grade.work.problems),
+            "skipped": list(grade.work.skipped),
+            "tasks": {
+                name: _task_as_json(points, grade.tasks.get(name))
+                | ({"points": None, "sentence": "Not graded."} if name in grade.ungraded else {})
+                for name, points in grade.points.items()
+            },
+        }
+        for grade in grades
+    ]
+
+
+def _task_as_json(points: float, feedback: Feedback | None) -> dict[str, Any]:
+    if feedback is None:
+        feedback = Feedback("", False, "Not attempted.")
+    return {
+        "points": points,
+        "passed": feedback.ok,
+        "sentence": feedback.sentence,
+        "mistake": feedback.mistake,
+        "tried": list(feedback.coverage),
+    }

@@ -1,0 +1,1 @@
+"""Reads class lists, matches students to them, and writes gradebooks."""

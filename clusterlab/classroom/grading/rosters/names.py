@@ -1,0 +1,84 @@
+"""Compares the names and IDs of students, which platforms and class lists spell differently."""
+
+import re
+import unicodedata
+from collections.abc import Sequence
+
+from clusterlab.classroom.grading.submissions.layouts import Student
+
+_PLAIN_LETTERS = str.maketrans("ıøłđ", "iold")
+"""Letters that Unicode doesn't decompose into a plain letter and an accent."""
+NOT_PART_OF_A_NAME = re.compile(
+    r"\d+|v\d+|final|new|neu|lab\d*|homework\d*|hw\d*|assignment\d*|mail|from|von|und|and"
+)
+
+
+def words_in(text: str) -> list[str]:
+    """The words in a string, in lowercase and without accents."""
+    text = re.sub("['’]", "", text).casefold().translate(_PLAIN_LETTERS)
+    letters = (c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
+    return re.findall(r"[^\W_]+", "".join(letters))
+
+
+def without_umlauts(word: str) -> str:
+    """Normalize the spelling of umlauts, so that `mueller` equals `muller`."""
+    return re.sub("([aou])e", r"\1", word)
+
+
+def is_made_of(text: str, words: frozenset[str]) -> bool:
+    """Whether a string is a concatenation of these words, using each word at most once."""
+    return not text or any(
+        text.startswith(word) and is_made_of(text[len(word) :], words - {word}) for word in words
+    )
+
+
+def ids_in(cell: str) -> set[str]:
+    """The IDs that a cell may stand for, as in `#123`, `Participant 123` or `ann@example.org`."""
+    text = re.sub(r'^#|^="|"$|(?<=\d)\.0$', "", cell.strip()).casefold()
+    moodle = re.fullmatch(r"[^\d\s]+ ?(\d+)", text) if " " in text or "/" in text else None
+    return {text, text.partition("@")[0], moodle[1] if moodle else text} - {""}
+
+
+def has_id_of(listed: Student, submitter: Student) -> bool:
+    """Whether a student from a class list has one of the IDs of a submission's author."""
+    ids = {value for cell in (listed.name, *listed.other_ids) for value in ids_in(cell)}
+    return any(value.casefold() in ids for value in (submitter.id, *submitter.other_ids))
+
+
+def is_author(listed: Student, authors: Sequence[Student], everyone: Sequence[Student]) -> bool:
+    """Whether a student from a class list is one of the authors of a submission.
+
+    A similar name is enough, because the list may have other IDs than the platform, unless a
+    classmate matches both the name and an ID.
+    """
+    if any(has_id_of(listed, author) for author in authors):
+        return True
+    return any(may_be_same(listed, author) for author in authors) and not any(
+        has_id_of(listed, other) and may_be_same(Student(listed.name), Student(other.name))
+        for other in everyone
+    )
+
+
+def is_same_name(first: str, second: str) -> bool:
+    """Whether two names have the same words in any order, as `Ann Lee` and `leeann` do."""
+    ours, theirs = words_in(first), words_in(second)
+    if not ours or len("".join(ours)) != len("".join(theirs)):
+        return False
+    return is_made_of("".join(ours), frozenset(theirs)) or is_made_of(
+        "".join(theirs), frozenset(ours)
+    )
+
+
+def may_be_same(listed: Student, submitter: Student) -> bool:
+    """Whether a student from a roster has the ID or the name of the author of a submission."""
+    ids = {value for cell in (listed.name, *listed.other_ids) for value in ids_in(cell)}
+    if ids & {submitter.id.casefold(), submitter.name.casefold()}:
+        return True
+    known = words_in(listed.name)
+    given = words_in(submitter.name)
+    names = [w for w in given if w in known or not NOT_PART_OF_A_NAME.fullmatch(w)]
+    folded = [*map(without_umlauts, known)], [*map(without_umlauts, names)]
+    return bool(known and names) and any(
+        set(words) <= set(theirs) or is_made_of("".join(theirs), frozenset(words))
+        for words, theirs in ((known, names), folded)
+    )

@@ -1,0 +1,1 @@
+"""Finds each student's files and answers in a download from a learning platform."""

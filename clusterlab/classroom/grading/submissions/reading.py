@@ -1,0 +1,320 @@
+"""Reads each student's files and collects the answers in them."""
+
+import re
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from datetime import datetime
+from functools import cache
+from itertools import combinations
+from pathlib import Path
+from typing import NamedTuple
+
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.rosters.roster import Roster
+from clusterlab.classroom.grading.submissions import archives, authors
+from clusterlab.classroom.grading.submissions.archives import (
+    FILE_MIB,
+    GRADED,
+    MAYBE_NOTEBOOK,
+    SUBMISSION_FILES,
+    SUBMISSION_MIB,
+    printable,
+)
+from clusterlab.classroom.grading.submissions.authors import File
+from clusterlab.classroom.grading.submissions.groups import possible_groups, share_submissions
+from clusterlab.classroom.grading.submissions.layouts import Student, Upload, original_name
+from clusterlab.classroom.grading.submissions.notebooks import (
+    UnreadableError,
+    attempts_in,
+    misplaced_answers,
+)
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.text import text_of
+from clusterlab.exercises.answer_code import Attempt, Shapes
+from clusterlab.exercises.catalog import exercises
+from clusterlab.exercises.exercise import Exercise
+from clusterlab.project.code import FILE as PROJECT_FILE
+from clusterlab.project.folder import PROGRESS_FILE, starter_files
+from clusterlab.workspace.my_labs import labs_folder
+
+ATTEMPTS_MAX = 20
+"""The maximum number of distinct answers to check per exercise, starting with the latest."""
+READING_CPU_S = 30
+"""The CPU time limit for reading one student's files."""
+PROGRESS_MAX = 2_000_000
+"""The maximum number of characters to keep from a student's progress files."""
+
+
+class ClassWork(NamedTuple):
+    """The submissions of a class."""
+
+    works: list[StudentWork]
+    layouts: list[str]
+    """How the students were identified, such as "Moodle"."""
+    skipped: list[str]
+    """The files that belong to no student, each with the reason."""
+    warnings: list[str]
+
+
+def read_class(
+    source: Path,
+    roster: Roster | None = None,
+    needs: Callable[[str], bool] = lambda _: False,
+    groups: Roster | None = None,
+) -> ClassWork:
+    """Read a folder or zip file of submissions, and match the students to the roster.
+
+    `needs` selects the files whose text is kept in `StudentWork.files`. `groups` lists the students
+    who submit together.
+
+    Raises:
+        ScenarioError: If the folder or zip file can't be opened, has no submissions or has an
+            ambiguous layout.
+    """
+    shapes = exercise_shapes()
+    with archives.listing(source) as entries:
+        root = source.resolve().name
+        assigned = authors.assign(entries, printable(root if source.is_dir() else source.stem))
+        owned = [file.entry for files in assigned.files.values() for file in files]
+        if not any(e.problem or e.path.lower().endswith((*GRADED, *MAYBE_NOTEBOOK)) for e in owned):
+            raise ScenarioError(f"{source} has no notebooks or Python files: check the path.")
+        shared = share_submissions(assigned, roster, groups)
+        rows = {} if roster is None else roster.match(list(assigned.files))
+        if roster is not None:
+            alone = {student: row for student, row in rows.items() if student not in shared}
+            assigned.warnings += possible_groups(assigned, roster, alone)
+        # Names that match the same roster row are different spellings of one student's name.
+        first_in_row: dict[int, Student] = {}
+        files: dict[Student, list[File]] = defaultdict(list)
+        for student, theirs in assigned.files.items():
+            same = first_in_row.setdefault(rows[student], student) if student in rows else student
+            files[same] += theirs
+        works = []
+        for student, label in _labels(list(files)).items():
+            group = shared.get(student)
+            is_known = student in rows or group is not None
+            work = read_work(label, student, files[student], shapes, needs=needs, is_known=is_known)
+            if group is not None:
+                work = work._replace(group=group.name, authors=group.members)
+            works.append(work._replace(roster_row=rows.get(student)))
+    if all(work.is_ambiguous for work in works):
+        raise ScenarioError(f"the layout of {source} is ambiguous. {works[0].problems[0]}")
+    layouts = {file.upload.platform for theirs in files.values() for file in theirs}
+    warnings = assigned.warnings + ([] if roster is None else roster.warnings)
+    works.sort(key=lambda work: work.learner.casefold())
+    return ClassWork(works, sorted(layouts), assigned.skipped, warnings)
+
+
+def exercise_shapes() -> Shapes:
+    """The base class and the methods of every exercise, for recognizing unchecked answers."""
+    return {
+        name: (exercise.base.__name__, exercise.writes)
+        for name, exercise in exercises().items()
+        if isinstance(exercise, Exercise)
+    }
+
+
+def _labels(students: list[Student]) -> dict[Student, str]:
+    """A unique label for each student.
+
+    The label is the student's name, plus the ID if another student has the same name.
+    """
+    names = Counter(student.name for student in students)
+    labels: dict[str, Student] = {}
+    for student in students:
+        has_namesake = names[student.name] > 1 and student.id
+        label = f"{student.name} ({student.id})" if has_namesake else student.name
+        while label in labels:
+            label += "*"
+        labels[label] = student
+    return {student: label for label, student in labels.items()}
+
+
+def read_work(
+    label: str,
+    student: Student,
+    files: list[File],
+    shapes: Shapes,
+    *,
+    needs: Callable[[str], bool],
+    is_known: bool,
+) -> StudentWork:
+    """Read one student's files, and collect the answers in them.
+
+    Unless the student `is_known` from a list, files that may be from several people aren't graded.
+    """
+    known, kept = exercises(), dict[str, str]()
+    problems: list[str] = []
+    skipped: list[str] = []
+    progress = ""
+    misplaced: dict[str, str] = {}
+    files = _without_starter_files(files) if needs(PROJECT_FILE) else files
+    by_file: dict[File, dict[str, list[Attempt]]] = {}
+    for file, text in _texts(files, problems, skipped, needs):
+        path = file.entry.path
+        if needs(path):
+            kept.setdefault("/".join(_submitted_parts(file)), text)
+        if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
+            continue
+        if path.lower().endswith(".jsonl"):
+            progress = f"{progress}{text}\n"[:PROGRESS_MAX]
+            continue
+        try:
+            found = attempts_in(file.entry.parts[-1], text, shapes)
+        except UnreadableError as error:
+            problems += [] if needs(path) else [printable(f"{path} {error}.")]
+            continue
+        for name, message in misplaced_answers(
+            _submitted_parts(file)[-1], text, shapes, found
+        ).items():
+            found.setdefault(name, [])
+            misplaced.setdefault(name, printable(message))
+        by_file[file] = {name: attempts for name, attempts in found.items() if name in known}
+        if not by_file[file] and not needs(path):
+            skipped.append(f"{path} (answers no exercise)")
+    answers: dict[str, list[Attempt]] = {}
+    for name in sorted({name for found in by_file.values() for name in found}):
+        attempts = dict.fromkeys(a for found in by_file.values() for a in found.get(name, ()))
+        own = [attempt for attempt in attempts if attempt not in _provided(name.partition("/")[0])]
+        answers[name] = own[:ATTEMPTS_MAX]
+        if len(own) > ATTEMPTS_MAX:
+            problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
+    if not answers and not kept and not problems:
+        problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
+    ambiguity = "" if is_known else _ambiguity(student, by_file)
+    upload = files[0].upload if files else Upload((student,))
+    is_from_moodle = upload.platform == "Moodle" and upload.students[0].id
+    return StudentWork(
+        label,
+        late=any(file.upload.late for file in files),
+        answers={} if ambiguity else answers,
+        problems=(ambiguity, *problems) if ambiguity else tuple(problems),
+        progress=progress,
+        id=student.id,
+        skipped=tuple(skipped),
+        is_ambiguous=bool(ambiguity),
+        files={} if ambiguity else kept,
+        submitted=_parse_time(max((file.upload.time for file in files), default="")),
+        other_ids=student.other_ids,
+        platform=upload.platform,
+        authors=upload.students if upload.platform == "Gradescope" else (),
+        moodle_upload=upload.students[0] if is_from_moodle else None,
+        misplaced={} if ambiguity else misplaced,
+    )
+
+
+def _without_starter_files(files: list[File]) -> list[File]:
+    """Leave out the handouts and other files that every term project has besides its code."""
+    paths = {file: "/".join(_submitted_parts(file)) for file in files}
+    folders = [path for path in paths.values() if path.rpartition("/")[2] == PROJECT_FILE]
+    provided = {path.removesuffix(PROJECT_FILE) + name for path in folders for name in _starter()}
+    return [file for file in files if paths[file] not in provided]
+
+
+@cache
+def _starter() -> list[str]:
+    names = [name for name in starter_files() if not name.endswith(".py")]
+    return [*names, PROGRESS_FILE, "__pycache__", ".pytest_cache", ".ipynb_checkpoints"]
+
+
+def _parse_time(text: str) -> datetime | None:
+    """Parse an `Upload.time`. Platforms write the local time, without a time zone."""
+    try:
+        return datetime.strptime(re.sub(r"\D", "", text), "%Y%m%d%H%M%S")  # noqa: DTZ007
+    except ValueError:
+        return None
+
+
+def _submitted_parts(file: File) -> tuple[str, ...]:
+    """The path of a file as the student submitted it, without what the platform added."""
+    return file.entry.parts[file.depth :] or (original_name(file.entry.parts[-1]),)
+
+
+@cache
+def _provided(lab: str) -> set[Attempt]:
+    """The answers that a lab comes with: empty templates, and examples of wrong answers."""
+    return {
+        attempt
+        for path in labs_folder().glob(f"{lab}_*/*.ipynb")
+        for attempts in attempts_in(path.name, path.read_text(encoding="utf-8")).values()
+        for attempt in attempts
+    }
+
+
+def _texts(
+    files: list[File], problems: list[str], skipped: list[str], needs: Callable[[str], bool]
+) -> Iterator[tuple[File, str]]:
+    """Read as many of a student's files as the limits allow.
+
+    The remaining files are listed in `problems` or `skipped`.
+    """
+    latest: dict[tuple[str, ...], str] = {}
+    for file in sorted(files, key=lambda file: file.upload.time):
+        latest[_original_path(file)] = file.upload.time
+    size, count, deadline = 0, 0, time.process_time() + READING_CPU_S
+    # Notebooks come first, so that they are read even if other files exceed the limits.
+    last_first = files[::-1]
+    for file in sorted(last_first, key=lambda file: ".ipynb" not in file.entry.parts[-1].lower()):
+        entry = file.entry
+        is_graded = entry.path.lower().endswith(GRADED) or needs(entry.path)
+        may_be_notebook = entry.path.lower().endswith(MAYBE_NOTEBOOK)
+        if entry.ignored:
+            skipped.append(f"{entry.path} ({entry.ignored})")
+        elif file.upload.time and file.upload.time < latest[_original_path(file)]:
+            skipped.append(f"{entry.path} (replaced by a later attempt)")
+        elif entry.problem:
+            problems.append(printable(f"{entry.path} {entry.problem}."))
+        elif not is_graded and (not may_be_notebook or entry.size > FILE_MIB << 20):
+            skipped.append(f"{entry.path} (not a notebook)")
+        elif entry.size > FILE_MIB << 20:
+            problems.append(f"{entry.path} is larger than {FILE_MIB} MB.")
+        elif (
+            size + entry.size > SUBMISSION_MIB << 20
+            or count >= SUBMISSION_FILES
+            or time.process_time() > deadline
+        ):
+            skipped.append(f"{entry.path} (over the limit)")
+            if _OVER_THE_LIMIT not in problems:
+                problems.append(_OVER_THE_LIMIT)
+        else:
+            size, count = size + entry.size, count + 1
+            try:
+                text = text_of(entry.read(), "replace")
+            except Exception as error:  # noqa: BLE001 - zipfile raises many kinds of errors
+                problems.append(printable(f"{entry.path} can't be read ({error})."))
+                continue
+            if is_graded or '"nbformat"' in text:
+                yield file, text
+            else:
+                skipped.append(f"{entry.path} (not a notebook)")
+
+
+_OVER_THE_LIMIT = (
+    f"Some files were skipped, because the limit is {SUBMISSION_MIB} MB, {SUBMISSION_FILES} files "
+    f"and {READING_CPU_S} seconds of reading per student."
+)
+
+
+def _original_path(file: File) -> tuple[str, ...]:
+    """The path of a file without the part that the platform added.
+
+    This path is the same for every attempt.
+    """
+    return file.upload.original_name, *file.entry.parts[file.depth :]
+
+
+def _ambiguity(student: Student, by_file: Mapping[File, Mapping[str, list[Attempt]]]) -> str:
+    """Return a message if the files may be the work of several students. Otherwise, return ""."""
+    for (first, first_answers), (second, second_answers) in combinations(by_file.items(), 2):
+        names = {first.inner_name, second.inner_name} - {""}
+        # The same name in two folders, such as two class sections, may belong to two students.
+        folders = {file.entry.parts[: file.depth][:-1] for file in (first, second)}
+        is_suspicious = len(names) > 1 or (len(folders) > 1 and not student.id)
+        if is_suspicious and (shared := first_answers.keys() & second_answers.keys()):
+            return (
+                f"Not graded: {second.entry.path} and {first.entry.path} both answer "
+                f"{min(shared)}, and may be from different students. If they are, give each "
+                "student a top-level folder. If not, remove one file or add a roster with --class."
+            )
+    return ""

@@ -1,0 +1,1 @@
+"""Assignment files, and the kinds of task that they can list."""

@@ -1,0 +1,135 @@
+"""The assignment file: the tasks of a homework, with their points, a due date and a secret.
+
+```toml
+title = "Homework 1"
+due = 2027-01-15T23:59:00+01:00
+secret = "a long random string"
+
+[[tasks]]
+kind = "exercise"
+name = "15/request-vote"
+points = 3
+
+[extensions]
+"ann@example.org" = 2027-01-18T23:59:00+01:00
+```
+"""
+
+import math
+from collections.abc import Mapping
+from datetime import datetime
+from pathlib import Path
+from typing import Any, NamedTuple, NotRequired, TypedDict
+
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
+from clusterlab.classroom.grading.tasks.hunt import HuntTask
+from clusterlab.classroom.grading.tasks.project import ProjectTask
+from clusterlab.classroom.grading.tasks.task import Task
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.files.content import Code, content_error, load, require_one_of
+from clusterlab.exercises.courses import Course, find_course, use_course
+
+KINDS: dict[str, type[Task]] = {
+    "exercise": ExerciseTask,
+    "bug-hunt": HuntTask,
+    "project": ProjectTask,
+}
+"""The class for each value of a task's `kind`."""
+SECRET_MIN = 16
+_WRITE_A_DATE = "write a date and a time without quotes, such as 2027-01-15T23:59:00."
+_COMMON_KEYS = ("kind", "name", "points")
+
+
+class _File(TypedDict):
+    title: str
+    tasks: list[dict[str, object]]
+    due: NotRequired[object]
+    secret: NotRequired[Code]
+    extensions: NotRequired[object]
+
+
+class Assignment(NamedTuple):
+    """The content of an assignment file."""
+
+    title: str
+    tasks: tuple[Task, ...]
+    due: datetime | None = None
+    secret: str = ""
+    course: Course | None = None
+    """The course whose folder contains the file."""
+    extensions: Mapping[str, datetime] = {}
+    """Later due dates, by a student's name, ID or email address, or by a group's name."""
+
+    def needs(self, path: str) -> bool:
+        """Whether any task needs the text of a submitted file."""
+        return any(task.needs(path) for task in self.tasks)
+
+    def is_late(self, submitted: datetime, *extensions: datetime) -> bool:
+        """Whether a time is after the due date, and after all of a student's extensions."""
+        return self.due is not None and all(
+            _is_after(submitted, due) for due in (self.due, *extensions)
+        )
+
+
+def _is_after(time: datetime, due: datetime) -> bool:
+    """If either of the two has no time zone, both are compared as local times."""
+    if due.tzinfo is None or time.tzinfo is None:
+        return time.replace(tzinfo=None) > due.replace(tzinfo=None)
+    return time > due
+
+
+def read_assignment(path: Path) -> Assignment:
+    """Read an assignment file, and load the course whose folder contains it.
+
+    Raises:
+        ScenarioError: The file has a mistake, such as a misspelled task.
+    """
+    content = load(path, _File)
+    course = use_course(path.parent) if find_course(path.parent) else None
+    if course is not None and course.is_for_students:
+        problem = "this is the student version of the course, which lacks the hidden tests."
+        raise content_error(path, "", f"{problem} Keep the assignment in the original folder.")
+    due, secret = content.get("due"), content.get("secret", "")
+    if not isinstance(due, datetime | None):
+        raise content_error(path, "due", _WRITE_A_DATE)
+    extensions = _extensions(content.get("extensions", {}), due, path)
+    if 0 < len(secret) < SECRET_MIN:
+        raise content_error(path, "secret", f"use at least {SECRET_MIN} random characters.")
+    tasks: dict[str, Task] = {}
+    for number, table in enumerate(content["tasks"], 1):
+        task = _task(table, secret, path, f"tasks #{number}")
+        if tasks.setdefault(task.name, task) is not task:
+            raise content_error(path, f"tasks #{number}", f"{task.name!r} is listed twice.")
+    return Assignment(content["title"], tuple(tasks.values()), due, secret, course, extensions)
+
+
+def _extensions(table: object, due: datetime | None, path: Path) -> dict[str, datetime]:
+    example = 'write lines such as "Ann Lee" = 2027-01-18T23:59:00 below [extensions].'
+    if not isinstance(table, dict) or any(isinstance(one, dict) for one in table.values()):
+        raise content_error(path, "extensions", example)
+    if table and due is None:
+        raise content_error(path, "extensions", "set `due` at the top of the file too.")
+    for student, time in table.items():
+        if not isinstance(time, datetime):
+            raise content_error(path, f"extensions.{student}", _WRITE_A_DATE)
+    # An extension without an offset is in the time zone of the due date.
+    zone = due and due.tzinfo
+    return {student: time.replace(tzinfo=time.tzinfo or zone) for student, time in table.items()}
+
+
+def _task(table: dict[str, Any], secret: str, path: Path, entry: str) -> Task:
+    if missing := [key for key in _COMMON_KEYS if key not in table]:
+        raise content_error(path, entry, f"missing key {', '.join(map(repr, missing))}.")
+    require_one_of(str(table["kind"]), KINDS, path, f"{entry}.kind")
+    kind, points = KINDS[table["kind"]], table["points"]
+    for key in table:
+        require_one_of(key, (*_COMMON_KEYS, *kind.OPTIONS), path, entry)
+    if type(points) not in (int, float) or not 0 <= points < math.inf:
+        raise content_error(path, f"{entry}.points", f"write a number of 0 or more: {points!r}.")
+    options = {key: table[key] for key in kind.OPTIONS if key in table}
+    task = kind(str(table["name"]), float(points), secret, options)
+    try:
+        task.validate()
+    except ScenarioError as error:
+        raise content_error(path, entry, str(error)) from error
+    return task

@@ -1,0 +1,85 @@
+"""What the grader needs to know about one kind of task, such as an exercise or a project."""
+
+import hmac
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, ClassVar, NamedTuple
+
+from clusterlab.classroom.grading.checkers.pool import Request, Verdict
+from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.exercises.check import feedback_on
+from clusterlab.exercises.feedback import Feedback
+
+
+class Candidate(NamedTuple):
+    """One answer that a student submitted for a task."""
+
+    request: Request
+    """The input of the process that checks the answer, as JSON data.
+
+    `request["judge"]` can name the function that the process calls, as "module:function". The
+    function takes the request and returns the verdict. By default, it checks an exercise.
+    """
+    error: str = ""
+    """Why the answer can't be checked. If this is set, the answer fails without a check."""
+    unavailable: tuple[str, ...] = ()
+    """The imports and functions that the answer needs but that the sandbox doesn't provide."""
+
+
+@dataclass(frozen=True)
+class Task(ABC):
+    """One part of an assignment. Each kind of task is a subclass, listed in `assignment.KINDS`."""
+
+    name: str
+    points: float
+    secret: str = field(default="", repr=False)
+    """The assignment's secret. Use it only through `secret_number`."""
+    options: Mapping[str, Any] = field(default_factory=dict)
+    """The task's other keys in the assignment file."""
+
+    OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """The keys that this kind allows, besides `kind`, `name` and `points`."""
+    HAS_PARTS: ClassVar[bool] = False
+    """Whether the candidates are parts of one answer. If so, all are checked and then combined."""
+
+    @abstractmethod
+    def validate(self) -> None:
+        """Raise ScenarioError if the name or an option is wrong."""
+
+    @abstractmethod
+    def candidates(self, work: StudentWork) -> list[Candidate]:
+        """A student's answers, latest first. They are checked in order until one passes."""
+
+    def needs(self, path: str) -> bool:  # noqa: ARG002 - for subclasses
+        """Whether this task needs the text of a submitted file in `StudentWork.files`."""
+        return False
+
+    def has_answer(self, work: StudentWork) -> bool:
+        """Whether the submission has something to check. This runs none of the student's code."""
+        return any(not candidate.error for candidate in self.candidates(work))
+
+    def problems(self, work: StudentWork) -> list[str]:  # noqa: ARG002 - for subclasses
+        """What is wrong with the files for this task. Students may see this before the deadline."""
+        return []
+
+    def combine(self, verdicts: Sequence[Verdict]) -> Verdict:
+        """Combine the verdicts on the parts of an answer. A task with `HAS_PARTS` defines this."""
+        raise NotImplementedError
+
+    def feedback(self, verdict: Verdict) -> Feedback:
+        """Convert a verdict to the feedback on the student's page."""
+        try:
+            return feedback_on(self.name, verdict)
+        except Exception:  # noqa: BLE001 - one unusual trace must not stop the grading
+            return feedback_on(self.name, {**verdict, "trace": None, "story": None})
+
+    def earned(self, verdict: Verdict) -> float:
+        """The points for a verdict. A verdict with a `share` from 0 to 1 gets partial credit."""
+        share = float(verdict["share" if "share" in verdict else "passed"])
+        return self.points if share == 1 else round(self.points * share, 2)
+
+    def secret_number(self, *purpose: str) -> int:
+        """A number below 2**31 that depends on the secret but does not reveal it."""
+        message = repr((self.name, *purpose)).encode()
+        return int.from_bytes(hmac.digest(self.secret.encode(), message, "sha256")[:4]) >> 1
