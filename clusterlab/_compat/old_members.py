@@ -81,13 +81,13 @@ def _pending_messages_and_timers(module: Any) -> None:
     allow_unpacking(module.PendingTimer, 3)
 
 
-@restores("sim.by_hand")
+@restores("sim.simulation")
 def _lose(module: Any) -> None:
     def lose(self: Any, src: str, dst: str, msg: Any) -> None:
         """Drop the oldest message in flight that equals `msg`. This is now called `drop`."""
         self.drop(src, dst, msg)
 
-    module.Hand.lose = lose
+    module.Simulation.lose = lose
 
 
 @restores("replay.replay")

@@ -29,17 +29,17 @@ Handlers are looked up by the name of the message's class, not with `isinstance`
 notebook cell, messages of the old class still reach the new handler.
 
 The rest of the contract is in `message.py` (messages and timers), `effects.py` (the inputs and
-outputs of a step), `outputs.py` (the methods that handlers call), `fields.py` (field
-declarations) and `components.py` (nodes inside nodes).
+outputs of a step), and in `node_support/`, `fields.py` (field declarations) and `components.py`
+(nodes inside nodes).
 """
 
 import dataclasses
 import difflib
 import traceback
-from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any, ClassVar, NamedTuple, Self
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from typing import Any, ClassVar, NamedTuple, Self, TypeVar, cast
 
-from clusterlab.core.delays import Delay
+from clusterlab.core.delays import Delay, can_take
 from clusterlab.core.display.draw import Figure, marked_logs
 from clusterlab.core.effects import (
     Asked,
@@ -67,20 +67,26 @@ from clusterlab.core.errors import (
 )
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
 from clusterlab.core.naming.aliases import aliases_of, class_names
+from clusterlab.core.node_support import components
 from clusterlab.core.node_support.components import (
     component,
     deliver_reports,
     route,
     start_components,
 )
-from clusterlab.core.node_support.fields import durable, volatile
-from clusterlab.core.node_support.outputs import Outputs
+from clusterlab.core.node_support.fields import Declared, durable, instead, volatile
+from clusterlab.core.node_support.held_timers import timer_for_engine
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
 from clusterlab.core.values import FIXED, apply_change, changes, copy_value, remember
 from clusterlab.core.values.comparing import freeze_state
 from clusterlab.core.values.copying import Copies, copy_graph
-from clusterlab.core.values.frozen import assigned
-from clusterlab.core.values.shapes import CHANGEABLE_CONSTANTS, ORDINARY, field_error
+from clusterlab.core.values.frozen import assigned, sealed
+from clusterlab.core.values.shapes import (
+    CHANGEABLE_CONSTANTS,
+    ORDINARY,
+    field_error,
+    has_immutable_parts,
+)
 from clusterlab.core.values.shapes import attributes as attributes_of
 from clusterlab.core.values.tracking import Tracker
 
@@ -91,12 +97,12 @@ __all__ = [
     "snake_case", "step", "volatile", "write",
 ]  # fmt: skip
 
-_FRAMEWORK_FILES = tuple(
-    f"core{slash}{name}.py" for slash in "/\\" for name in ("node", "outputs", "components")
-)
+T = TypeVar("T")
+
+_FRAMEWORK_FILES = (__file__, components.__file__)
 
 
-class Node(Outputs):
+class Node(Declared):
     """The base class for protocols. Each instance is one member of a cluster.
 
     Fields declared with `durable(...)` or `volatile(...)` hold the node's state. Other annotated
@@ -125,6 +131,114 @@ class Node(Outputs):
 
     Views don't draw links from such a node to the nodes that its fields mention.
     """
+
+    # During a step, the engine attaches an Env and an outbox.
+    _env: ClassVar[Env | None] = None
+    _outbox: ClassVar[list[Asked] | None] = None
+    _held_timers: ClassVar[dict[Message, Message] | None] = None
+
+    # --- Methods that handlers call ---
+
+    def send(self, dst: NodeId, m: Message) -> None:
+        """Send a message. The network may lose, delay or duplicate it.
+
+        For example, `self.send(src, Pong())` replies to the sender of the current message.
+
+        Args:
+            dst: The ID of the receiving node, or WORLD.
+            m: The message.
+
+        Raises:
+            BadValue: `m` is not a Message, or contains something that can't be copied.
+        """
+        if not isinstance(m, Message):
+            if isinstance(dst, Message):
+                raise BadValue(
+                    f"{self} sends {m!r} to {dst!r}, so the arguments are swapped. The receiver "
+                    "comes first, as in `self.send(src, message)`."
+                )
+            raise BadValue(f"{self} sends {m!r} to {dst}, {instead(m, Message)}")
+        if not has_immutable_parts(m):
+            m = self._sealed(m)
+        outbox = self._outbox
+        if outbox is None:
+            self._out((Send, dst, m))
+        else:
+            outbox.append((Send, dst, m))
+
+    def broadcast(self, m: Message, to: Iterable[NodeId]) -> None:
+        """Send the same message to several nodes.
+
+        Args:
+            m: The message.
+            to: The IDs of the receivers, in the order of sending. A set is sorted first.
+        """
+        for dst in sorted(to) if isinstance(to, (set, frozenset)) else to:
+            self.send(dst, m)
+
+    def set_timer(self, t: Timer, after_ms: Delay) -> None:
+        """Set a timer. If an equal timer is already pending, that timer is reset.
+
+        For example, `self.set_timer(ElectionTimeout(), (150, 300))` calls `on_election_timeout`
+        after a random delay of 150 to 300 ms.
+
+        Args:
+            t: The timer.
+            after_ms: The delay in ms on the node's own clock. It can be a number, a range (low,
+                high) or a distribution such as `Exponential(10)`.
+
+        Raises:
+            BadValue: `t` is not a Timer, or the delay is invalid.
+        """
+        if not isinstance(t, Timer):
+            raise BadValue(f"{self} sets a timer with {t!r}, {instead(t, Timer)}")
+        delay: Any = after_ms
+        if not (delay >= 0 if type(delay) is int else can_take(delay)):
+            raise BadValue(
+                f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
+                "least 0, a range (low, high) or a distribution."
+            )
+        self._out((SetTimer, t, after_ms))
+
+    def cancel_timer(self, t: Timer) -> None:
+        """Cancel a timer. This does nothing if the timer isn't pending."""
+        self._out((CancelTimer, t))
+
+    def note(self, name: str, data: Any = None) -> None:
+        """Record a note in the trace, for views and checkers to read.
+
+        Args:
+            name: The kind of note, such as "leader" or "applied".
+            data: A value to record with the note.
+        """
+        try:
+            data = copy_value(data)
+        except BadValue as error:
+            raise BadValue(f"{self} can't record the note {name!r}. {error}") from None
+        self._out((Note, name, data))
+
+    def choose(self, options: Sequence[T]) -> T:
+        """Pick one of several options. Handlers must use this instead of the `random` module.
+
+        The simulator picks at random based on its seed, and the model checker tries every option.
+
+        Args:
+            options: A nonempty list or tuple.
+
+        Raises:
+            BadValue: `options` is empty, or is a set or dict.
+        """
+        if not options or isinstance(options, (set, frozenset, dict)):
+            raise BadValue(
+                f"{self} can't choose from {options!r}. Pass a list or tuple with at least one "
+                "option. If you have a set, sort it first."
+            )
+        return (self._env or self._now()).choose(options)
+
+    @property
+    def now_ms(self) -> int:
+        """The time in ms on this node's clock, which may be skewed. Available only in handlers."""
+        return self._now().now_ms
 
     # --- Methods that subclasses override ---
 
@@ -283,6 +397,33 @@ class Node(Outputs):
 
     def __repr__(self) -> str:
         return f"{type(self).__name__} {self.__dict__.get('id', '?')}"
+
+    def _sealed(self, m: T) -> T:
+        try:
+            return cast(T, sealed(m))
+        except BadValue as error:
+            raise BadValue(f"{self} can't use this {type(m).__name__}. {error}") from None
+
+    def _out(self, effect: Asked) -> None:
+        outbox = self._outbox
+        if outbox is None:
+            raise BadValue(
+                f"{self} tried to send a message, use a timer or add a note outside a handler. Add "
+                "the node to a cluster and run the cluster, which calls the handlers for you. To "
+                "run it inside another node, declare it there with `component(...)`."
+            )
+        # Most timers have no fields. The second item of any other effect is a string.
+        if getattr(effect[1], "_field_names", None) and not has_immutable_parts(effect[1]):
+            timer = timer_for_engine(self, effect[1], is_set=effect[0] is SetTimer)
+            effect = (effect[0], timer, *effect[2:])
+        outbox.append(effect)
+
+    def _now(self) -> Env:
+        if self._env is None:
+            raise BadValue(
+                f"{self} can use now_ms and choose only inside a handler. Move the call into one."
+            )
+        return self._env
 
     def _handler(self, m: Message, src: NodeId | None) -> Callable[..., Any]:
         """Look up a message's handler by name, and cache the handler on the class."""

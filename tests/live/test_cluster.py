@@ -27,7 +27,6 @@ from clusterlab.core.node import Message, Node, volatile
 from clusterlab.core.trace import TraceEvent
 from clusterlab.live import LiveCluster
 from clusterlab.live.disk import read_disk
-from clusterlab.live.engine import LiveEngine
 from clusterlab.live.idle import Spare, Spares
 from clusterlab.live.machine import is_alive, wait_for
 from clusterlab.live.session import session
@@ -420,7 +419,7 @@ def test_a_process_that_is_older_than_the_code_is_not_used_again(monkeypatch) ->
 
 
 def test_a_cluster_that_the_notebook_forgets_ends_itself() -> None:
-    cluster: LiveEngine | None = LiveCluster(counters(1), progress=quiet)
+    cluster: LiveCluster | None = LiveCluster(counters(1), progress=quiet)
     assert isinstance(cluster, LiveCluster)
     directory = cluster._directory
     cluster = None
