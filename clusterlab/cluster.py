@@ -228,7 +228,7 @@ def _start(engine: str, nodes: list[Node], options: dict[str, Any]) -> BaseClust
 
 
 def _look_ahead(*arguments: Any) -> str | None:
-    from clusterlab.sim.foresight import look_ahead  # noqa: PLC0415 - only long waits need it
+    from clusterlab.sim.lookahead import look_ahead  # noqa: PLC0415 - only long waits need it
 
     return look_ahead(*arguments)
 

@@ -12,6 +12,12 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "core.situation": "core.snapshot",
+    "sim.going_on": "sim.resume",
+    "sim.foresight": "sim.lookahead",
+    "live.mail": "live.transport",
+    "live.other_machines": "live.remote",
+    "replay.follow": "replay.reconstruct",
     "check.world": "check.global_state",
     "check.hygiene": "check.determinism",
     "check.orders": "check.iteration_order",

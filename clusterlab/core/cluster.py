@@ -25,7 +25,7 @@ from clusterlab.core.history import History, Returned
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.core.situation import Situation
+from clusterlab.core.snapshot import Situation
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import copy_value
@@ -67,7 +67,7 @@ class BaseCluster(ABC):
 
     engine: ClassVar[str]
     look_ahead: LookAhead | None = None
-    """Predicts whether a wait can succeed; see `clusterlab.sim.foresight`."""
+    """Predicts whether a wait can succeed; see `clusterlab.sim.lookahead`."""
     _trace_class: ClassVar[type[Trace]] = Trace
 
     def __init__(

@@ -23,12 +23,12 @@ from clusterlab.core.faults import Fault, Heal, LinkFault
 from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
-from clusterlab.core.situation import InFlight, PendingTimer, Situation
+from clusterlab.core.snapshot import InFlight, PendingTimer, Situation
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from clusterlab.sim.going_on import go_on
+from clusterlab.sim.resume import go_on
 
 Change: TypeAlias = "Fault | Literal['lose', 'deliver'] | Callable[[Simulation], Any] | None"
 

@@ -22,9 +22,9 @@ from clusterlab.live import log_records
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.host import Host
 from clusterlab.live.hosted import Address, HostName, ProcessConfig
-from clusterlab.live.mail import Mail
 from clusterlab.live.printing import forward_output
 from clusterlab.live.ray_start import shared_secret
+from clusterlab.live.transport import Mail
 from clusterlab.live.wire import Wire
 
 INVOCATIONS = 32

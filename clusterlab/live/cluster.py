@@ -56,7 +56,7 @@ from clusterlab.core.naming.aliases import with_old_keys
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, restart
-from clusterlab.core.situation import PendingTimer, Situation
+from clusterlab.core.snapshot import PendingTimer, Situation
 from clusterlab.core.trace import Trace
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
@@ -64,8 +64,8 @@ from clusterlab.live.collect import Collector
 from clusterlab.live.disk import corrupt_disk, lose, newest_frame, read_disk
 from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
 from clusterlab.live.merge import DRIVER, Death
-from clusterlab.live.other_machines import Machines
 from clusterlab.live.processes import CLIENTS, Process, Processes
+from clusterlab.live.remote import Machines
 from clusterlab.live.session import PREFIX, Progress, session
 from clusterlab.live.wire import Wire, vocabulary
 

@@ -52,8 +52,8 @@ from clusterlab.live.hosted import (
     disk_path,
     journal_path,
 )
-from clusterlab.live.mail import Mail
 from clusterlab.live.outbox import Letters, Outbox
+from clusterlab.live.transport import Mail
 from clusterlab.live.wire import Wire
 
 # Smaller batches would let replication rounds overlap in a busy cluster, but the extra overhead

@@ -17,7 +17,7 @@ from clusterlab.core.values import Splice
 from clusterlab.live import records as r
 from clusterlab.live.disk import Written, written
 from clusterlab.live.hosted import Hosted, HostName, Line, ProcessConfig
-from clusterlab.live.mail import Mail
+from clusterlab.live.transport import Mail
 from clusterlab.live.wire import Wire
 
 Letters = tuple[list[tuple[Any, ...]], list[Message], int]

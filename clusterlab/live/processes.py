@@ -29,8 +29,8 @@ from clusterlab.live.hosted import (
 )
 from clusterlab.live.idle import SPARES_MAX, Spare
 from clusterlab.live.machine import pause_process, see_off, send_signal
-from clusterlab.live.other_machines import Machine, Machines
 from clusterlab.live.ray_start import Connection, load_ray
+from clusterlab.live.remote import Machine, Machines
 from clusterlab.live.replies import NoReplyError, Reply, pending, reply_to, result_of
 from clusterlab.live.session import OPTIONAL_LIMIT_S, is_optional, session
 from clusterlab.live.wire import Wire

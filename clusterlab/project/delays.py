@@ -8,7 +8,7 @@ from math import inf
 
 from clusterlab.core.faults import Skew
 from clusterlab.core.node import NodeId
-from clusterlab.core.situation import InFlight
+from clusterlab.core.snapshot import InFlight
 from clusterlab.project.run import Run
 
 POLL_MS = 4

@@ -24,7 +24,7 @@ from clusterlab.replay.figures import (
     plain,
     short,
 )
-from clusterlab.replay.follow import Walk
+from clusterlab.replay.reconstruct import Walk
 
 EVENTS_MAX = 100_000
 """The maximum number of events to process at once. There is no limit for a running cluster."""

@@ -17,7 +17,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, Start, Step, restart, step
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.replay.choices import ScriptEnv, clock_at
-from clusterlab.replay.follow import Walk
+from clusterlab.replay.reconstruct import Walk
 from clusterlab.replay.replay import replay
 
 FRAMEWORK_MODULES = (

@@ -38,7 +38,7 @@ from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import apply_change, equal
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.changes import WORDS_MAX, describe_change, in_short, with_and
-from clusterlab.replay.follow import lives_of
+from clusterlab.replay.reconstruct import lives_of
 
 
 class Sentence(NamedTuple):

@@ -41,7 +41,7 @@ from clusterlab.core.node import (
     react,
     restart,
 )
-from clusterlab.core.situation import InFlight, PendingTimer, Situation
+from clusterlab.core.snapshot import InFlight, PendingTimer, Situation
 from clusterlab.core.trace import TraceEvent, no_garbage_collection
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed

@@ -14,7 +14,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import in_short
-from clusterlab.replay.follow import Walk
+from clusterlab.replay.reconstruct import Walk
 from clusterlab.replay.story import Story, tell
 
 FIELDS_MAX = 4

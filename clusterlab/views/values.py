@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.figures import term_of as number_in
-from clusterlab.replay.follow import Seen, Walk
+from clusterlab.replay.reconstruct import Seen, Walk
 from clusterlab.views.records import cut
 
 JSON: TypeAlias = Any

@@ -15,8 +15,8 @@ from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.host import Host
 from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, Waiting, journal_path
-from clusterlab.live.mail import Mail
 from clusterlab.live.merge import Death, Merger
+from clusterlab.live.transport import Mail
 from clusterlab.live.wire import Wire, vocabulary
 
 

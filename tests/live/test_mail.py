@@ -14,14 +14,14 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.live.mail import Mail
+from clusterlab.live.transport import Mail
 
 BIG = 3_000_000
 """More bytes than the kernel holds for a reader that does not read."""
 
 DIES_AT_ONCE = """
 import os, signal, sys
-from clusterlab.live.mail import Mail
+from clusterlab.live.transport import Mail
 mail = Mail(sys.argv[1])
 mail.meet({"b": (sys.argv[2], 1)})
 for number in range(100):

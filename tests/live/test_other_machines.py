@@ -21,8 +21,8 @@ from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.live import other_machines
 from clusterlab.live import records as r
 from clusterlab.live.cluster import _collect
-from clusterlab.live.other_machines import Machines, OtherMachine
 from clusterlab.live.processes import CLIENTS, Processes
+from clusterlab.live.remote import Machines, OtherMachine
 from clusterlab.live.replies import NoReplyError
 from clusterlab.live.wire import Wire
 

@@ -6,7 +6,7 @@ from clusterlab.check.explore import explore
 from clusterlab.core.node import Message, Node, durable, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.protocols.raft import Raft
-from clusterlab.replay.follow import Walk
+from clusterlab.replay.reconstruct import Walk
 from clusterlab.sim import Simulation
 from tests.replay.runs import failover
 

@@ -9,7 +9,7 @@ from clusterlab.core.errors import BadFault
 from clusterlab.core.faults import Damaged, Fault, LinkFault, MessageFault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId, durable
-from clusterlab.replay.follow import lives_of
+from clusterlab.replay.reconstruct import lives_of
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from tests.sim.nodes import Journal, Number, Peer, Watch, Writer, clock, got

@@ -9,9 +9,9 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.history import History
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.situation import Situation
+from clusterlab.core.snapshot import Situation
 from clusterlab.core.trace import FAULT_KINDS, Trace
-from clusterlab.sim.going_on import go_on
+from clusterlab.sim.resume import go_on
 from clusterlab.sim.simulation import Simulation
 
 NEAR = Network(delay_ms=(0.5, 1.5))

@@ -15,8 +15,8 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause, Restart
 from clusterlab.core.node import NodeId
-from clusterlab.core.situation import Situation
-from clusterlab.sim.going_on import go_on
+from clusterlab.core.snapshot import Situation
+from clusterlab.sim.resume import go_on
 from clusterlab.sim.simulation import Simulation
 
 STEP_MS = 20.0

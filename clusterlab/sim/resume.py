@@ -1,7 +1,7 @@
 """Create a simulation from a snapshot (`Situation`) of a cluster on any engine."""
 
 from clusterlab.core.network import Network
-from clusterlab.core.situation import Situation
+from clusterlab.core.snapshot import Situation
 from clusterlab.core.values import copy_value
 from clusterlab.sim.simulation import Simulation
 
