@@ -11,7 +11,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from clusterlab._compat import import_hook
-from clusterlab.core.display.tables import draw_with, store_drawings_with
+from clusterlab.core.display.tables import set_drawing_source, set_renderer
 
 if TYPE_CHECKING:
     from clusterlab.check.explore import explore
@@ -270,8 +270,8 @@ def _compute_drawings(trace: Trace) -> dict[str, Any] | None:
 
 
 import_hook.install()
-store_drawings_with(_compute_drawings)
-draw_with(_draw)
+set_drawing_source(_compute_drawings)
+set_renderer(_draw)
 if "IPython" in sys.modules:
     import_module("clusterlab.notebook.guide").help_here()
 

@@ -179,7 +179,7 @@ def storm(address: str) -> None:
         )
         play(cluster, faults)
         heal_all(cluster)
-        say(f"{STORM_NODES} nodes, {len(faults)} faults: {cluster.trace.fired()}")
+        say(f"{STORM_NODES} nodes, {len(faults)} faults: {cluster.trace.fault_counts()}")
         judge(cluster)
         show(cluster.trace, layout=cluster.regions).save_html(PICTURE)
     order("picture")

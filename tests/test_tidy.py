@@ -72,7 +72,7 @@ def test_each_function_of_a_protocol_says_what_it_does() -> None:
         "gauges",
         "marks",
         "drawing",
-        "in_words",
+        "describe_change",
     }  # documented in `Node`
     silent = [
         f"{path}:{node.name}"

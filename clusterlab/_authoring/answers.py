@@ -38,7 +38,7 @@ import psutil
 
 from clusterlab._authoring.mutation import mutants
 from clusterlab._authoring.variants import colliding, counting, with_memory, wrong_variants
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import (
     answers,
@@ -241,7 +241,7 @@ def _in_subprocess(course: Course, name: str, *, verbose: bool) -> Iterator[Trie
         )
 
 
-def _row(found: list[Tried]) -> tuple[dict[str, Figure], bool]:
+def _row(found: list[Tried]) -> tuple[dict[str, Metric], bool]:
     def count(kind: str, *verdicts: str) -> int:
         return sum(tried.kind == kind and tried.verdict in verdicts for tried in found)
 
@@ -250,7 +250,7 @@ def _row(found: list[Tried]) -> tuple[dict[str, Figure], bool]:
 
     holes = sum(tried.is_hole for tried in found)
     latest = max(slowest("right"), slowest("variant"), slowest("mutant"))
-    row: dict[str, Figure] = {
+    row: dict[str, Metric] = {
         "correct passed": count("right", "passed"),
         "mistakes recognized": count("mistake", "caught"),
         "variants caught": count("variant", "caught"),
@@ -364,7 +364,7 @@ def measure(exercises: Iterable[Exercise]) -> int:
     starter code, its first known mistake and its solution. The limits apply to CPU time, which
     doesn't depend on how busy the machine is.
     """
-    rows: dict[str, dict[str, Figure]] = {}
+    rows: dict[str, dict[str, Metric]] = {}
     found: dict[str, list[Waited]] = {}
     for exercise in exercises:
         row = rows.setdefault(exercise.name, {})

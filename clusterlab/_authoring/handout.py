@@ -19,7 +19,7 @@ from typing import Any
 from clusterlab._authoring.answers import made, solution
 from clusterlab._authoring.release import as_text, release
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import has_files, read_text, writing
+from clusterlab.core.files.text import explain_write_errors, has_files, read_text
 from clusterlab.exercises.catalog import exercises_in, labs, questions
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.courses import MANIFEST, Course, is_course_module, use_course
@@ -67,7 +67,7 @@ def build(course: Course, target: Path, *, allow_matches: bool = False) -> list[
     with tempfile.TemporaryDirectory(prefix="clusterlab-") as draft:
         _write(files, Path(draft))
         _try_as_student(Path(draft), course)
-    with writing("the student version", target, better="a folder"):
+    with explain_write_errors("the student version", target, better="a folder"):
         if is_ours:
             shutil.rmtree(target)
         _write(files, target)

@@ -18,9 +18,9 @@ from pathlib import Path
 from rich.console import Console
 from rich.markup import escape
 
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.files.text import writing
+from clusterlab.core.files.text import explain_write_errors
 from clusterlab.core.naming.lookup import by_name, check_name
 from clusterlab.course import planted_bugs
 from clusterlab.course.planted_bugs.hunts import PLANTED, Caught, Mutant
@@ -100,7 +100,7 @@ def is_longer(mutant: Mutant, caught: Caught) -> bool:
 
 def table_of(scores: Sequence[Score]) -> Table:
     """Return a row per mutant, with the lengths of the found and reference counterexamples."""
-    rows: dict[str, dict[str, Figure]] = {}
+    rows: dict[str, dict[str, Metric]] = {}
     for score in scores:
         mutant, broken, healthy = score.mutant, score.broken, score.healthy
         row = rows[mutant.name] = {"verdict": verdict(score)}
@@ -157,7 +157,7 @@ def main(arguments: Sequence[str] | None = None, known: dict[str, Mutant] | None
     try:
         chosen = _choose(options.names, find_mutants() if known is None else known)
         if options.traces is not None:
-            with writing("traces", options.traces, better="a folder"):
+            with explain_write_errors("traces", options.traces, better="a folder"):
                 options.traces.mkdir(parents=True, exist_ok=True)
         if options.seconds <= 0:
             raise ScenarioError(f"--seconds must be greater than 0, not {options.seconds:g}.")

@@ -75,7 +75,7 @@ RESTORERS += [(module, partial(_constants, values)) for module, values in OLD_CO
 # --- the simulator --------------------------------------------------------------------------------
 
 
-@restores("core.situation")
+@restores("core.snapshot")
 def _pending_messages_and_timers(module: Any) -> None:
     allow_unpacking(module.InFlight, 4, 5)
     allow_unpacking(module.PendingTimer, 3)

@@ -15,7 +15,7 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from types import FrameType
 from typing import Any, TextIO
 
-from clusterlab.core.errors import is_own
+from clusterlab.core.errors import is_user_code
 
 _DIAGNOSTICS = frozenset(
     ("logging", "warnings", "_py_warnings", "loguru", "structlog", "ipykernel")
@@ -136,7 +136,7 @@ def where_running(frame: FrameType | None, *, quoted: bool = True) -> str:
 
     Return "" if there is none. Without `quoted`, this omits the line's text and reads no file.
     """
-    while frame is not None and not is_own(frame.f_code.co_filename):
+    while frame is not None and not is_user_code(frame.f_code.co_filename):
         frame = frame.f_back
     if frame is None:
         return ""

@@ -25,7 +25,7 @@ from clusterlab.core.values.shapes import (
     attributes,
     constant_name,
     declare_constant,
-    is_named,
+    is_named_tuple_or_enum,
 )
 
 Reduced = tuple[Any, ...]
@@ -96,7 +96,7 @@ def is_constant(obj: Any) -> bool:
 def needs_reduced(kind: Any) -> bool:
     """Whether `pickle` would run code of a value's class, or couldn't save the value at all."""
     is_foreign = str(kind.__module__).startswith(("ray.", "cloudpickle."))
-    return not is_named(kind) and not is_foreign and differs_from_pickle(kind)
+    return not is_named_tuple_or_enum(kind) and not is_foreign and differs_from_pickle(kind)
 
 
 def _reduce(obj: Any) -> Reduced | None:

@@ -46,7 +46,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.values import MUTABLE, freeze, is_immutable
+from clusterlab.core.values import MUTABLE_TYPES, freeze, is_immutable
 from clusterlab.core.values.shapes import SHAPES
 
 STEPS_MAX = 300
@@ -341,4 +341,4 @@ def _is_container(value: Any) -> bool:
 
 def _frozen(values: dict[str, Any]) -> Any:
     """Return frozen copies of the configuration's mutable containers, for comparison."""
-    return {k: freeze(v) for k, v in values.items() if type(v) in MUTABLE}
+    return {k: freeze(v) for k, v in values.items() if type(v) in MUTABLE_TYPES}

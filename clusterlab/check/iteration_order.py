@@ -22,9 +22,9 @@ from clusterlab.core.node import (
     run_in_place,
     snake_case,
 )
-from clusterlab.core.values import MUTABLE, freeze, is_immutable, like, rebuild, sort_key
-from clusterlab.core.values.frozen import FREEZERS, THAWED
-from clusterlab.core.values.shapes import PLAIN, SHAPES, find_shared, register_container
+from clusterlab.core.values import MUTABLE_TYPES, dict_like, freeze, is_immutable, rebuild, sort_key
+from clusterlab.core.values.frozen import FREEZERS, THAWED_TYPES
+from clusterlab.core.values.shapes import PLAIN_TYPES, SHAPES, find_shared, register_container
 
 STEPS_MAX = 200
 
@@ -58,7 +58,7 @@ def check_iteration_order(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...
 
 
 def _may_have_an_order(value: Any) -> bool:
-    return len(value) > 1 if type(value) in MUTABLE else SHAPES[type(value)].name == "record"
+    return len(value) > 1 if type(value) in MUTABLE_TYPES else SHAPES[type(value)].name == "record"
 
 
 def order_matters(node: Node, event: Event) -> Iterator[tuple[str, str]]:
@@ -203,7 +203,7 @@ def _keeping_order(kind: type, name: str) -> Callable[..., Any]:
 
 
 register_container(_OrderedSet, set)
-PLAIN[_OrderedFrozenSet] = frozenset
+PLAIN_TYPES[_OrderedFrozenSet] = frozenset
 FREEZERS[_OrderedSet] = FREEZERS[set]
 
 for _name in (
@@ -229,12 +229,12 @@ def _made_in(order: Order, kinds: tuple[type, ...]) -> Make:
 
 def rebuilt(value: Any, make: Make) -> Any:
     """Return a deep copy of a value, using `make` to build its sets and dicts."""
-    if type(value) in _SCALARS or type(value) in THAWED:
+    if type(value) in _SCALARS or type(value) in THAWED_TYPES:
         return value
     shape = SHAPES[type(value)].name
     if shape == "dict":
         items = {rebuilt(k, make): rebuilt(v, make) for k, v in value.items()}
-        return like(value, make(dict, items))
+        return dict_like(value, make(dict, items))
     if shape in ("set", "frozenset"):
         return make(set if shape == "set" else frozenset, (rebuilt(item, make) for item in value))
     return rebuild(value, lambda part: rebuilt(part, make)) if _parts(value) else value

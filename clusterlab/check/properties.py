@@ -29,11 +29,11 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView, NoteTaker
 from clusterlab.check.preconditions import Need
-from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
+from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import equal
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 Answer: TypeAlias = "bool | str"
 """A predicate's result: True, False, or a string that explains the violation."""
@@ -283,7 +283,7 @@ def call(what: str, function: Callable[..., Any], *arguments: Any) -> Any:
         raise
     except Exception as error:
         raise ScenarioError(
-            f"Property {what} raised {type(error).__name__} ({error}){where_raised(error)}. Fix "
+            f"Property {what} raised {type(error).__name__} ({error}){error_location(error)}. Fix "
             "the property and run the check again; this error is not a protocol violation."
         ) from error
 
@@ -319,7 +319,7 @@ def why(one: Property, answer: Answer, world: GlobalState, nodes: Mapping[NodeId
 
 def shown(values: Collection[tuple[tuple[NodeId, str], Any]]) -> str:
     """Format the values that a predicate read: `n1.role = 'leader', n2.role = 'leader'`."""
-    parts = (f"{node}.{name} = {in_short(value, exact=True)}" for (node, name), value in values)
+    parts = (f"{node}.{name} = {abbreviate(value, exact=True)}" for (node, name), value in values)
     return ", ".join(parts) or "the predicate returned False"
 
 
@@ -329,7 +329,7 @@ def changed(
     """Format a step's changes, preferring the fields in `read`: `n1: term 2 -> 1`."""
     names = [name for name in old if not equal(old[name], new[name])]
     parts = (
-        f"{name} {in_short(old[name], exact=True)} -> {in_short(new[name], exact=True)}"
+        f"{name} {abbreviate(old[name], exact=True)} -> {abbreviate(new[name], exact=True)}"
         for name in [name for name in names if name in read] or names
     )
     return f"{node}: {', '.join(parts) or 'no field changed'}"

@@ -19,7 +19,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.core.values import MUTABLE, copy_value, equal
+from clusterlab.core.values import MUTABLE_TYPES, copy_value, equal
 
 _CLOCK_METHODS = ("now", "utcnow", "today")
 _CHANCE = (
@@ -133,7 +133,7 @@ class Surroundings:
 def _contents_of(value: Any) -> Any:
     """Return a copy of a container. Return None for anything else, or if it can't be copied."""
     with suppress(BadValue):
-        return copy_value(value) if type(value) in MUTABLE else None
+        return copy_value(value) if type(value) in MUTABLE_TYPES else None
     return None
 
 

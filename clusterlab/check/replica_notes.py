@@ -7,7 +7,7 @@ ghost variables, and don't appear in the trace.
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
+from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
 from clusterlab.core.node import Node
 from clusterlab.core.replica import ReplicaState, split_entry
 from clusterlab.core.values import copy_value
@@ -55,7 +55,7 @@ def replica_of(node: Node, before: Replica | None = None) -> Replica | None:
         raise
     except Exception as error:
         raise _invalid(
-            node, f"raised {type(error).__name__} ({error}){where_raised(error)}. Fix that method"
+            node, f"raised {type(error).__name__} ({error}){error_location(error)}. Fix that method"
         ) from error
     if state is None:
         return None

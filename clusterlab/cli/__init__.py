@@ -22,7 +22,7 @@ from rich.markup import escape
 
 from clusterlab.cli.exit_codes import CRASHED, FAILED, INTERRUPTED, UNKNOWN, USAGE
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.files.text import MENDS
+from clusterlab.core.files.text import OS_ERROR_FIXES
 
 __all__ = ["CRASHED", "FAILED", "INTERRUPTED", "UNKNOWN", "USAGE", "main", "parser"]
 
@@ -130,9 +130,9 @@ def _allow_open_files() -> None:
 
 
 def _describe_crash(error: Exception) -> str:
-    if isinstance(error, OSError) and error.errno in MENDS:
+    if isinstance(error, OSError) and error.errno in OS_ERROR_FIXES:
         file = f" ({error.filename})" if error.filename else ""
-        return f"{error.strerror}{file}: {MENDS[error.errno]}.\n"
+        return f"{error.strerror}{file}: {OS_ERROR_FIXES[error.errno]}.\n"
     frame = traceback.extract_tb(error.__traceback__)[-1]
     location = f"{Path(frame.filename).name}, line {frame.lineno}"
     return (

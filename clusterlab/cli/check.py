@@ -16,7 +16,7 @@ from clusterlab.cli.debug import target_arguments
 from clusterlab.cli.exit_codes import FAILED, INTERRUPTED
 from clusterlab.cli.validation import require_positive
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import file_name, writing
+from clusterlab.core.files.text import explain_write_errors, file_name
 
 if TYPE_CHECKING:
     from clusterlab.fuzz.report import FuzzReport
@@ -126,7 +126,7 @@ def run(options: argparse.Namespace) -> int:
     require_positive("--runs", options.runs)
     require_positive("--seconds", options.seconds)
     if options.save is not None:
-        with writing("traces", options.save, better="a folder"):
+        with explain_write_errors("traces", options.save, better="a folder"):
             options.save.mkdir(parents=True, exist_ok=True)
     trials = targets.find(options.what, options.like, options.nodes)
     console = Console(quiet=options.json, highlight=False)

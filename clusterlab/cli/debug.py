@@ -47,7 +47,7 @@ def run(options: argparse.Namespace) -> int:
     from clusterlab.fuzz.diagnosis import command_for, diagnose
     from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
     from clusterlab.replay.breakpoints import stop_at_breakpoints
-    from clusterlab.replay.story import trigger
+    from clusterlab.replay.story import describe_input
 
     require_positive("--step", options.step)
     require_positive("--shrink-steps", options.shrink_steps)
@@ -73,7 +73,7 @@ def run(options: argparse.Namespace) -> int:
             stop_at_breakpoints(diagnosis.steps, rerun)
         return FAILED
     step = diagnosis.step(options.step)
-    sys.stdout.write(f"Step {step.number}: {trigger(step.event)}.\n")
+    sys.stdout.write(f"Step {step.number}: {describe_input(step.event)}.\n")
     if step.input is not None:
         sys.stdout.write(
             "Type n for the next line, s to step in, p EXPRESSION to print, q to quit.\n"

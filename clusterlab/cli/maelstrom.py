@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.core.files.text import has_files, read_text, writing
+from clusterlab.core.files.text import explain_write_errors, has_files, read_text
 from clusterlab.maelstrom import challenges
 from clusterlab.maelstrom.options import (
     DISTRIBUTIONS,
@@ -422,7 +422,7 @@ def _check(options: argparse.Namespace) -> int:
 def _new(options: argparse.Namespace) -> int:
     folder: Path = options.folder
     build, program = NEXT_STEPS[options.language]
-    with writing("the starter", folder, better="a new folder"):
+    with explain_write_errors("the starter", folder, better="a new folder"):
         if folder.exists() and has_files(folder):
             raise ScenarioError(f"{folder} already contains files. Choose a new folder.")
         leftovers = shutil.ignore_patterns("__pycache__", "target")

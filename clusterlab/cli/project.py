@@ -253,13 +253,13 @@ def _stop_at_breakpoints(options: argparse.Namespace, test: ProjectTest, console
 
 def _debug(options: argparse.Namespace, test: ProjectTest, console: Console) -> int:
     """Run one step under pdb."""
-    from clusterlab.replay.story import trigger
+    from clusterlab.replay.story import describe_input
 
     _, diagnosis = _rerun(options, test)
     if diagnosis is None or not diagnosis.steps:
         raise ScenarioError(f"Seed {options.seed} has no steps to debug. Replay it without --step.")
     step = diagnosis.step(options.step)
-    console.print(f"Step {step.number}: {trigger(step.event)}.", markup=False)
+    console.print(f"Step {step.number}: {describe_input(step.event)}.", markup=False)
     step.debug()
     return FAILED
 

@@ -22,10 +22,11 @@ from clusterlab.core.errors import (
 )
 from clusterlab.core.faults import Fault, check_fault
 from clusterlab.core.history import History, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.core.snapshot import Situation
+from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import copy_value
@@ -43,12 +44,13 @@ returns None.
 ClientFactory: TypeAlias = Callable[[NodeId, tuple[NodeId, ...]], Node]
 """Creates a client node from its ID and the IDs of the servers."""
 
-LEADING = ("leader", "primary")
+LEADER_ROLES = ("leader", "primary")
 """The values of `role` in a node's status that identify the node as a leader."""
 DEFAULT_CLIENT: NodeId = "c1"
 OPERATION_LIMIT_MS = 10_000
 
 
+@aliases(situation="snapshot")
 class BaseCluster(ABC):
     """The base class for clusters: a set of servers and clients connected by a faulty network.
 
@@ -91,10 +93,10 @@ class BaseCluster(ABC):
         self.servers: tuple[NodeId, ...] = tuple(node.id for node in nodes)
         self.clients: tuple[NodeId, ...] = ()
         self._client_factory = client
-        self._at_stop: list[Callable[[], None]] = []
+        self._stop_callbacks: list[Callable[[], None]] = []
         self._starting: list[NodeId] = []  # a node is listed once for each caller that restarts it
         self._recovered_at = 0  # the length of the trace at the last call of `recover`
-        self._shown: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
+        self._statuses: dict[NodeId, Mapping[str, Any]] = {}  # each node's latest status()
         self.trace = self._trace_class(
             engine=self.engine,
             seed=seed,
@@ -167,7 +169,7 @@ class BaseCluster(ABC):
             LimitReached: The condition did not become true in time.
         """
 
-    def situation(self) -> Situation | None:
+    def snapshot(self) -> ClusterSnapshot | None:
         """Return a snapshot from which a simulation can continue, or None if there is none."""
         return None
 
@@ -187,12 +189,12 @@ class BaseCluster(ABC):
 
     def at_stop(self, call: Callable[[], None]) -> None:
         """Register a function to call after the cluster has stopped and its trace is complete."""
-        self._at_stop.append(call)
+        self._stop_callbacks.append(call)
 
-    def _tell_stopped(self) -> None:
+    def _run_stop_callbacks(self) -> None:
         """Run the `at_stop` callbacks. Engines call this at the end of `stop`."""
-        while self._at_stop:
-            self._at_stop.pop(0)()
+        while self._stop_callbacks:
+            self._stop_callbacks.pop(0)()
 
     # --- time ---
 
@@ -459,13 +461,13 @@ class BaseCluster(ABC):
         self._add_server(node)
 
     def _add_server(self, node: Node) -> None:
-        """Start a server. An engine that supports this must call `_list_server`."""
+        """Start a server. An engine that supports this must call `_register_server`."""
         raise ScenarioError(
             f"{node.id} can't join, because only the simulator and the live engine can add servers "
             "to a running cluster. Include it when you create the cluster."
         )
 
-    def _list_server(self, node: Node) -> None:
+    def _register_server(self, node: Node) -> None:
         self.servers += (node.id,)
         self.trace.meta["classes"][node.id] = type(node).__name__
         self.trace.meta["servers"] = list(self.servers)
@@ -568,9 +570,9 @@ class BaseCluster(ABC):
 
     def status(self, node: NodeId) -> Mapping[str, Any]:
         """Return a node's latest `status()`, a possibly empty mapping with keys such as `role`."""
-        if node not in self._shown:
+        if node not in self._statuses:
             check_name(node, self.servers + self.clients)
-        return self._shown.get(node, {})
+        return self._statuses.get(node, {})
 
     def roles(self) -> dict[NodeId, str]:
         """Return each server's role, or "crashed" or "paused" if the server isn't running."""
@@ -587,7 +589,7 @@ class BaseCluster(ABC):
         """
         # This can run after every event, so check the health of only the nodes that claim to lead.
         shown = ((node, self.status(node)) for node in self.servers)
-        leaders = [(node, status) for node, status in shown if status.get("role") in LEADING]
+        leaders = [(node, status) for node, status in shown if status.get("role") in LEADER_ROLES]
         up = [
             ((status.get("epoch", 0), status.get("ballot", ())), node)
             for node, status in leaders

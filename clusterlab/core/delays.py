@@ -61,7 +61,7 @@ class Exponential(Distribution):
     mean: float
 
     def __post_init__(self) -> None:
-        _above_zero(self, self.mean)
+        _check_positive(self, self.mean)
 
     @property
     def mean_ms(self) -> float:
@@ -91,7 +91,7 @@ class LogNormal(Distribution):
     spread: float = 0.5
 
     def __post_init__(self) -> None:
-        _above_zero(self, self.median, self.spread)
+        _check_positive(self, self.median, self.spread)
 
     @property
     def mean_ms(self) -> float:
@@ -174,7 +174,7 @@ def bounds_ms(delay: Delay) -> tuple[float, float]:
     return delay if isinstance(delay, tuple) else (delay, delay)
 
 
-def can_take(delay: Delay) -> bool:
+def is_valid_delay(delay: Delay) -> bool:
     """Whether a delay is valid for a timer.
 
     The delay must not be negative, and a range must have low <= high.
@@ -200,7 +200,7 @@ def check_delay(whose: object, delay: Delay) -> None:
         )
 
 
-def _above_zero(whose: object, *numbers: float) -> None:
+def _check_positive(whose: object, *numbers: float) -> None:
     if not all(0 < number < math.inf for number in numbers):
         raise BadValue(
             f"{whose} is not a valid distribution. Its parameters must be finite and above 0."

@@ -64,18 +64,18 @@ class Note(NamedTuple):
 
 Effect: TypeAlias = Save | Send | SetTimer | CancelTimer | Note
 
-Asked: TypeAlias = tuple[Any, ...]
+RawEffect: TypeAlias = tuple[Any, ...]
 """An effect in the outbox, as a plain tuple of its class and fields: `(Send, dst, msg)`.
 
 A plain tuple is six times faster to create than a NamedTuple, and engines unpack it immediately.
 """
 
-_named = tuple.__new__  # builds a NamedTuple faster than its own constructor does
+_new_tuple = tuple.__new__  # builds a NamedTuple faster than its own constructor does
 
 
-def as_effects(outbox: Iterable[Asked]) -> list[Effect]:
+def as_effects(outbox: Iterable[RawEffect]) -> list[Effect]:
     """Convert the entries of an outbox to Effects."""
-    return [_named(entry[0], entry[1:]) for entry in outbox]
+    return [_new_tuple(entry[0], entry[1:]) for entry in outbox]
 
 
 class Clock(NamedTuple):
@@ -86,10 +86,10 @@ class Clock(NamedTuple):
     since_ms: float = 0.0
 
 
-TRUE_CLOCK = Clock()
+ACCURATE_CLOCK = Clock()
 
 
-def shows(at_ms: float, skewed: tuple[float, float, float] = TRUE_CLOCK) -> int:
+def local_time(at_ms: float, skewed: tuple[float, float, float] = ACCURATE_CLOCK) -> int:
     """Return the time in ms that the clock `skewed` reads at cluster time `at_ms`."""
     offset_ms, rate, since_ms = skewed
     return int(at_ms + offset_ms + (rate - 1.0) * (at_ms - since_ms))

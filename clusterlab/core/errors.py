@@ -30,23 +30,23 @@ and its `__cause__`.
 import traceback
 from pathlib import Path
 
-PACKAGE, LIBRARY = str(Path(__file__).parents[1]), str(Path(traceback.__file__).parent)
-PROTOCOLS = str(Path(PACKAGE, "protocols"))
+PACKAGE_DIR, STDLIB_DIR = str(Path(__file__).parents[1]), str(Path(traceback.__file__).parent)
+PROTOCOLS_DIR = str(Path(PACKAGE_DIR, "protocols"))
 
 
-def is_own(file: str) -> bool:
+def is_user_code(file: str) -> bool:
     """Whether a source file is the user's code, rather than clusterlab, Python or a library."""
-    if file.startswith((PACKAGE, "<frozen", "<string>")):  # dataclasses generate "<string>"
+    if file.startswith((PACKAGE_DIR, "<frozen", "<string>")):  # dataclasses generate "<string>"
         return False
-    return LIBRARY not in file and "site-packages" not in file
+    return STDLIB_DIR not in file and "site-packages" not in file
 
 
-def where_raised(error: BaseException) -> str:
+def error_location(error: BaseException) -> str:
     """Describe where the user's code raised an error, as in " in holds, line 3: ...".
 
     Return "" if the traceback contains no user code.
     """
-    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_own(f.filename)]
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if is_user_code(f.filename)]
     if not frames:
         return ""
     line = f": `{frames[-1].line}`" if frames[-1].line else ""

@@ -16,28 +16,30 @@ from typing import Any, ClassVar, Literal, TypeAlias
 
 from clusterlab.core.errors import BadFault
 from clusterlab.core.message import Message
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 
 Range: TypeAlias = tuple[float, float]
 
 
+@aliases(about="affected_node", strikes="applies_to")
 @dataclass(frozen=True)
 class Fault:
     """The base class of all faults."""
 
     kind: ClassVar[str]
     """The fault's event kind in a trace, such as `hold_message` for `HoldMessage`."""
-    strikes: ClassVar[tuple[str, ...]] = ()
+    applies_to: ClassVar[tuple[str, ...]] = ()
     """The fault has an effect only if the node is in one of these health states."""
 
     def __init_subclass__(cls, *, is_base: bool = False) -> None:
         cls.kind = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", cls.__name__).lower()
         if not is_base:
-            KINDS[cls.kind] = cls
+            FAULT_CLASSES[cls.kind] = cls
 
     @property
-    def about(self) -> NodeId | None:
+    def affected_node(self) -> NodeId | None:
         """The node that the fault affects, or None for a network fault."""
         return getattr(self, "node", None)
 
@@ -46,7 +48,7 @@ class Fault:
         return {f.name: getattr(self, f.name) for f in dataclasses.fields(self) if f.name != "node"}
 
 
-KINDS: dict[str, type[Fault]] = {}
+FAULT_CLASSES: dict[str, type[Fault]] = {}
 """All fault classes, keyed by their event kind."""
 
 
@@ -54,7 +56,7 @@ KINDS: dict[str, type[Fault]] = {}
 class LinkFault(Fault, is_base=True):
     """The base class for network faults, which last until `Heal`. `Switch` implements them."""
 
-    strikes = ("up", "paused", "dead")
+    applies_to = ("up", "paused", "dead")
 
 
 @dataclass(frozen=True)
@@ -65,7 +67,7 @@ class Kill(Fault):
     With `effects=0`, even that step's disk write is lost.
     """
 
-    strikes = ("up", "paused")
+    applies_to = ("up", "paused")
     node: NodeId
     effects: int | None = None
 
@@ -81,7 +83,7 @@ class Restart(Fault):
     `protocols/raft/membership.py` and the experiments `raft-amnesia` and `raft-new-member`.
     """
 
-    strikes = ("dead",)
+    applies_to = ("dead",)
     node: NodeId
     disk: Literal["keep", "lose"] = "keep"
 
@@ -93,7 +95,7 @@ class Pause(Fault):
     Its incoming messages and timers are delayed until it resumes.
     """
 
-    strikes = ("up",)
+    applies_to = ("up",)
     node: NodeId
 
 
@@ -101,7 +103,7 @@ class Pause(Fault):
 class Resume(Fault):
     """Resume a paused node. It isn't notified that it was paused."""
 
-    strikes = ("paused",)
+    applies_to = ("paused",)
     node: NodeId
 
 
@@ -148,7 +150,7 @@ class Skew(Fault):
     The clock is set `offset_ms` ahead of cluster time, and then runs at `rate` times normal speed.
     """
 
-    strikes = ("up", "paused", "dead")
+    applies_to = ("up", "paused", "dead")
     node: NodeId
     offset_ms: int = 0
     rate: float = 1.0
@@ -162,7 +164,7 @@ class DiskLies(Fault):
     behaves normally again. A crash also ends the fault.
     """
 
-    strikes = ("up",)
+    applies_to = ("up",)
     node: NodeId
     lies: bool = True
 
@@ -179,7 +181,7 @@ class CorruptDisk(Fault):
     active.
     """
 
-    strikes = ("up", "dead")
+    applies_to = ("up", "dead")
     node: NodeId
     field: str
     item: int = -1
@@ -232,14 +234,14 @@ _NETWORK_FAULTS = (
 Schedule: TypeAlias = list[tuple[float, Fault]]
 
 
-def can_strike(fault: Fault, health: str) -> bool:
+def has_effect(fault: Fault, health: str) -> bool:
     """Whether a fault has any effect on a node that is in the given health state."""
-    if not fault.strikes:
+    if not fault.applies_to:
         raise BadFault(
             f"{type(fault).__name__} doesn't declare which health states it applies to. Add a "
-            "class attribute such as `strikes = ('up',)`."
+            "class attribute such as `applies_to = ('up',)`."
         )
-    return health in fault.strikes
+    return health in fault.applies_to
 
 
 def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeId] = ()) -> None:
@@ -251,14 +253,14 @@ def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeI
     """
     servers, clients = list(servers), list(clients)
     everyone = servers + clients
-    is_for_network = isinstance(fault, LinkFault | MessageFault) or fault.about is None
+    is_for_network = isinstance(fault, LinkFault | MessageFault) or fault.affected_node is None
     if is_for_network and not isinstance(fault, _NETWORK_FAULTS):
         raise BadFault(
             f"No engine implements {type(fault).__name__}, so it would have no effect. Combine the "
             "built-in faults instead, such as `Link`, or add it as docs/develop.md describes."
         )
-    if fault.about is not None:
-        check_name(fault.about, everyone)
+    if fault.affected_node is not None:
+        check_name(fault.affected_node, everyone)
     if isinstance(fault, Partition):
         _check_partition(fault.groups, servers, everyone)
     elif isinstance(fault, Link):

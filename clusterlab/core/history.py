@@ -25,7 +25,7 @@ from clusterlab.core.values.shapes import attributes
 
 Outcome: TypeAlias = Literal["ok", "fail", "info"]
 
-RETURNING = "returning operation"
+RETURNING_NOTE = "returning operation"
 """In the model checker, the note that precedes a `return` note and names its operation."""
 
 
@@ -53,7 +53,7 @@ class Returned(Message):
     """
 
 
-def told_by(m: Invoked | Returned) -> dict[str, Any]:
+def event_data(m: Invoked | Returned) -> dict[str, Any]:
     """Return the data of the `invoke` or `return` trace event for this message."""
     if isinstance(m, Returned) and m.operation is None:
         return {"outcome": m.outcome, "value": m.value}
@@ -77,7 +77,7 @@ class Call:
 C = TypeVar("C", bound=Call)
 
 
-def answered(calls: list[C], said: Invoked | Returned) -> C | None:
+def complete_call(calls: list[C], said: Invoked | Returned) -> C | None:
     """Update the list of open calls when a node reports that an operation started or finished.
 
     Results are paired with calls as in `History.of`. A call stays open even after its caller has
@@ -106,9 +106,9 @@ def answered(calls: list[C], said: Invoked | Returned) -> C | None:
 def _begin(calls: list[C], operation: Message) -> None:
     """Move the call that has started to the end of the list."""
     starting = next((one for one in calls if not one.begun and one.operation == operation), None)
-    if not isinstance(operation, Administration):
+    if not isinstance(operation, AdminOperation):
         for call in calls:
-            call.is_current = call.is_current and isinstance(call.operation, Administration)
+            call.is_current = call.is_current and isinstance(call.operation, AdminOperation)
         calls[:] = [call for call in calls if call.has_caller or call.is_current]
     if starting is not None:
         calls.remove(starting)
@@ -122,7 +122,7 @@ def _begin(calls: list[C], operation: Message) -> None:
     calls.append(starting)
 
 
-class Administration(Message):
+class AdminOperation(Message):
     """The base class for operations that administer the cluster. Histories omit them."""
 
 
@@ -208,7 +208,7 @@ class History:
         for event in trace.events:
             if event.kind == "invoke" and event.node is not None:
                 call = event.data["operation"]
-                if isinstance(call, Administration):
+                if isinstance(call, AdminOperation):
                     open_calls[event.node].begin(call, None)
                     continue
                 open_calls[event.node].begin(call, len(operations))
@@ -270,7 +270,7 @@ class History:
 # --- kubectl-style operations, for both simulated and real orchestrators --------------------------
 
 
-class Apply(Administration):
+class Apply(AdminOperation):
     """Set the number of pods and their version, like `kubectl apply`."""
 
     name: str
@@ -279,7 +279,7 @@ class Apply(Administration):
     kind: str = "Deployment"
 
 
-class ForceDelete(Administration):
+class ForceDelete(AdminOperation):
     """Delete a pod's record even if the pod is still running, like `kubectl delete --force`."""
 
     pod: str

@@ -26,7 +26,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from clusterlab.core.display.tables import Table
-from clusterlab.core.effects import TRUE_CLOCK, Clock, shows
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock, local_time
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Env, Message, Node, NodeId, run_in_place
 from clusterlab.core.trace import Trace, TraceEvent
@@ -143,7 +143,7 @@ def _written(trace: Trace) -> Iterator[Line]:
         text = _line_text(event, known)
         if not text:
             continue
-        clock_ms = shows(event.at_ms, clocks.get(event.node, TRUE_CLOCK))
+        clock_ms = local_time(event.at_ms, clocks.get(event.node, ACCURATE_CLOCK))
         numbers[event.node] += 1
         sent = event.seq if event.kind == "send" else None
         received = _sending(trace, event) if event.data.get("src") in servers else None

@@ -13,7 +13,7 @@ from zlib import crc32
 
 from clusterlab.core.errors import DeclarationError
 from clusterlab.core.node_support.autoreload import support_autoreload
-from clusterlab.core.values import PLAIN, equal_fields, freeze, show, sort_key
+from clusterlab.core.values import PLAIN_TYPES, equal_fields, freeze, repr_fields, sort_key
 from clusterlab.core.values.frozen import freeze_fields, sealed
 
 NodeId: TypeAlias = str
@@ -84,7 +84,7 @@ class Message:
         message_handlers.setdefault(snake_case(cls.__name__), []).append(cls)
         _message_classes.append(cls)
 
-    __repr__ = show
+    __repr__ = repr_fields
 
 
 # Python 3.14 evaluates annotations on demand. Format 3 (FORWARDREF) tolerates undefined names.
@@ -164,7 +164,7 @@ def pack(value: Any) -> Any:
     >>> pack({"b": {1}, "a": 2})
     Packed(kind='dict', items=(('a', 2), ('b', Packed(kind='set', items=(1,)))))
     """
-    kind = PLAIN.get(type(value), type(value))
+    kind = PLAIN_TYPES.get(type(value), type(value))
     if kind is dict:
         keys = sorted(value, key=sort_key)
         return Packed("dict", tuple((key, pack(value[key])) for key in keys))

@@ -45,7 +45,7 @@ class Network:
             faults.check_probability(name, getattr(self, name))
 
 
-class Flight(NamedTuple):
+class MessageCopy(NamedTuple):
     """One copy of a message, with its delay."""
 
     delay_ms: float
@@ -118,7 +118,7 @@ class Switch:
         """Return "partition", "isolated" or "blocked" if a link is down, or None if it is up."""
         return self.link(src, dst)[0]
 
-    def fate(self, src: NodeId, dst: NodeId, draw: Callable[[], float]) -> list[Flight] | str:
+    def fate(self, src: NodeId, dst: NodeId, draw: Callable[[], float]) -> list[MessageCopy] | str:
         """Decide whether a message is lost, delayed, duplicated or reordered.
 
         Args:
@@ -140,7 +140,7 @@ class Switch:
             flights.append(self._flight(link, draw))
         return flights
 
-    def _flight(self, link: Network, draw: Callable[[], float]) -> Flight:
+    def _flight(self, link: Network, draw: Callable[[], float]) -> MessageCopy:
         known = link.delay_ms
         if isinstance(known, Distribution):
             delay_ms, high = known.draw(draw), 2 * known.mean_ms
@@ -148,8 +148,8 @@ class Switch:
             low, high = known
             delay_ms = low + draw() * (high - low) if high > low else low
         if link.reorder and draw() < link.reorder:
-            return Flight(delay_ms + draw() * REORDER_DELAYS * max(high, 1.0), True)
-        return Flight(delay_ms, False)
+            return MessageCopy(delay_ms + draw() * REORDER_DELAYS * max(high, 1.0), True)
+        return MessageCopy(delay_ms, False)
 
     def _conditions(self, src: NodeId, dst: NodeId) -> Network:
         return self._links.get((src, dst), self.default)

@@ -39,10 +39,9 @@ import traceback
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple, Self, TypeVar, cast
 
-from clusterlab.core.delays import Delay, can_take
+from clusterlab.core.delays import Delay, is_valid_delay
 from clusterlab.core.display.draw import Figure, marked_logs
 from clusterlab.core.effects import (
-    Asked,
     CancelTimer,
     Deliver,
     Effect,
@@ -50,6 +49,7 @@ from clusterlab.core.effects import (
     Event,
     Fire,
     Note,
+    RawEffect,
     Save,
     Send,
     SetTimer,
@@ -57,16 +57,16 @@ from clusterlab.core.effects import (
     as_effects,
 )
 from clusterlab.core.errors import (
-    PROTOCOLS,
+    PROTOCOLS_DIR,
     BadValue,
     HandlerRaised,
     NodeError,
     UndeclaredField,
     UnhandledMessage,
-    is_own,
+    is_user_code,
 )
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
-from clusterlab.core.naming.aliases import aliases_of, class_names
+from clusterlab.core.naming.aliases import aliases, aliases_of, class_names
 from clusterlab.core.node_support import components
 from clusterlab.core.node_support.components import (
     component,
@@ -74,16 +74,22 @@ from clusterlab.core.node_support.components import (
     route,
     start_components,
 )
-from clusterlab.core.node_support.fields import Declared, durable, instead, volatile
+from clusterlab.core.node_support.fields import NodeBase, durable, volatile, wrong_type_hint
 from clusterlab.core.node_support.held_timers import timer_for_engine
 from clusterlab.core.replica import ReplicaState, replica_figures, replica_status
-from clusterlab.core.values import FIXED, apply_change, changes, copy_value, remember
+from clusterlab.core.values import (
+    ATOMIC_TYPES,
+    apply_change,
+    changes_since,
+    copy_value,
+    snapshot_fields,
+)
 from clusterlab.core.values.comparing import freeze_state
 from clusterlab.core.values.copying import Copies, copy_graph
-from clusterlab.core.values.frozen import assigned, sealed
+from clusterlab.core.values.frozen import sealed, value_to_assign
 from clusterlab.core.values.shapes import (
+    ASSIGNABLE_TYPES,
     CHANGEABLE_CONSTANTS,
-    ORDINARY,
     field_error,
     has_immutable_parts,
 )
@@ -91,10 +97,36 @@ from clusterlab.core.values.shapes import attributes as attributes_of
 from clusterlab.core.values.tracking import Tracker
 
 __all__ = [
-    "WORLD", "Asked", "CancelTimer", "Delay", "Deliver", "Effect", "Env", "Event", "Fire",
-    "Message", "Node", "NodeId", "Note", "Save", "Send", "SetTimer", "Start", "Step", "Timer",
-    "as_effects", "component", "durable", "message_classes", "react", "restart", "run_in_place",
-    "snake_case", "step", "volatile", "write",
+    "WORLD",
+    "CancelTimer",
+    "Delay",
+    "Deliver",
+    "Effect",
+    "Env",
+    "Event",
+    "Fire",
+    "Message",
+    "Node",
+    "NodeId",
+    "Note",
+    "RawEffect",
+    "Save",
+    "Send",
+    "SetTimer",
+    "Start",
+    "Step",
+    "Timer",
+    "apply_save",
+    "as_effects",
+    "component",
+    "durable",
+    "handle_event",
+    "message_classes",
+    "restart",
+    "run_in_place",
+    "snake_case",
+    "step",
+    "volatile",
 ]  # fmt: skip
 
 T = TypeVar("T")
@@ -102,7 +134,8 @@ T = TypeVar("T")
 _FRAMEWORK_FILES = (__file__, components.__file__)
 
 
-class Node(Declared):
+@aliases(in_words="describe_change")
+class Node(NodeBase):
     """The base class for protocols. Each instance is one member of a cluster.
 
     Fields declared with `durable(...)` or `volatile(...)` hold the node's state. Other annotated
@@ -134,7 +167,7 @@ class Node(Declared):
 
     # During a step, the engine attaches an Env and an outbox.
     _env: ClassVar[Env | None] = None
-    _outbox: ClassVar[list[Asked] | None] = None
+    _outbox: ClassVar[list[RawEffect] | None] = None
     _held_timers: ClassVar[dict[Message, Message] | None] = None
 
     # --- Methods that handlers call ---
@@ -157,12 +190,12 @@ class Node(Declared):
                     f"{self} sends {m!r} to {dst!r}, so the arguments are swapped. The receiver "
                     "comes first, as in `self.send(src, message)`."
                 )
-            raise BadValue(f"{self} sends {m!r} to {dst}, {instead(m, Message)}")
+            raise BadValue(f"{self} sends {m!r} to {dst}, {wrong_type_hint(m, Message)}")
         if not has_immutable_parts(m):
-            m = self._sealed(m)
+            m = self._sealed_message(m)
         outbox = self._outbox
         if outbox is None:
-            self._out((Send, dst, m))
+            self._append_effect((Send, dst, m))
         else:
             outbox.append((Send, dst, m))
 
@@ -191,18 +224,18 @@ class Node(Declared):
             BadValue: `t` is not a Timer, or the delay is invalid.
         """
         if not isinstance(t, Timer):
-            raise BadValue(f"{self} sets a timer with {t!r}, {instead(t, Timer)}")
+            raise BadValue(f"{self} sets a timer with {t!r}, {wrong_type_hint(t, Timer)}")
         delay: Any = after_ms
-        if not (delay >= 0 if type(delay) is int else can_take(delay)):
+        if not (delay >= 0 if type(delay) is int else is_valid_delay(delay)):
             raise BadValue(
                 f"{self} sets {t!r} with an invalid delay of {after_ms} ms. Use a number of at "
                 "least 0, a range (low, high) or a distribution."
             )
-        self._out((SetTimer, t, after_ms))
+        self._append_effect((SetTimer, t, after_ms))
 
     def cancel_timer(self, t: Timer) -> None:
         """Cancel a timer. This does nothing if the timer isn't pending."""
-        self._out((CancelTimer, t))
+        self._append_effect((CancelTimer, t))
 
     def note(self, name: str, data: Any = None) -> None:
         """Record a note in the trace, for views and checkers to read.
@@ -215,7 +248,7 @@ class Node(Declared):
             data = copy_value(data)
         except BadValue as error:
             raise BadValue(f"{self} can't record the note {name!r}. {error}") from None
-        self._out((Note, name, data))
+        self._append_effect((Note, name, data))
 
     def choose(self, options: Sequence[T]) -> T:
         """Pick one of several options. Handlers must use this instead of the `random` module.
@@ -233,12 +266,12 @@ class Node(Declared):
                 f"{self} can't choose from {options!r}. Pass a list or tuple with at least one "
                 "option. If you have a set, sort it first."
             )
-        return (self._env or self._now()).choose(options)
+        return (self._env or self._current_env()).choose(options)
 
     @property
     def now_ms(self) -> int:
         """The time in ms on this node's clock, which may be skewed. Available only in handlers."""
-        return self._now().now_ms
+        return self._current_env().now_ms
 
     # --- Methods that subclasses override ---
 
@@ -254,13 +287,13 @@ class Node(Declared):
         """
         answer = (self._handlers.get(type(m)) or self._handler(m, src))(self, src, m)
         if answer is not None:
-            self._refuse_reply(answer, type(m), "src")
+            self._reject_return_value(answer, type(m), "src")
 
     def on_timer(self, t: Timer) -> None:
         """Call the handler for a timer that has fired."""
         answer = (self._handlers.get(type(t)) or self._handler(t, None))(self, t)
         if answer is not None:
-            self._refuse_reply(answer, type(t), "'n2'")
+            self._reject_return_value(answer, type(t), "'n2'")
 
     def replica_state(self) -> ReplicaState | None:
         """Return this node's role, epoch, log and commit point, if it is a replica of a log.
@@ -315,7 +348,7 @@ class Node(Declared):
         """
         return marked_logs(self, self.marks()) or replica_figures(self.replica_state())
 
-    def in_words(self, name: str, before: Self) -> str | None:  # noqa: ARG002 - for subclasses
+    def describe_change(self, name: str, before: Self) -> str | None:  # noqa: ARG002 - for subclasses
         """Describe how a step changed one field, for use in the explanation of a counterexample.
 
         This method is called once for each field, on the node as it is after the step. Override it
@@ -357,7 +390,7 @@ class Node(Declared):
         copies: Copies = {id(self): (self, new), id(old_fields): (old_fields, fields)}
         held = ("_held_timers",) if "_held_timers" in fields else ()
         for name in self._durable + self._volatile + held:
-            if type(fields[name]) not in FIXED:
+            if type(fields[name]) not in ATOMIC_TYPES:
                 try:
                     fields[name] = copy_graph(fields[name], copies)
                 except BadValue as error:
@@ -370,7 +403,9 @@ class Node(Declared):
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name in self._assignable:
-            self.__dict__[name] = value if type(value) in ORDINARY else assigned(self, name, value)
+            self.__dict__[name] = (
+                value if type(value) in ASSIGNABLE_TYPES else value_to_assign(self, name, value)
+            )
         elif name in self._config:
             if name in self.__dict__:
                 raise UndeclaredField(
@@ -393,18 +428,20 @@ class Node(Declared):
                 f"`{name}: {kind} = component({kind})` to the class instead."
             )
         else:
-            raise UndeclaredField(self._undeclared(name, "assigns", type(value).__name__))
+            raise UndeclaredField(
+                self._undeclared_field_message(name, "assigns", type(value).__name__)
+            )
 
     def __repr__(self) -> str:
         return f"{type(self).__name__} {self.__dict__.get('id', '?')}"
 
-    def _sealed(self, m: T) -> T:
+    def _sealed_message(self, m: T) -> T:
         try:
             return cast(T, sealed(m))
         except BadValue as error:
             raise BadValue(f"{self} can't use this {type(m).__name__}. {error}") from None
 
-    def _out(self, effect: Asked) -> None:
+    def _append_effect(self, effect: RawEffect) -> None:
         outbox = self._outbox
         if outbox is None:
             raise BadValue(
@@ -418,7 +455,7 @@ class Node(Declared):
             effect = (effect[0], timer, *effect[2:])
         outbox.append(effect)
 
-    def _now(self) -> Env:
+    def _current_env(self) -> Env:
         if self._env is None:
             raise BadValue(
                 f"{self} can use now_ms and choose only inside a handler. Move the call into one."
@@ -446,7 +483,7 @@ class Node(Declared):
         self._handlers[type(m)] = handler
         return handler
 
-    def _undeclared(self, name: str, access: str, kind: str) -> str:
+    def _undeclared_field_message(self, name: str, access: str, kind: str) -> str:
         if kind in ("Logger", "RootLogger", "LoggerAdapter"):
             return (
                 f"{type(self).__name__} {access} self.{name}, but a logger isn't part of a node's "
@@ -500,13 +537,15 @@ def run_in_place(node: Node, event: Event, env: Env) -> list[Effect]:
     If this raises an error, the node may be partly updated and should be discarded.
     """
     if isinstance(event, Deliver):
-        return as_effects(react(node, event.src, event.msg, env))
-    return as_effects(react(node, None, event.timer if isinstance(event, Fire) else None, env))
+        return as_effects(handle_event(node, event.src, event.msg, env))
+    return as_effects(
+        handle_event(node, None, event.timer if isinstance(event, Fire) else None, env)
+    )
 
 
-def react(
+def handle_event(
     node: Node, src: NodeId | None, m: Message | None, env: Env, tracker: Tracker | None = None
-) -> list[Asked]:
+) -> list[RawEffect]:
     """Like `run_in_place`, but faster because it creates no Event or Effect objects.
 
     Args:
@@ -520,11 +559,11 @@ def react(
         The effects, as plain tuples.
     """
     attributes = node.__dict__
-    before = remember(attributes, node._durable) if tracker is None else ()
+    before = snapshot_fields(attributes, node._durable) if tracker is None else ()
     if getattr(m, "_has_objects", False):
         m = copy_value(m)
     constants = _constants_now() if CHANGEABLE_CONSTANTS else None
-    outbox: list[Asked] = []
+    outbox: list[RawEffect] = []
     attributes["_outbox"] = outbox
     attributes["_env"] = env
     try:
@@ -536,7 +575,7 @@ def react(
             start_components(node)
             answer = node.on_start()  # type: ignore[func-returns-value]
             if answer is not None:
-                node._refuse_reply(answer, Start, "'n2'")
+                node._reject_return_value(answer, Start, "'n2'")
         if "_reports" in attributes:
             deliver_reports(node)
             del attributes["_reports"]
@@ -550,7 +589,7 @@ def react(
         _check_constants(node, constants)
     if node._durable:
         try:
-            changed = changes(before, attributes) if tracker is None else tracker.changes()
+            changed = changes_since(before, attributes) if tracker is None else tracker.changes()
         except BadValue as error:
             raise _unsaved(node, error) from None
         if changed:
@@ -586,7 +625,7 @@ def _unsaved(node: Node, error: BadValue) -> BadValue:
 def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception) -> NodeError:
     """Wrap a handler's exception in a NodeError that points to the failing line."""
     if isinstance(error, AttributeError) and isinstance(error.obj, Node) and error.name:
-        return UndeclaredField(error.obj._undeclared(error.name, "reads", "..."))
+        return UndeclaredField(error.obj._undeclared_field_message(error.name, "reads", "..."))
     frames = [
         frame
         for frame in traceback.extract_tb(error.__traceback__)
@@ -594,11 +633,11 @@ def _explain(node: Node, src: NodeId | None, m: Message | None, error: Exception
     ]
     where = ""
     if frames:  # prefer the innermost frame in the user's own code
-        frame = next((f for f in reversed(frames) if is_own(f.filename)), frames[-1])
+        frame = next((f for f in reversed(frames) if is_user_code(f.filename)), frames[-1])
         line = f": `{frame.line}`" if frame.line else ""
         where = f" in {frame.name}, line {frame.lineno}{line}"
         inside = frames[frames.index(frame) + 1 :]
-        if protocol_lines := [f.line for f in inside if f.filename.startswith(PROTOCOLS)]:
+        if protocol_lines := [f.line for f in inside if f.filename.startswith(PROTOCOLS_DIR)]:
             where += f", which failed at `{protocol_lines[-1]}`"
     activity = "starting" if m is None else f"handling {m!r}" + (f" from {src}" if src else "")
     return HandlerRaised(
@@ -623,7 +662,7 @@ def restart(node: Node, saved: Mapping[str, Any] | None = None) -> Node:
     return new
 
 
-def write(disk: dict[str, Any], save: Save) -> None:
+def apply_save(disk: dict[str, Any], save: Save) -> None:
     """Apply a `Save` effect to `disk`, which maps field names to values."""
     for name, value in save.values.items():
         disk[name] = apply_change(disk.get(name), value)

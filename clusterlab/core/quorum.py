@@ -147,7 +147,9 @@ class Grid:
         ) + f" of {shape}"
 
 
-def disjoint(first: Quorums, second: Quorums) -> tuple[set[NodeId], set[NodeId]] | None:
+def find_disjoint_quorums(
+    first: Quorums, second: Quorums
+) -> tuple[set[NodeId], set[NodeId]] | None:
     """Find two quorums, one from each system, that don't intersect.
 
     Returns:
@@ -156,7 +158,7 @@ def disjoint(first: Quorums, second: Quorums) -> tuple[set[NodeId], set[NodeId]]
     Raises:
         BadValue: There are more than 20 nodes. The search tries all 2**n subsets.
 
-    >>> disjoint(Majority(("a", "b", "c")), Majority(("a", "b", "c"))) is None
+    >>> find_disjoint_quorums(Majority(("a", "b", "c")), Majority(("a", "b", "c"))) is None
     True
     """
     members = sorted({*first.members(), *second.members()})
@@ -190,9 +192,12 @@ class Flexible:
     phase_2: Quorums
 
     def __post_init__(self) -> None:
-        apart = disjoint(self.phase_1, self.phase_2)
+        apart = find_disjoint_quorums(self.phase_1, self.phase_2)
         if apart is not None:
-            first, second = _least(self.phase_1, apart[0]), _least(self.phase_2, apart[1])
+            first, second = (
+                _minimal_quorum(self.phase_1, apart[0]),
+                _minimal_quorum(self.phase_2, apart[1]),
+            )
             raise BadValue(
                 f"The phase 1 quorum ({first}) and the phase 2 quorum ({second}) don't intersect, "
                 "so a new leader could miss a chosen value. Make one of the quorums larger."
@@ -210,7 +215,7 @@ class Flexible:
         return cls(Grid(rows, "column"), Grid(rows, "row"))
 
 
-def _least(rule: Quorums, votes: set[NodeId]) -> str:
+def _minimal_quorum(rule: Quorums, votes: set[NodeId]) -> str:
     """Return the node IDs of a minimal quorum within `votes`."""
     for vote in sorted(votes):
         if rule.is_quorum(votes - {vote}):

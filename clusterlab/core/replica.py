@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display.draw import Log
 
-EPOCH_WORDS = frozenset(("term", "epoch", "view", "ballot"))
+EPOCH_FIELD_NAMES = frozenset(("term", "epoch", "view", "ballot"))
 
 
 class ReplicaState(NamedTuple):
@@ -78,7 +78,7 @@ def _field_names(kind: Any) -> tuple[str, ...]:
 @cache
 def _layout(names: tuple[str, ...]) -> tuple[str | None, tuple[str, ...]]:
     """Return the name of the field that holds the epoch, and those that hold the command."""
-    epoch = next((name for name in names if EPOCH_WORDS & set(str(name).split("_"))), None)
+    epoch = next((name for name in names if EPOCH_FIELD_NAMES & set(str(name).split("_"))), None)
     others = tuple(name for name in names if name != epoch)
     command = next((name for name in ("command", "cmd") if name in others), None)
     return epoch, (command,) if command else others

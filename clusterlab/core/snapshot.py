@@ -34,7 +34,7 @@ class PendingTimer(NamedTuple):
 
 
 @dataclass
-class Situation:
+class ClusterSnapshot:
     """The state of a cluster at one moment."""
 
     now_ms: float

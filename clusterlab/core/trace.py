@@ -45,17 +45,17 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display.tables import drawings_of
 from clusterlab.core.errors import TraceError
-from clusterlab.core.faults import KINDS as KINDS_OF_FAULTS
-from clusterlab.core.faults import Fault
+from clusterlab.core.faults import FAULT_CLASSES, Fault
 from clusterlab.core.files.text import open_text, save_text
 from clusterlab.core.message import Packed
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.classes import known_classes as known_classes  # noqa: PLC0414
 from clusterlab.core.values.encoding import Origins
 
-FAULT_KINDS = frozenset(KINDS_OF_FAULTS)
+FAULT_KINDS = frozenset(FAULT_CLASSES)
 
 KINDS = (
     *("start", "deliver", "fire", "save", "send", "duplicate", "drop", "set_timer"),
@@ -66,6 +66,7 @@ _HEAD_CHARS = 65_536
 FORMAT = 1
 
 
+@aliases(words="describe")
 class TraceEvent(NamedTuple):
     """One event in a trace. The module documentation lists the `data` for each kind."""
 
@@ -78,9 +79,9 @@ class TraceEvent(NamedTuple):
 
     def __str__(self) -> str:
         """Format the event as one line with its sequence number, time, node and description."""
-        return f"{self.seq:>5} {self.at_ms:>9.1f} ms  {self.node or '-':<4} {self.words()}"
+        return f"{self.seq:>5} {self.at_ms:>9.1f} ms  {self.node or '-':<4} {self.describe()}"
 
-    def words(self) -> str:
+    def describe(self) -> str:
         """Describe the event, as in `deliver n1 -> n2 RequestVote(term=1)`."""
         d = self.data
         if self.kind in ("send", "duplicate"):
@@ -94,7 +95,7 @@ class TraceEvent(NamedTuple):
     @property
     def fault(self) -> Fault | None:
         """The fault that this event records, or None if it isn't a fault event."""
-        fault_class = KINDS_OF_FAULTS.get(self.kind)
+        fault_class = FAULT_CLASSES.get(self.kind)
         about = {} if self.node is None else {"node": self.node}
         return None if fault_class is None else fault_class(**about, **self.data)
 
@@ -104,6 +105,7 @@ class TraceEvent(NamedTuple):
         return {**self._asdict(), "data": data}
 
 
+@aliases(fired="fault_counts")
 class Trace:
     """The events of a run, ordered so that every event comes after its cause.
 
@@ -179,7 +181,7 @@ class Trace:
         """Return the note events with the given name."""
         return [e for e in self.events if e.kind == "note" and e.data["name"] == name]
 
-    def fired(self) -> dict[str, int]:
+    def fault_counts(self) -> dict[str, int]:
         """Count the faults that took effect, and the lost, duplicated and reordered messages.
 
         Use this to check that a test really exercised its faults. A message counts as reordered
@@ -359,7 +361,7 @@ def _from_network(event: TraceEvent) -> bool:
 # --- node status ----------------------------------------------------------------------------------
 
 
-def showing(kind: type[Node], *, record: bool) -> Callable[[Any], Mapping[str, Any]] | None:
+def status_reader(kind: type[Node], *, record: bool) -> Callable[[Any], Mapping[str, Any]] | None:
     """Return the function that produces the `state` event data for a node class.
 
     Return None if the class has no such data.

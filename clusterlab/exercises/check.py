@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
-from clusterlab.core.node_support.fields import NOT_RUN, is_late
+from clusterlab.core.node_support.fields import NEVER_RUNS_ERROR, is_async_or_generator
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import is_course_module
@@ -159,8 +159,10 @@ def unwritten(exercise: Exercise, answer: Answer) -> str:
         if is_empty(vars(owner)[name]):
             return f"{name} is still empty. Write your code at the marked place in the cell."
         returns = exercise.returns(name)
-        if is_late(vars(owner)[name]) and "[" not in returns:  # a generator can replace a list
-            return f"{name} {NOT_RUN if returns == 'None' else RETURNS_LATE}"
+        if (
+            is_async_or_generator(vars(owner)[name]) and "[" not in returns
+        ):  # a generator can replace a list
+            return f"{name} {NEVER_RUNS_ERROR if returns == 'None' else RETURNS_LATE}"
         if not _has_compatible_signature(vars(owner)[name], getattr(exercise.base, name)):
             return f"{name} has the wrong parameters. Write `def {name}({params}):`."
     return ""

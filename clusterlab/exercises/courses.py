@@ -13,7 +13,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
-from clusterlab.core.errors import ScenarioError, where_raised
+from clusterlab.core.errors import ScenarioError, error_location
 from clusterlab.core.files.content import content_error, load
 
 MANIFEST = "course.toml"
@@ -54,7 +54,7 @@ class Course(NamedTuple):
         except Exception as error:
             if self == BUILT_IN:
                 raise
-            cause = f"{type(error).__name__} ({error}){where_raised(error)}"
+            cause = f"{type(error).__name__} ({error}){error_location(error)}"
             raise ScenarioError(f"Importing {self.package}.{module} raised {cause}.") from error
 
     def files(self) -> list[Path]:

@@ -215,7 +215,7 @@ def describe_error(error: BaseException, last: str, changed: str = "") -> str:
     cause = f"{type(error).__name__} ({error}){where_raised(error)}"
     if changed and isinstance(error, WRONG_TYPE_ERRORS):
         return f"{changed}. This caused {cause}."
-    if where_raised(error):
+    if error_location(error):
         return f"Your code raised {cause}."
     last_call = f" The last call was {last}." if last else ""
     return (

@@ -24,7 +24,7 @@ from clusterlab.exercises.recording import Recorder
 from clusterlab.exercises.steps import Ask, ByHand, Try
 from clusterlab.runner.timeouts import HandlerTimeout
 
-FOR_PICTURES = ("status", "gauges", "marks", "in_words")
+FOR_PICTURES = ("status", "gauges", "marks", "describe_change")
 """The methods that views call. Any subclass may override them."""
 
 
@@ -80,13 +80,13 @@ def _fits_views(exercise: Exercise, answer: Answer, name: str) -> bool:
     except (Exception, HandlerTimeout, SystemExit):  # noqa: BLE001 - the verdict reports it
         return True
     method = getattr(node, name)
-    arguments = ("id", node) if name == "in_words" else ()
+    arguments = ("id", node) if name == "describe_change" else ()
     try:
         inspect.signature(method).bind(*arguments)
     except TypeError:
         return False
     try:
-        return name == "in_words" or isinstance(method(), Mapping)
+        return name == "describe_change" or isinstance(method(), Mapping)
     except (Exception, HandlerTimeout, SystemExit):  # noqa: BLE001 - views would fail too
         return False
 

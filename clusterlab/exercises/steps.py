@@ -8,16 +8,16 @@ from itertools import product
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, SetTimer
-from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, where_raised
+from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_location
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
-from clusterlab.core.node import Asked, Env, Node, as_effects, restart, step
+from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Finding, Look, Say, Step
 from clusterlab.exercises.recording import does
 from clusterlab.exercises.stubs import reference_class
 from clusterlab.exercises.wants import Like, Want, joined, shortened
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 REPETITIONS = 12
 """How many times a test redelivers its last message. The state must stop changing by then."""
@@ -222,13 +222,13 @@ class Ask:
             expected = self._call(in_a_step(self.node(reference_class(answer)), self.at_ms))
         node = self.node(answer)
         before = node.copy()
-        outbox: list[Asked] = in_a_step(node, self.at_ms).__dict__["_outbox"]
+        outbox: list[RawEffect] = in_a_step(node, self.at_ms).__dict__["_outbox"]
         try:
             value = self._call(node)
         except BadValue as error:
             raise BadValue(f"{self._called(answer)}: {error}") from error
         except Exception as error:
-            if isinstance(error, NodeError) or not (where := where_raised(error)):
+            if isinstance(error, NodeError) or not (where := error_location(error)):
                 raise
             cause = f"{type(error).__name__} ({error})"
             raise HandlerRaised(f"{self._called(answer)} raised {cause}{where}.") from error
@@ -245,7 +245,7 @@ class Ask:
 
     def _called(self, answer: Answer) -> str:
         """Describe the initial state and the call, as the start of a failure message."""
-        given = (in_short(arg, exact=True, most=ARGUMENT_MAX) for arg in self.arguments)
+        given = (abbreviate(arg, exact=True, most=ARGUMENT_MAX) for arg in self.arguments)
         begins = f"{self.begins}. " if self.begins else _begins(self.node, answer)
         return f"{begins}{self.method}({', '.join(given)})"
 

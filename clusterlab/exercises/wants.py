@@ -8,7 +8,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.effects import CancelTimer, Effect, Send, SetTimer
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 Want: TypeAlias = Callable[[Node, Sequence[Effect]], str]
 """An assertion on a node and its effects after the last event.
@@ -184,7 +184,7 @@ def _describe_sends(effects: Sequence[Effect]) -> str:
 
 def shortened(value: Any) -> str:
     """Format a value on one line. A long sequence is reduced to its length and last item."""
-    whole = in_short(value, exact=True)
+    whole = abbreviate(value, exact=True)
     if not whole.endswith("…"):
         return whole
     if isinstance(value, Message) and is_dataclass(value):
@@ -192,7 +192,7 @@ def shortened(value: Any) -> str:
         return f"{type(value).__name__}({', '.join(named)})"
     if type(value) in (tuple, list) and len(value) > 1:
         kind = "" if type(value) is tuple else " in a list"
-        return f"({len(value)} items{kind}, ending with {in_short(value[-1], exact=True)})"
+        return f"({len(value)} items{kind}, ending with {abbreviate(value[-1], exact=True)})"
     return whole
 
 

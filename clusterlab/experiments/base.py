@@ -21,7 +21,7 @@ from typing import Any, TypeAlias
 from clusterlab.check.search.report import Report
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figure, Figures, Table
+from clusterlab.core.display.tables import Metric, Metrics, Table
 from clusterlab.core.errors import (
     LimitReached,
     NodeError,
@@ -87,7 +87,7 @@ class Outcome(Result):
     operations: dict[str, int]
     duration_ms: float
     trace: Trace = field(repr=False)
-    figures: Mapping[str, Figures] = field(default_factory=dict)
+    figures: Mapping[str, Metrics] = field(default_factory=dict)
     """The metrics of each cluster in the run. Use `table` to display them."""
     states: int = 0
     """The number of distinct states that the model checker visited."""
@@ -163,7 +163,7 @@ class Outcome(Result):
         }
 
 
-Results: TypeAlias = Iterable["Check | Figures"]
+Results: TypeAlias = Iterable["Check | Metrics"]
 """The values that a script yields: checks, and dicts of metrics. Metric keys include the unit."""
 
 
@@ -250,13 +250,13 @@ class Experiment(ABC):
         """
         return []
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         """Return metrics for the finished run, in addition to any that the script yields."""
         return {}
 
-    def results(self, cluster: BaseCluster, story: RunContext) -> tuple[list[Check], Figures]:
+    def results(self, cluster: BaseCluster, story: RunContext) -> tuple[list[Check], Metrics]:
         """Run the script, and return all its checks and metrics."""
-        checks, counted = list[Check](), dict[str, Figure]()
+        checks, counted = list[Check](), dict[str, Metric]()
         for found in self.script(cluster, story) or ():
             if isinstance(found, Check):
                 checks.append(found)
@@ -264,7 +264,7 @@ class Experiment(ABC):
                 counted.update(found)
         return [*checks, *self.checks(cluster)], {**counted, **self.figures(cluster)}
 
-    def rows(self, figures: dict[str, Figures]) -> Mapping[str, Figures]:
+    def rows(self, figures: dict[str, Metrics]) -> Mapping[str, Metrics]:
         """Arrange the metrics into table rows. By default there is one row per cluster."""
         return figures
 
@@ -311,7 +311,7 @@ class Experiment(ABC):
 
     def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         """Run the script on one cluster. Override this to use several clusters or no cluster."""
-        figures: Mapping[str, Figures] = {}
+        figures: Mapping[str, Metrics] = {}
         with self.start(engine, seed, **options) as cluster:
             try:
                 checks, counted = self.results(cluster, RunContext(Random(seed), say))
@@ -327,7 +327,15 @@ class Experiment(ABC):
             operations[operation.outcome] += 1
         trace = cluster.trace
         return Outcome(
-            self.name, engine, seed, checks, trace.fired(), operations, duration_ms, trace, figures
+            self.name,
+            engine,
+            seed,
+            checks,
+            trace.fault_counts(),
+            operations,
+            duration_ms,
+            trace,
+            figures,
         )
 
     def _search(self, say: Say, node: type[Node] | None, further_s: float) -> Outcome:
@@ -363,7 +371,16 @@ class Experiment(ABC):
             checks.append(Check(name, as_expected, detail, inconclusive=is_undecided))
         trace = Trace() if found is None or found.trace is None else found.trace
         return Outcome(
-            self.name, CHECKER, 0, checks, trace.fired(), {}, 0.0, trace, states=states, found=found
+            self.name,
+            CHECKER,
+            0,
+            checks,
+            trace.fault_counts(),
+            {},
+            0.0,
+            trace,
+            states=states,
+            found=found,
         )
 
 
@@ -397,7 +414,7 @@ class Comparison(Experiment):
         checks: list[Check] = []
         fired: Counter[str] = Counter()
         operations: Counter[str] = Counter()
-        figures: dict[str, Figures] = {}
+        figures: dict[str, Metrics] = {}
         traces: dict[str, Trace] = {}
         duration_ms, completed = 0.0, True
         labels: dict[str, str] = {}

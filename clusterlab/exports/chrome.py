@@ -44,7 +44,7 @@ class _Writer:
         if WORLD in (data.get("src"), data.get("dst")):
             return
         if event.node is None:
-            self._put(event, _NETWORK, STEPS, ph="i", s="g", name=event.words())
+            self._put(event, _NETWORK, STEPS, ph="i", s="g", name=event.describe())
             return
         pid = self._processes.setdefault(event.node, _NETWORK + 1 + len(self._processes))
         if kind in ("start", "deliver", "fire"):
@@ -88,7 +88,7 @@ class _Writer:
 
     def _put(self, event: TraceEvent, pid: int, row: int, **more: Any) -> None:
         self._rows.add((pid, row))
-        args = {"event": event.seq, "what": event.words()}
+        args = {"event": event.seq, "what": event.describe()}
         self.events.append({"pid": pid, "tid": row, "ts": _us(event.at_ms), "args": args, **more})
 
     def _flow(self, event: TraceEvent, pid: int, phase: str, message: int) -> None:
@@ -131,7 +131,7 @@ def _what(event: TraceEvent) -> str:
         case "note":
             details = data.get("data")
             return str(data["name"]) if details is None else f"{data['name']} {details!r}"
-    return event.words()
+    return event.describe()
 
 
 def _us(ms: float) -> float:

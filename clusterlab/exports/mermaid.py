@@ -78,9 +78,9 @@ def _lines(event: TraceEvent, names: dict[NodeId, str]) -> list[str]:
         return [f"{names[data['src']]}{arrow}{names[event.node]}: {_text(repr(data['msg']))}{lost}"]
     if event.node is None:  # a network fault
         shorts = list(names.values())
-        return [f"Note over {shorts[0]},{shorts[-1]}: {_text(event.words())}"] if shorts else []
+        return [f"Note over {shorts[0]},{shorts[-1]}: {_text(event.describe())}"] if shorts else []
     if event.kind in ("kill", "restart", "pause", "resume", "skew", "isolate", "error"):
-        return [f"Note over {names[event.node]}: {_text(event.words())}"]
+        return [f"Note over {names[event.node]}: {_text(event.describe())}"]
     if event.kind == "note":
         details = "" if data.get("data") is None else f" {data['data']!r}"
         return [f"Note over {names[event.node]}: {_text(data['name'] + details)}"]

@@ -63,4 +63,4 @@ def _host(node: NodeId | None) -> str:
 
 
 def _line(event: TraceEvent) -> str:
-    return " ".join(f"{event.at_ms:.1f} ms {event.words()}".split())
+    return " ".join(f"{event.at_ms:.1f} ms {event.describe()}".split())

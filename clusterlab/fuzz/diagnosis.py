@@ -11,7 +11,7 @@ from math import inf
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.invariants.clients import LINEARIZABLE
-from clusterlab.core.errors import is_own
+from clusterlab.core.errors import is_user_code
 from clusterlab.core.faults import MessageFault, Schedule
 from clusterlab.core.history import History
 from clusterlab.core.node import Node
@@ -22,7 +22,7 @@ from clusterlab.fuzz.shrinker.step_replay import retold
 from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import pluralize
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 
 __all__ = ["Diagnosis", "command_for", "debug_command", "diagnose", "diagnose_shrunk"]
@@ -118,7 +118,7 @@ def _fault_lines(schedule: Schedule) -> Iterator[str]:
         kinds = ", ".join(f"{count} {name}" for name, count in counts.most_common())
         yield f"  (Not listed: faults that affect a single message. There are {kinds}.)"
     for (at_ms, _), group in groupby(schedule, lambda pair: (pair[0], type(pair[1]))):
-        texts = [re.sub(r"(\.\d\d)\d+", r"\1", in_short(fault, most=200)) for _, fault in group]
+        texts = [re.sub(r"(\.\d\d)\d+", r"\1", abbreviate(fault, most=200)) for _, fault in group]
         more = f" and {len(texts) - 2} more of this kind" if len(texts) > 3 else ""
         yield f"{at_ms:>8.0f} ms  {', '.join(texts[:2] if more else texts)}{more}"
 
@@ -131,7 +131,7 @@ def debug_command(trials: Sequence[Trial], seed: int, steps_max: float = STEPS_M
     """Return the `clusterlab debug` command for a seed, or "" if no module names these trials."""
     for name, module in sorted(sys.modules.copy().items()):
         file = getattr(module, "__dict__", {}).get("__file__")
-        if name.startswith("__") or not isinstance(file, str) or not is_own(file):
+        if name.startswith("__") or not isinstance(file, str) or not is_user_code(file):
             continue
         for variable, value in vars(module).items():
             found = value if type(value) is tuple else (value,)

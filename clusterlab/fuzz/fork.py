@@ -17,18 +17,18 @@ A trace doesn't contain everything, so a fork can differ from the original run i
 from collections.abc import Callable, Iterable
 from typing import Any, Literal, TypeAlias
 
-from clusterlab.core.effects import TRUE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Heal, LinkFault
 from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
-from clusterlab.core.snapshot import InFlight, PendingTimer, Situation
+from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from clusterlab.sim.resume import go_on
+from clusterlab.sim.resume import resume_simulation
 
 Change: TypeAlias = "Fault | Literal['lose', 'deliver'] | Callable[[Simulation], Any] | None"
 
@@ -65,7 +65,7 @@ def fork(
     """
     event = trace[at] if isinstance(at, int) else at
     past = trace.events[: _cut(trace, event)]
-    sim = go_on(_situation(trace, past, list(nodes), event), seed=seed, network=network)
+    sim = resume_simulation(_situation(trace, past, list(nodes), event), seed=seed, network=network)
     if isinstance(change, Fault):
         sim.apply(change)
     elif change in ("lose", "deliver"):
@@ -102,7 +102,7 @@ def _step_of(trace: Trace, event: TraceEvent) -> int | None:
 
 def _situation(
     trace: Trace, past: list[TraceEvent], nodes: list[Node], event: TraceEvent
-) -> Situation:
+) -> ClusterSnapshot:
     recorded = Trace(**trace.meta)
     recorded.events = past
     began = list(dict.fromkeys(one.node for one in past if one.kind == "start" and one.node))
@@ -123,7 +123,7 @@ def _situation(
     timers = [reader.timers[name, one] for name, some in found.timers.items() for one in some]
     if by_hand:
         timers = [one._replace(due_ms=now_ms + reader.lengths[one.cause]) for one in timers]
-    return Situation(
+    return ClusterSnapshot(
         now_ms=now_ms,
         servers=[found.nodes[name] for name in servers],
         clients=[found.nodes[name] for name in clients],
@@ -170,7 +170,7 @@ class _Reader:
         elif kind in ("deliver", "drop"):
             self.flights.pop(event.cause if event.cause is not None else -1, None)
         elif kind == "set_timer":
-            due = event.at_ms + data["after_ms"] / self.clocks.get(node, TRUE_CLOCK).rate
+            due = event.at_ms + data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
             self.lengths[event.seq] = data["after_ms"]
             timer = as_current(data["timer"])
             self.timers[node, timer] = PendingTimer(node, timer, due, event.seq)
@@ -192,7 +192,7 @@ class _Reader:
 
     def _skew(self, event: TraceEvent, node: NodeId) -> None:
         """Change a clock's rate, and reschedule the node's timers to match."""
-        old = self.clocks.get(node, TRUE_CLOCK).rate
+        old = self.clocks.get(node, ACCURATE_CLOCK).rate
         new = event.data["rate"]
         self.clocks[node] = Clock(**event.data, since_ms=event.at_ms)
         for key, timer in self.timers.items():
@@ -206,7 +206,7 @@ def _redirect(sim: Simulation, event: TraceEvent, deliver: bool) -> None:
     wanted = "drop" if deliver else "deliver"
     if event.kind != wanted or event.data["src"] == WORLD:
         raise ScenarioError(
-            f"Event {event.seq} ({event.words()}) is not the {'loss' if deliver else 'arrival'} "
+            f"Event {event.seq} ({event.describe()}) is not the {'loss' if deliver else 'arrival'} "
             f"of a message. Choose an event such as trace.of({wanted!r})[0]."
         )
     src, dst, msg = event.data["src"], event.node or "", event.data["msg"]
@@ -217,4 +217,4 @@ def _redirect(sim: Simulation, event: TraceEvent, deliver: bool) -> None:
             f"{dst} is {sim.health(dst)}, so it can't receive messages. Restart or resume it first."
         )
     else:
-        sim.hand_over(src, dst, msg, event.cause)
+        sim.force_deliver(src, dst, msg, event.cause)

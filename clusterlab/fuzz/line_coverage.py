@@ -23,7 +23,7 @@ FOR_PEOPLE = {
     "status",
     "marks",
     "gauges",
-    "in_words",
+    "describe_change",
     "__post_init__",
     "__str__",
     "__repr__",

@@ -23,7 +23,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import TraceEvent
-from clusterlab.core.values import FIXED, equal
+from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Host
@@ -124,7 +124,7 @@ class _Seen:
         for name in self.fields:
             before, after = old[name], new[name]
             if after is not before and not equal(after, before):
-                found[name] = after if type(after) in FIXED else self._copy(after)
+                found[name] = after if type(after) in ATOMIC_TYPES else self._copy(after)
         self._late = found
         if found:
             for name in self.computed:
@@ -415,18 +415,20 @@ class MonitoredSimulation(Simulation):
                 end_ms = self._now  # finish the other events at this same instant
         self.advance_to(end_ms)
 
-    def _run(self, host: Host, src: NodeId | None, m: Message | None, cause: int | None) -> None:
+    def _run_step(
+        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+    ) -> None:
         watch = self.watch
         if watch is None:
-            super()._run(host, src, m, cause)
+            super()._run_step(host, src, m, cause)
             return
         birth = m is None
         if birth:
             watch.rebase(host)
-        super()._run(host, src, m, cause)
+        super()._run_step(host, src, m, cause)
         watch.look(host, birth=birth)
 
-    def _strike(self, host: Host, fault: Fault, seq: int) -> None:
-        super()._strike(host, fault, seq)
+    def _apply_to_host(self, host: Host, fault: Fault, seq: int) -> None:
+        super()._apply_to_host(host, fault, seq)
         if self.watch is not None and isinstance(fault, Kill):
             self.watch.look(host)

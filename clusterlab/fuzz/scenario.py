@@ -38,7 +38,7 @@ from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.aliases import class_names
-from clusterlab.core.naming.lookup import LISTED, check_name
+from clusterlab.core.naming.lookup import LISTED_NAMES_MAX, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
@@ -287,7 +287,7 @@ class _Player:
             raise self._error(
                 at,
                 f"found {pluralize(len(found), 'matching message')} in flight from {src} to {dst} "
-                f"(all messages in flight: {', '.join(flying[:LISTED]) or 'none'})",
+                f"(all messages in flight: {', '.join(flying[:LISTED_NAMES_MAX]) or 'none'})",
             )
         return found[place - 1]
 

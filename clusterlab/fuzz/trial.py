@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.properties import Property, call, check_properties
 from clusterlab.check.search.node_steps import HANDLERS
-from clusterlab.core.cluster import LEADING
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import (
     DuplicateMessage,
@@ -369,7 +369,7 @@ def _is_success(event: TraceEvent) -> bool:
 
 
 def _elections(trace: Trace) -> int:
-    leading = (event for event in trace.of("state") if event.data.get("role") in LEADING)
+    leading = (event for event in trace.of("state") if event.data.get("role") in LEADER_ROLES)
     return len({(event.node, repr(event.data.get("epoch"))) for event in leading})
 
 
@@ -526,7 +526,7 @@ class _Run:
             seed=self.seed,
             violations=violations,
             reached=dict(self.watch.reached) if self.watch is not None else {},
-            fired=trace.fired(),
+            fired=trace.fault_counts(),
             operations={name: operations[name] for name in ("ok", "fail", "info")},
             happened=self._happened(trace),
             events=len(trace),

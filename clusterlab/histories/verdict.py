@@ -4,7 +4,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from clusterlab.core.display.tables import Pictured
+from clusterlab.core.display.tables import HasDiagram
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 
@@ -30,7 +30,7 @@ class Violation(NamedTuple):
     figures="metrics",
 )
 @dataclass(frozen=True)
-class Verdict(Pictured):
+class Verdict(HasDiagram):
     """The result of checking a history. It is truthy only if the history is valid."""
 
     valid: bool | None

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from statistics import median
 from typing import NamedTuple
 
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews import measured
@@ -23,8 +23,8 @@ class CrashTest(NamedTuple):
     metric: str
     model: str
     """What is simulated, and how it differs from the design."""
-    estimate: Callable[[int], Figure]
-    measure: Callable[[int], Figure]
+    estimate: Callable[[int], Metric]
+    measure: Callable[[int], Metric]
 
 
 def _requests_served(crashed: int) -> float:
@@ -44,7 +44,7 @@ def _database_load(percent_of_keys_lost: float) -> float:
     return 2_500 + 50_000 * 0.95 * percent_of_keys_lost / 100
 
 
-def _write_latency(crashed: int) -> Figure:
+def _write_latency(crashed: int) -> Metric:
     store = measured.three_data_centers()
     store.run_until_leader()
     store.run(2_000)

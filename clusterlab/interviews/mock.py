@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from fsrs import Card, Rating, Scheduler
 
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.interviews.asked import LEVELS, Asked, questions, topics
@@ -239,7 +239,7 @@ class Interview:
 
     def table(self) -> Table:
         """The results for each topic."""
-        rows: dict[str, dict[str, Figure]] = {}
+        rows: dict[str, dict[str, Metric]] = {}
         for topic, title in topics().items():
             answers = [answer for answer in self.answers if answer.to.topic == topic]
             if answers:

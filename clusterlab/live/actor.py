@@ -2,7 +2,7 @@
 
 Ray creates, locates and terminates the process. It also delivers calls from the driver (the user's
 program). Ray's retries and restarts are turned off, because a retried call would run an operation
-that the user never requested. Messages between nodes bypass Ray; see `mail.py`.
+that the user never requested. Messages between nodes bypass Ray; see `transport.py`.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from random import Random
 from typing import NamedTuple, TypeVar
 
-from clusterlab.core.effects import Clock, Env, shows
+from clusterlab.core.effects import Clock, Env, local_time
 
 T = TypeVar("T")
 
@@ -51,7 +51,7 @@ class LiveEnv(Env):
     @property
     def now_ms(self) -> int:
         """The time at which the current step began, in ms on the node's own clock."""
-        return shows(self.at_ms, self.skewed)
+        return local_time(self.at_ms, self.skewed)
 
     def choose(self, options: Sequence[T]) -> T:
         """Pick an option using the node's own random number generator."""

@@ -36,7 +36,7 @@ from clusterlab._runtime.starting import shown_as_starting
 from clusterlab._runtime.waiting import Wait, bind, ipython_shell, waiting_for
 from clusterlab.core import errors
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Health
-from clusterlab.core.effects import TRUE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, EngineUnavailable, ScenarioError
 from clusterlab.core.faults import (
     CorruptDisk,
@@ -49,14 +49,14 @@ from clusterlab.core.faults import (
     Restart,
     Resume,
     Skew,
-    can_strike,
+    has_effect,
 )
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.aliases import with_old_keys
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, restart
-from clusterlab.core.snapshot import PendingTimer, Situation
+from clusterlab.core.snapshot import ClusterSnapshot, PendingTimer
 from clusterlab.core.trace import Trace
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
@@ -165,7 +165,7 @@ class LiveCluster(BaseCluster):
         self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
         self._machines = Machines.find(address, self._directory, self._sockets, len(nodes))
         self._collector = Collector(
-            self._trace, self._shown, self._wire, TRACE_LIMIT, self._machines.fetch
+            self._trace, self._statuses, self._wire, TRACE_LIMIT, self._machines.fetch
         )
         if session.directory is None:
             self._machines.here.home = root
@@ -255,7 +255,7 @@ class LiveCluster(BaseCluster):
         if hasattr(self, "_kept"):
             self._kept.remove()
         session.leave(self)
-        self._tell_stopped()
+        self._run_stop_callbacks()
 
     def _check_running(self) -> None:
         if self._stop_if_ray_was_shut_down():
@@ -442,7 +442,7 @@ class LiveCluster(BaseCluster):
         check_name(node, self._health)
         return self._processes.of(node).pid
 
-    def situation(self) -> Situation | None:
+    def snapshot(self) -> ClusterSnapshot | None:
         """Return a snapshot of the cluster's current state, excluding messages in flight."""
         now_ms, names = self.now_ms, self.servers + self.clients
         if not all(self._processes.of(name).machine.answers for name in names):
@@ -461,7 +461,7 @@ class LiveCluster(BaseCluster):
             else:
                 node = restart(node, self.state(name))
             nodes[name] = node
-        return Situation(
+        return ClusterSnapshot(
             now_ms=now_ms,
             servers=[nodes[name] for name in self.servers],
             clients=[nodes[name] for name in self.clients],
@@ -499,7 +499,7 @@ class LiveCluster(BaseCluster):
             self._collector.open(node.id, process.life, process.journal, self.now_ms)
             self._processes.where[node.id] = node.id
             self._health[node.id] = "up"
-            self._list_server(node)
+            self._register_server(node)
             # The others must know the new server before its first message makes them reply.
             self._processes.introduce(process)
             self._processes.tell_all("where", {node.id: node.id})
@@ -564,10 +564,10 @@ class LiveCluster(BaseCluster):
             return True
         if isinstance(fault, MessageFault):
             return self._apply_message_fault(fault)
-        node = fault.about or ""
+        node = fault.affected_node or ""
         # Lock per process, so that a restart (about a second) doesn't delay faults on other nodes.
         with self._locks[self._processes.where[node]]:
-            if not can_strike(fault, self._health[node]):
+            if not has_effect(fault, self._health[node]):
                 return False
             process = self._processes.of(node)
             if isinstance(fault, CorruptDisk):
@@ -638,10 +638,10 @@ class LiveCluster(BaseCluster):
 
     def _log(self, stream: str, fault: Fault, at_ms: float | None = None) -> None:
         now = self.now_ms if at_ms is None else at_ms
-        self._collector.add(stream, (r.FAULT, now, fault.about, fault.kind, fault.data()))
+        self._collector.add(stream, (r.FAULT, now, fault.affected_node, fault.kind, fault.data()))
 
     def _apply_client_fault(self, process: Process, fault: Fault) -> None:
-        node = fault.about or ""
+        node = fault.affected_node or ""
         if not process.alive:
             raise ScenarioError(
                 "The process that runs the clients was killed from outside clusterlab. Create a "
@@ -693,7 +693,9 @@ class LiveCluster(BaseCluster):
         self._collector.open(node, process.life, process.journal, self.now_ms)
         self._log(process.name, fault)
         self._health[node] = "up"
-        born = NodeStart(self._initial_nodes[node], self._skewed.get(node, TRUE_CLOCK), again=True)
+        born = NodeStart(
+            self._initial_nodes[node], self._skewed.get(node, ACCURATE_CLOCK), again=True
+        )
         self._processes.begin({node: [born]})
         self._processes.introduce(process)
         with self._control_lock:  # a network fault may have been injected in the meantime

@@ -4,7 +4,7 @@ This is the only place where effects are actually performed. A single thread doe
 each iteration, called a turn, it does the following:
 
 1. Gather the messages that have arrived and the timers that are due.
-2. Pass each message or timer to `react` and collect the effects.
+2. Pass each message or timer to `handle_event` and collect the effects.
 3. Write the records of these steps to the journal.
 4. Commit all saves in one transaction (group commit).
 5. Send one batch of messages to each process, and return results to waiting callers.
@@ -35,10 +35,10 @@ from clusterlab.core import faults
 from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault, NodeError
 from clusterlab.core.history import Invoke, Returned
-from clusterlab.core.node import WORLD, Message, NodeId, Timer, react, restart
+from clusterlab.core.node import WORLD, Message, NodeId, Timer, handle_event, restart
 from clusterlab.core.values import copy_value
-from clusterlab.core.values.frozen import remember_sealed, sealed
-from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, forget_immutable
+from clusterlab.core.values.frozen import cache_sealed, sealed
+from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, clear_immutable_cache
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock, LiveEnv
 from clusterlab.live.disk import Disk, written
@@ -236,7 +236,7 @@ class Host:
 
         If the driver chose a time for the fault, `at_ms` is that time.
         """
-        host = self._nodes[fault.about or ""]
+        host = self._nodes[fault.affected_node or ""]
         if isinstance(fault, faults.Kill) and fault.effects is not None:
             host.crash_after = fault.effects  # recorded when the node crashes
             return
@@ -271,7 +271,7 @@ class Host:
         return host.alive
 
     def _control_corrupt(self, fault: faults.Fault) -> bool:
-        node, data, now = fault.about or "", fault.data(), self._clock.now_ms()
+        node, data, now = fault.affected_node or "", fault.data(), self._clock.now_ms()
         self._perform()  # write earlier saves first
         corrupted = self._disk.corrupt(node, **data)
         if corrupted:
@@ -329,7 +329,7 @@ class Host:
     def _unpack(self, batch: bytes) -> None:
         sent_ms, envelopes, body = self._wire.loads(batch)
         messages = self._wire.loads(body)
-        remember_sealed(messages)
+        cache_sealed(messages)
         took_ms = self._clock.now_ms() - sent_ms
         # The sender's clock is ahead, but that shouldn't delay its messages.
         shift_ms = min(took_ms, 0.0)
@@ -443,7 +443,7 @@ class Host:
         outs = self._outbox.begin()
         host.env.at_ms = at_ms = self._clock.now_ms()
         try:
-            effects = react(host.node, src, m, host.env, host.tracker)
+            effects = handle_event(host.node, src, m, host.env, host.tracker)
             dies = host.crash_after is not None
             self._outbox.collect(host, effects[: host.crash_after] if dies else effects, at_ms)
         except NodeError as error:
@@ -458,8 +458,8 @@ class Host:
             self._outbox.records.append((r.STEP, at_ms, host.id, trigger, outs))
             self._crash(host)
             return
-        if host.shows is not None:
-            status = host.shows(host.node)
+        if host.read_status is not None:
+            status = host.read_status(host.node)
             if status != host.shown:
                 host.shown = copy_value(dict(status))
                 outs.append((r.STATE, host.shown))
@@ -471,7 +471,7 @@ class Host:
     def _perform(self) -> None:
         """Perform the collected effects: write the journal, save to disk, then send."""
         if len(KNOWN_IMMUTABLE) > STEPS_A_TURN:  # only recent entries are sent or saved again
-            forget_immutable()
+            clear_immutable_cache()
         box = self._outbox
         if not box:
             return

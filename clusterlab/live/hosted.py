@@ -8,13 +8,13 @@ from random import Random
 from typing import Any, NamedTuple, TypeAlias
 from zlib import crc32
 
-from clusterlab.core.effects import TRUE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.faults import Fault, Range
 from clusterlab.core.files.text import file_name
-from clusterlab.core.history import Call, Invoked, Returned, answered
+from clusterlab.core.history import Call, Invoked, Returned, complete_call
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId, Timer
-from clusterlab.core.trace import showing
+from clusterlab.core.trace import status_reader
 from clusterlab.core.values.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv
 
@@ -72,7 +72,7 @@ class NodeStart(NamedTuple):
     """A node to start. If `again` is true, the node restarts from its saved state."""
 
     node: Node
-    skewed: Clock = TRUE_CLOCK
+    skewed: Clock = ACCURATE_CLOCK
     again: bool = False
 
 
@@ -105,8 +105,20 @@ class Hosted:
     """A node inside its process, with its clock, timers, queued messages and waiting callers."""
 
     __slots__ = (
-        "alive", "crash_after", "env", "held", "id", "lines", "node", "paused", "random", "shown",
-        "shows", "timers", "tracker", "waiting",
+        "alive",
+        "crash_after",
+        "env",
+        "held",
+        "id",
+        "lines",
+        "node",
+        "paused",
+        "random",
+        "read_status",
+        "shown",
+        "timers",
+        "tracker",
+        "waiting",
     )  # fmt: skip
 
     def __init__(self, node: Node, env: LiveEnv, random: Random, *, record: bool) -> None:
@@ -126,11 +138,11 @@ class Hosted:
         self.lines: dict[NodeId, Line] = {}
         self.held: list[tuple[Any, ...]] = []
         self.waiting: list[Waiting] = []
-        self.shows = showing(type(node), record=record)
+        self.read_status = status_reader(type(node), record=record)
         self.shown: Mapping[str, Any] | None = None
 
     def tell(self, said: Invoked | Returned) -> None:
         """Notify the waiting caller that its operation has started or returned."""
-        waiting = answered(self.waiting, said) if self.waiting else None
+        waiting = complete_call(self.waiting, said) if self.waiting else None
         if waiting is not None:
             waiting.done.set()

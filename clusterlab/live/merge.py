@@ -61,7 +61,7 @@ class Merger:
         self._events = trace.events
         self._limit = limit
         self._full = False
-        self._shown = shown
+        self._statuses = shown
         self._died = died
         self._streams: dict[str, deque[r.Record]] = {}
         self._lives: dict[str, int] = {}  # the current incarnation of each stream
@@ -215,7 +215,7 @@ class Merger:
             seq = self._add(at_ms, node, what, data, None)
             if what == "restart":
                 self._restarts[node] = seq
-                self._shown.pop(node, None)
+                self._statuses.pop(node, None)
         elif kind == r.LIFE:
             self._lives[name] = record[2]
         elif kind == r.COPIED:
@@ -324,7 +324,7 @@ class Merger:
     ) -> None:
         kind = out[0]
         if kind == r.STATE:
-            self._shown[node] = out[1]
+            self._statuses[node] = out[1]
             self._add(at_ms, node, "state", out[1], cause)
         elif kind == r.NOTE:
             self._add(at_ms, node, "note", {"name": out[1], "data": out[2]}, cause)

@@ -10,9 +10,19 @@ from typing import Any
 from clusterlab.core.delays import Delay, draw_ms
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Fault
-from clusterlab.core.history import Invoked, Returned, told_by
+from clusterlab.core.history import Invoked, Returned, event_data
 from clusterlab.core.network import Network, Switch
-from clusterlab.core.node import WORLD, Asked, Message, NodeId, Note, Save, Send, SetTimer, Timer
+from clusterlab.core.node import (
+    WORLD,
+    Message,
+    NodeId,
+    Note,
+    RawEffect,
+    Save,
+    Send,
+    SetTimer,
+    Timer,
+)
 from clusterlab.core.values import Splice
 from clusterlab.live import records as r
 from clusterlab.live.disk import Written, written
@@ -73,7 +83,7 @@ class Outbox:
         self.outs = []
         return self.outs
 
-    def collect(self, host: Hosted, effects: Iterable[Asked], at_ms: float) -> None:
+    def collect(self, host: Hosted, effects: Iterable[RawEffect], at_ms: float) -> None:
         """Sort the effects of a step by kind, to be performed at the end of the turn."""
         record, outs = self._record, self.outs
         for effect in effects:
@@ -207,7 +217,7 @@ class Outbox:
         if isinstance(msg, Invoked):
             self.outs.append((r.INVOKED, msg.operation))
         elif isinstance(msg, Returned):
-            self.outs.append((r.RETURNED, told_by(msg)))
+            self.outs.append((r.RETURNED, event_data(msg)))
         elif self._record:
             self.outs.append((r.TO_WORLD, msg))
         if host.waiting and isinstance(msg, (Invoked, Returned)):

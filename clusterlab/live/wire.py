@@ -32,7 +32,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.message import Packed
 from clusterlab.core.node import Message, Node, message_classes
 from clusterlab.core.node_support.components import classes_in
-from clusterlab.core.values import Edit, Patch, Splice, is_named
+from clusterlab.core.values import Edit, Patch, Splice, is_named_tuple_or_enum
 from clusterlab.core.values.objects import reduced
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
@@ -83,7 +83,9 @@ def _collect(value: Any, found: dict[int, Any]) -> None:
 
 
 def _is_value_class(cls: Any) -> bool:
-    return is_named(cls) or (isinstance(cls, type) and hasattr(cls, "__dataclass_fields__"))
+    return is_named_tuple_or_enum(cls) or (
+        isinstance(cls, type) and hasattr(cls, "__dataclass_fields__")
+    )
 
 
 def _is_library(obj: Any) -> bool:
@@ -238,7 +240,7 @@ class Wire:
         if needs_reduced(cls):
             return lambda value: reduced(value)[:2]
         shape = SHAPES[cls].name
-        if not is_named(cls) and shape not in ("frozen", "record"):
+        if not is_named_tuple_or_enum(cls) and shape not in ("frozen", "record"):
             return copyreg.dispatch_table.get(cls) or methodcaller("__reduce_ex__", 5)
         maker = _Maker(self._keys[cls])
         if issubclass(cls, Enum):

@@ -185,7 +185,7 @@ class ProgramCluster(BaseCluster):
         if not self.stopped:
             self.stopped = True
             self._end()
-            self._tell_stopped()
+            self._run_stop_callbacks()
 
     # --- time ---
 
@@ -244,7 +244,7 @@ class ProgramCluster(BaseCluster):
     def _apply(self, fault: faults.Fault) -> bool:
         on_node = isinstance(fault, faults.Kill | faults.Restart | faults.Pause | faults.Resume)
         on_network = isinstance(fault, faults.LinkFault | faults.Heal | faults.MessageFault)
-        is_possible = fault.about in self.servers if on_node else on_network
+        is_possible = fault.affected_node in self.servers if on_node else on_network
         if not is_possible or getattr(fault, "effects", None) is not None:
             raise BadFault(
                 f"{fault!r} can't be injected into a cluster of programs. You can kill, restart, "

@@ -31,7 +31,7 @@ from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.message import message_handlers, snake_case
-from clusterlab.core.node import WORLD, Message, Node, restart, run_in_place, write
+from clusterlab.core.node import WORLD, Message, Node, apply_save, restart, run_in_place
 from clusterlab.core.values import decode, encode
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.encoding import Origins
@@ -168,7 +168,7 @@ class Host:
             if self._home(node.id) == self._id:
                 disk = node.saved()
                 for save in disks.get(node.id, ()):
-                    write(disk, save)
+                    apply_save(disk, save)
                 self._nodes[node.id] = restart(node, disk)
         self._reply(src, body, {"type": "init_ok"})
         for name in list(self._nodes):

@@ -15,7 +15,7 @@ from random import Random
 from typing import Any, TypeVar
 
 from clusterlab.core.cluster import Health
-from clusterlab.core.faults import Fault, Kill, Pause, Restart, Resume, can_strike
+from clusterlab.core.faults import Fault, Kill, Pause, Restart, Resume, has_effect
 from clusterlab.core.files.text import file_name
 from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace
@@ -199,7 +199,7 @@ class Nodes:
         if not isinstance(fault, Kill | Restart | Pause | Resume):
             return self.router.apply(fault)
         name, member = fault.node, self.members[fault.node]
-        if not can_strike(fault, member.health) or member.process is None:
+        if not has_effect(fault, member.health) or member.process is None:
             return False
         if isinstance(fault, Restart):
             if fault.disk == "lose":

@@ -23,7 +23,7 @@ from clusterlab.core.faults import (
     Link,
     MessageFault,
 )
-from clusterlab.core.network import Flight, Network, Switch
+from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.trace import Trace
 from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.process import MB
@@ -35,7 +35,7 @@ MAX_EVENTS, MAX_RECORDED_BYTES = 600_000, 150 * MB
 MAX_BYTES_IN_FLIGHT = 300 * MB
 PACKET_OVERHEAD_BYTES = 1_000
 
-_AT_ONCE = [Flight(0.0, reordered=False)]
+_AT_ONCE = [MessageCopy(0.0, reordered=False)]
 
 
 @dataclass(slots=True, eq=False)
@@ -213,14 +213,14 @@ class Router:
             self.full_at_ms = self.now_ms
         return not is_over
 
-    def _fate(self, packet: Packet, *, has_client: bool) -> list[Flight] | str:
+    def _fate(self, packet: Packet, *, has_client: bool) -> list[MessageCopy] | str:
         src, dest = packet.src, packet.dest
         why, link = self._switch.link(src, dest)
         if why or link is not self._switch.default or (src in self.nodes and dest in self.nodes):
             return self._switch.fate(src, dest, self._random.random)
         if has_client:
             return _AT_ONCE
-        return [Flight(draw_ms(link.delay_ms, self._random.random), reordered=False)]
+        return [MessageCopy(draw_ms(link.delay_ms, self._random.random), reordered=False)]
 
     def _duplicate(self, packet: Packet, delay_ms: float) -> None:
         self.traffic.duplicated += 1
@@ -310,7 +310,7 @@ class Router:
         """Apply a fault to the links or to one message, and return whether it took effect."""
         if isinstance(fault, MessageFault):
             return self._apply_to_message(fault)
-        self.record(fault.about, fault.kind, fault.data())
+        self.record(fault.affected_node, fault.kind, fault.data())
         # A ring consists of many blocked links, but it counts as one partition.
         if not (_is_block(fault) and any(map(_is_block, self._switch.faults[-1:]))):
             self.traffic.count_fault("partition" if _is_block(fault) else fault.kind)

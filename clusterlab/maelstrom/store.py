@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.files.text import read_text, save_text, writing
+from clusterlab.core.files.text import explain_write_errors, read_text, save_text
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
@@ -26,7 +26,7 @@ _VERDICTS = {True: "passed", False: "failed"}
 def create_folder(store: Path, workload: str) -> Path:
     """Create a new directory for a test, and point the `latest` links to it."""
     name = datetime.now().astimezone().strftime("%Y%m%dT%H%M%S.%f")[:-3]
-    with writing("the results", store, better="a --store folder"):
+    with explain_write_errors("the results", store, better="a --store folder"):
         (store / workload).mkdir(parents=True, exist_ok=True)
         for number in count():
             folder = store / workload / (f"{name}-{number}" if number else name)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 
-from clusterlab.core.values import stand_in
+from clusterlab.core.values import placeholder_class
 
 Body: TypeAlias = dict[str, Any]
 Shape: TypeAlias = Mapping[str, tuple[str, Callable[[Any], bool]]]
@@ -135,7 +135,9 @@ class Records:
             if kind is not None:
                 values = [value for field, value in body.items() if field != "type"]
                 return kind(*(values if size <= SMALL_BYTES else map(_summary, values)))
-        return stand_in("Message", ("body",))(body if size <= SMALL_BYTES else _summary(body))
+        return placeholder_class("Message", ("body",))(
+            body if size <= SMALL_BYTES else _summary(body)
+        )
 
 
 def _record_class(name: str, keys: list[str]) -> type:
@@ -147,7 +149,7 @@ def _record_class(name: str, keys: list[str]) -> type:
             field += "_"
         fields.append(field)
     title = "".join(word[0].upper() + word[1:] for word in words)
-    return stand_in(title if title[:1].isalpha() else f"Message{title}", tuple(fields))
+    return placeholder_class(title if title[:1].isalpha() else f"Message{title}", tuple(fields))
 
 
 def _summary(value: Any) -> Any:

@@ -72,7 +72,7 @@ class _ManualSimulation(MonitoredSimulation):
         """Return the pending timers or messages, oldest first, with their heap entries."""
         numbers = self._numbers[timers]
         found = []
-        for entry in sorted(self._to_come(), key=lambda entry: entry[1]):
+        for entry in sorted(self._pending_entries(), key=lambda entry: entry[1]):
             _, key, host, line, payload, _, _ = entry
             if (line is None) == timers:
                 number = numbers.setdefault(key, len(numbers) + 1)
@@ -94,7 +94,7 @@ class _ManualSimulation(MonitoredSimulation):
             self._now = max(self._now, due_ms)  # a timer may fire late, but never early
             self._fire(host, payload, cause)
         elif action == "deliver":
-            self._taken.add(key)
+            self._removed.add(key)
             self._arrive(host, line, payload, cause)
         else:
             assert cause is not None

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import WAYS, asked_in, exercises
 from clusterlab.workspace.lab_list import ListedLab, listed_labs
@@ -73,7 +73,7 @@ class _CourseMap(Table):
 
     def __init__(self, labs: dict[ListedLab, _Progress]) -> None:
         self._labs = labs
-        rows: dict[str, dict[str, Figure]] = {
+        rows: dict[str, dict[str, Metric]] = {
             f"lab {lab.number}": {
                 "guessed": str(done.predicted),
                 "guessed right": str(done.correct),

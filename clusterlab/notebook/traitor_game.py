@@ -18,7 +18,6 @@ from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, s
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import equal
-from clusterlab.core.values.frozen import immutable
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook import message_forms
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
@@ -69,8 +68,8 @@ class _TurnSimulation(MonitoredSimulation):
     def settle(self, timers_until_ms: float = -1) -> None:
         """Deliver all messages, and fire the timers that are due by the given time."""
         for _ in range(EVENTS_MAX):
-            self._heap[:] = self._to_come()
-            self._taken.clear()
+            self._heap[:] = self._pending_entries()
+            self._removed.clear()
             messages = (entry for entry in self._heap if entry[3] is not None)
             timers = (entry for entry in self._heap if entry[0] <= timers_until_ms)
             entry = next(messages, None) or next(timers, None)
@@ -85,13 +84,15 @@ class _TurnSimulation(MonitoredSimulation):
         if line is None:
             self._fire(host, payload, cause)
         else:
-            self._taken.add(key)
+            self._removed.add(key)
             self._arrive(host, line, payload, cause)
 
-    def _run(self, host: Host, src: NodeId | None, m: Message | None, cause: int | None) -> None:
+    def _run_step(
+        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+    ) -> None:
         """Take a step. The game goes on after a violation, and after a lie has crashed a node."""
         try:
-            super()._run(host, src, m, cause)
+            super()._run_step(host, src, m, cause)
         except ViolationError as broken:
             self.violation, self.watch = broken.violations[0], None
         except NodeError:
@@ -174,7 +175,7 @@ class TraitorGame(Game[Lie | Wait]):
         check_name(dst, self._sim.servers + self._sim.clients)
         if isinstance(message, Timer) or not issubclass(type(message), Message):
             raise ScenarioError(f"{message!r} is not a message. See `game.drafts` for examples.")
-        message = immutable(message, f"You send {message!r}")
+        message = frozen_hashable(message, f"You send {message!r}")
         with self.lock:
             if not _has_handler(self._sim.node(dst), src, message):
                 kind = type(message).__name__
@@ -273,7 +274,7 @@ class TraitorGame(Game[Lie | Wait]):
         if self._setup is not None:
             self._setup(sim)
             for name in self.traitors:
-                sim.hand_over(WORLD, name, Defect(), None)
+                sim.force_deliver(WORLD, name, Defect(), None)
         sim.settle()
         try:
             sim.watch = PropertyMonitor(sim, self._goals)
@@ -293,7 +294,7 @@ class TraitorGame(Game[Lie | Wait]):
             genuine = {signed for signed in seen if not signed.forged}
             message = mark_forgeries(move.message, self.traitors, genuine)
             move = move._replace(message=message)
-            sim.hand_over(WORLD, move.src, Tell(move.dst, message), None)
+            sim.force_deliver(WORLD, move.src, Tell(move.dst, message), None)
             sim.settle()
             action = f"You sent {type(message).__name__} to {move.dst}."
         else:
@@ -341,7 +342,7 @@ def _changes(before: Node, after: Node) -> Iterator[str]:
     """Yield a verb phrase for each changed field that the protocol considers worth mentioning."""
     old, new = before.state(), after.state()
     for name in old:
-        phrase = after.in_words(name, before)
+        phrase = after.describe_change(name, before)
         if phrase is None and not equal(old[name], new[name]):
             phrase = f"changes {name}"
         if phrase:

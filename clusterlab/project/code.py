@@ -9,7 +9,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from clusterlab.core.errors import ClusterlabError, ScenarioError, where_raised
+from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
 from clusterlab.core.node import Node
 from clusterlab.project.client import ProjectClient
 
@@ -85,7 +85,7 @@ class Code:
         files = [Path(frame.filename) for frame in traceback.extract_tb(error.__traceback__)]
         name = next((file.name for file in reversed(files) if file.parent == self.folder), FILE)
         kind = "" if isinstance(error, ClusterlabError) else f"{type(error).__name__}: "
-        where = where_raised(error).replace(" in <module>,", " in")
+        where = error_location(error).replace(" in <module>,", " in")
         return f"Importing {name} failed{where}. {kind}{error}"
 
     def modules(self) -> list[ModuleType]:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from clusterlab.core.files.text import save_text, writing
+from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import Stage
 from clusterlab.project.stages import STAGES
@@ -43,7 +43,7 @@ def starter_files() -> dict[str, str]:
 def start_project(folder: Path) -> list[str]:
     """Create the files of a project that don't exist yet, and return their names."""
     files = starter_files()
-    with writing("the project", folder, better="a folder"):
+    with explain_write_errors("the project", folder, better="a folder"):
         (folder / "handouts").mkdir(parents=True, exist_ok=True)
     missing = [name for name in files if not (folder / name).exists()]
     for name in missing:

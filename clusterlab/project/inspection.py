@@ -7,7 +7,7 @@ from types import FrameType
 from typing import Any
 
 from clusterlab.check.determinism import check_determinism
-from clusterlab.core.errors import PROTOCOLS, NodeError
+from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
 from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.project.provided import ProvidedRaft
@@ -17,7 +17,7 @@ from clusterlab.project.systems import CLIENTS, System
 
 PROBE_MS = 450
 DETERMINISM_STEPS = 40
-UTILITIES = (str(Path(PROTOCOLS, "calls.py")),)
+UTILITIES = (str(Path(PROTOCOLS_DIR, "calls.py")),)
 """The files in `clusterlab.protocols` that are tools rather than solutions."""
 
 
@@ -30,7 +30,7 @@ def borrowed_code(system: System) -> Borrowed:
 
     def watch(frame: FrameType, _event: str, _argument: Any) -> None:
         file = frame.f_code.co_filename
-        if file.startswith(PROTOCOLS) and file not in UTILITIES:
+        if file.startswith(PROTOCOLS_DIR) and file not in UTILITIES:
             node = frame.f_locals.get("self")
             if isinstance(node, Node):
                 found.add("provided" if isinstance(node, ProvidedRaft) else "protocols")

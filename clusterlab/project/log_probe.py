@@ -15,7 +15,7 @@ from clusterlab.core.quorum import majority
 from clusterlab.core.replica import ReplicaState, split_entry
 from clusterlab.project.client import ProjectClient
 from clusterlab.project.operations import Submit
-from clusterlab.replay.changes import with_and
+from clusterlab.replay.changes import join_with_and
 
 APPLIES = "applies"
 RETRY_MS = 200
@@ -126,7 +126,7 @@ def COMMITTED_ON_MAJORITY(world: GlobalState) -> Answer:  # noqa: N802 - a prope
             if len(holders) < majority(len(logs)):
                 return (
                     f"{name} has committed {command!r} at index {index}, but only "
-                    f"{with_and(holders)} of the {len(logs)} servers store that entry"
+                    f"{join_with_and(holders)} of the {len(logs)} servers store that entry"
                 )
     return True
 

@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Iterable
 from typing import Any
 
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
 
@@ -33,19 +33,19 @@ class Submit(Message):
     command: str
 
 
-class AddServer(Administration):
+class AddServer(AdminOperation):
     """Make `server` a member of the cluster. Returns None."""
 
     server: NodeId
 
 
-class RemoveServer(Administration):
+class RemoveServer(AdminOperation):
     """Remove `server` from the cluster. Returns None."""
 
     server: NodeId
 
 
-class MoveShard(Administration):
+class MoveShard(AdminOperation):
     """Make `group` the owner of `shard`. Returns None."""
 
     shard: int
@@ -102,7 +102,7 @@ class Store:
                     state, result = self.apply(state, part)
                     results.append(result)
                 return state, tuple(results)
-            case Administration():
+            case AdminOperation():
                 return state, None
         raise TypeError(f"The store has no operation {operation!r}")
 

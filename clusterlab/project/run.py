@@ -5,7 +5,7 @@ from random import Random
 from typing import Any
 
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.core.effects import Asked, Save
+from clusterlab.core.effects import RawEffect, Save
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Partition, Restart
 from clusterlab.core.history import Call
 from clusterlab.core.network import Network
@@ -42,7 +42,9 @@ class _BoundedSimulation(MonitoredSimulation):
     disk_bytes_max: int | None = None
     """The most that any server's disk has held. It isn't measured while this is None."""
 
-    def _run(self, host: Host, src: NodeId | None, m: Message | None, cause: int | None) -> None:
+    def _run_step(
+        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+    ) -> None:
         self.steps += 1
         if self.steps > STEPS_MAX:
             raise ExpectationError(
@@ -50,9 +52,9 @@ class _BoundedSimulation(MonitoredSimulation):
                 f"a {type(m).__name__} at {host.id}. Look for a timer with a tiny delay, or for "
                 "messages that keep triggering each other."
             )
-        super()._run(host, src, m, cause)
+        super()._run_step(host, src, m, cause)
 
-    def _perform(self, host: Host, effect: Asked, cause: int | None) -> None:
+    def _perform(self, host: Host, effect: RawEffect, cause: int | None) -> None:
         super()._perform(host, effect, cause)
         if self.disk_bytes_max is not None and effect[0] is Save and host.id in self.servers:
             self.disk_bytes_max = max(self.disk_bytes_max, size_of(list(host.disk.values())))
@@ -275,7 +277,7 @@ class Run:
 
     def heal(self) -> None:
         """End all partitions, and release any delayed messages."""
-        if self.sim._switch.faults or self.sim._parked:
+        if self.sim._switch.faults or self.sim._held_messages:
             self.inject(Heal(), "the network heals")
 
     # --- Measurements ---

@@ -16,7 +16,6 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import SandboxFailed, ScenarioError
-from clusterlab.core.files.text import writing
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest
@@ -76,7 +75,7 @@ class _Workers:
             folder = Path(name)
             problem = self._wait(job, folder)
             if page is not None and (folder / "replay.html").exists():
-                with writing("the replay", page):
+                with explain_write_errors("the replay", page):
                     page.parent.mkdir(exist_ok=True)
                     shutil.copyfile(folder / "replay.html", page)
             with suppress(OSError, ValueError, TypeError):

@@ -25,7 +25,7 @@ from clusterlab.project.log_probe import REPLICAS_CATCH_UP
 from clusterlab.project.run import OPERATION_MS, ExpectationError, Run
 from clusterlab.project.stage import FuzzTest, ModelTest, ProjectTest, ScriptedTest
 from clusterlab.project.systems import CLIENTS, System
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 from clusterlab.replay.replicas import LogDiagrams
 
@@ -126,7 +126,7 @@ def _describe(run: Run, error: ExpectationError) -> Diagnosis:
     ]
     for name in run.up(run.servers):
         fields = run.sim.state(name).items()
-        lines += [f"  {name}: {', '.join(f'{key}={in_short(value)}' for key, value in fields)}"]
+        lines += [f"  {name}: {', '.join(f'{key}={abbreviate(value)}' for key, value in fields)}"]
     diagrams = LogDiagrams()
     if rows := diagrams.draw(run.sim.node(name) for name in run.up(run.servers)):
         lines += ["", "Their logs:", *(f"  {row}" for row in rows), *diagrams.legend()]

@@ -21,7 +21,7 @@ from types import FrameType
 from typing import Protocol
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.errors import ClusterlabError, SandboxFailed, is_own, where_raised
+from clusterlab.core.errors import ClusterlabError, SandboxFailed
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project.code import Code, ContractError
 from clusterlab.project.inspection import borrowed_code, nondeterminism
@@ -76,7 +76,7 @@ def _limit_cpu(seconds: float, message: str) -> None:
     """Interrupt the code after this much more CPU time."""
 
     def interrupt(_: int, frame: FrameType | None) -> None:
-        own = [entry for entry in traceback.extract_stack(frame) if is_own(entry.filename)]
+        own = [entry for entry in traceback.extract_stack(frame) if is_user_code(entry.filename)]
         where = f" It was in {Path(own[-1].filename).name}, line {own[-1].lineno}." if own else ""
         raise _TooSlowError(message + where)
 
@@ -193,7 +193,7 @@ def run_job(job: Job, subject: Subject | None = None) -> ProjectResult:
     except ClusterlabError as error:
         result.message = str(error)
     except Exception as error:  # noqa: BLE001 - such as an error in the learner's replica_state
-        where = where_raised(error)
+        where = error_location(error)
         culprit = "Your code" if where else "The test"
         result.message = f"{culprit} raised {type(error).__name__} ({error}){where}."
     finally:

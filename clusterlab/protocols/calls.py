@@ -22,7 +22,7 @@ from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, volatile
 from clusterlab.core.node_support.components import handlers_in, has_handler, listeners_in
 from clusterlab.core.values import copy_value, equal
-from clusterlab.core.values.frozen import immutable
+from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.core.values.shapes import attributes
 
 __all__ = ["CallReply", "CallRetryDue", "CallTimeout", "Caller", "Steps", "procedure"]
@@ -139,7 +139,7 @@ def procedure(function: Callable[Concatenate[C, P], Steps]) -> Callable[Concaten
         bound.apply_defaults()
         if bound.kwargs:
             raise BadValue(f"The procedure {name} has keyword-only parameters. Remove the `*`.")
-        key = (name, immutable(bound.args[1:], f"{self} starts {name}{bound.args[1:]!r}"))
+        key = (name, frozen_hashable(bound.args[1:], f"{self} starts {name}{bound.args[1:]!r}"))
         if key not in self.procedures:
             self._run(key, ())
 
@@ -215,7 +215,7 @@ class Caller(Node):
         names = None if match is None else (match,) if isinstance(match, str) else tuple(match)
         for kind in classes or (None,):
             self._check_reply_class(request, kind, names or ())
-        request = self._sealed(request)
+        request = self._sealed_message(request)
         expected = tuple(kind.__name__ for kind in classes)
         return Wait((PendingCall(servers, request, expected, names, retry_ms, timeout_ms),))
 
@@ -283,7 +283,7 @@ class Caller(Node):
         if (call := self._pending(key, t.index)) is not None:
             self._close(key, t.index, call)
 
-    def in_words(self, name: str, before: Any) -> str | None:
+    def describe_change(self, name: str, before: Any) -> str | None:
         if name != "procedures":
             return None
         ended = [key for key in before.procedures if key not in self.procedures]
@@ -388,7 +388,7 @@ class _Run:
             raise GeneratorExit  # skip `finally` blocks, because the procedure is only suspended
         if not self.is_replaying:
             earlier, self.unfinished = self.unfinished, name
-            result = immutable(action(), f"{self.label} uses self.{name}")
+            result = frozen_hashable(action(), f"{self.label} uses self.{name}")
             self.journal.append((name, result))
             self.unfinished = earlier
         recorded, result = self.journal[self.position]

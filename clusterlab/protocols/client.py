@@ -318,7 +318,7 @@ class BaseClient(Node):
     def status(self) -> dict[str, Any]:
         return {"role": "client", "epoch": 0, "label": "waiting" if self.operation else "idle"}
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "operation" and self.operation and self.serial != before.serial:
             return f"starts {self.operation!r}"
         if name == "server" and before.server not in (None, self.server):

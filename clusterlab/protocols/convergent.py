@@ -140,7 +140,7 @@ class ConvergentStore(Node):
         label = keys + (f" · {conflicts} with siblings" if conflicts else "")
         return {"role": "replica", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "payload" and self.payload != before.payload:
             held = (
                 f"{key}={' | '.join(repr(version.value) for version in versions)}"

@@ -190,7 +190,7 @@ class LockService(Bystander):
         """Return the next fencing token, which is higher than all earlier tokens."""
         return self.token + 1
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "token" and self.token != before.token and self.holder is not None:
             return f"grants the lock to {self.sessions[self.holder]} with token {self.token}"
         if name == "sessions" and len(self.sessions) < len(before.sessions):

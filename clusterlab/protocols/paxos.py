@@ -183,7 +183,7 @@ class Acceptor(Node):
             label += f" · {self.accepted.value}"
         return {"role": "acceptor", "epoch": self.promised.round, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         """Describe a new promise or a newly accepted proposal for a trace explanation."""
         # An exercise solution may store anything in these fields, so check their types first.
         has_ballots = all(isinstance(node.promised, Ballot) for node in (self, before))
@@ -196,7 +196,7 @@ class Acceptor(Node):
         if name == "promised" and self.promised > before.promised:
             just_accepted = self.accepted is not None and self.accepted.ballot == self.promised
             return "" if just_accepted else f"promises {self.promised}"
-        return super().in_words(name, before)
+        return super().describe_change(name, before)
 
     def drawing(self) -> list[draw.Figure]:
         ballot, value = self.accepted or (None, None)
@@ -401,12 +401,12 @@ class Proposer(Learner):
             label = "waiting"
         return {"role": "proposer", "epoch": self.round, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "proposed" and isinstance(self.proposed, Proposal) and not before.proposed:
             return f"proposes {self.proposed.value!r} in ballot {self.proposed.ballot}"
         if name in ("round", "ballot", "proposed", "tries", "user_request"):
             return ""
-        return super().in_words(name, before)
+        return super().describe_change(name, before)
 
     def drawing(self) -> list[draw.Figure]:
         if self.chosen is not None or self.ballot is None or self.quorums is not None:

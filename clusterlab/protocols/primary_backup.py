@@ -251,7 +251,7 @@ class PrimaryBackup(Replicator):
             "label": label,
         }
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "role" and self.role != before.role:
             if self.role == PRIMARY:
                 return f"becomes primary in epoch {self.epoch}"
@@ -339,7 +339,7 @@ class Witness(Bystander):
         self.last, self.length = m.epoch, max(m.length, self.length_under(m.epoch))
         self.send(src, Vouched(m.epoch, m.length))
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "epoch" and self.epoch != before.epoch:
             return f"grants epoch {self.epoch}"
         if name == "length" and (self.last, self.length) != (before.last, before.length):

@@ -157,7 +157,7 @@ class Storage(Bystander):
         if token > self.newest:
             self.newest, self.owner = token, src
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "newest" and self.newest != before.newest:
             return f"raises its highest token to {self.newest}"
         if name == "blocks" and self.blocks != before.blocks:
@@ -343,7 +343,7 @@ class DiskServer(Recorder):
         elif self.role == PRIMARY:
             self.write_next()
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "mounting" and self.mounting and not before.mounting:
             return f"mounts the disk with token {self.epoch}"
         if name == "role" and self.role != before.role:

@@ -22,7 +22,7 @@ from clusterlab.core.faults import (
     Pause,
     Restart,
     Resume,
-    can_strike,
+    has_effect,
 )
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.lookup import check_name
@@ -93,11 +93,11 @@ class ServerCluster(ServerEngine):
         self._check_possible(fault)
         with self._control_lock:
             if isinstance(fault, LinkFault | Heal):
-                self._record(fault.about, fault.kind, fault.data())
+                self._record(fault.affected_node, fault.kind, fault.data())
                 self.doors.apply(fault)
                 return True
-            node = fault.about or ""
-            if not can_strike(fault, self.health(node)):
+            node = fault.affected_node or ""
+            if not has_effect(fault, self.health(node)):
                 return False
             if node in self._runners:
                 self._apply_client_fault(self._runners[node], fault)
@@ -121,7 +121,7 @@ class ServerCluster(ServerEngine):
             )
 
     def _apply_client_fault(self, runner: Runner, fault: Fault) -> None:
-        self._record(fault.about, fault.kind, fault.data())
+        self._record(fault.affected_node, fault.kind, fault.data())
         if isinstance(fault, Kill):
             runner.kill()
         elif isinstance(fault, Pause):
@@ -135,7 +135,7 @@ class ServerCluster(ServerEngine):
                 self._health[name] = "dead"
                 self.members.kill(name)
                 with self._lock:
-                    self._shown.pop(name, None)
+                    self._statuses.pop(name, None)
                     self._record(name, fault.kind, fault.data())
             case Pause():
                 self._health[name] = "paused"

@@ -160,7 +160,7 @@ class ServerEngine(BaseCluster):
         if not self.stopped:
             self.stopped = True
             self._end()
-            self._tell_stopped()
+            self._run_stop_callbacks()
 
     # --- time ---
 
@@ -208,7 +208,7 @@ class ServerEngine(BaseCluster):
                 return self._look(node)
             except Exception:  # noqa: BLE001 - use the last known state
                 pass
-        return dict(self._shown.get(node, {}))
+        return dict(self._statuses.get(node, {}))
 
     def health(self, node: NodeId) -> Health:
         """Return the node's health: `up`, `paused` or `dead`."""
@@ -226,8 +226,8 @@ class ServerEngine(BaseCluster):
     def _show(self, name: NodeId, seen: dict[str, Any]) -> None:
         """Store a server's status. If the status has changed, also record it in the trace."""
         with self._lock:
-            before = self._shown.get(name, {})
-            self._shown[name] = seen
+            before = self._statuses.get(name, {})
+            self._statuses[name] = seen
             shown = {key: seen.get(key) for key in ("role", "epoch", "label")}
             if any(before.get(key) != value for key, value in shown.items()):
                 self._record(name, "state", shown)
@@ -237,7 +237,7 @@ class ServerEngine(BaseCluster):
         with self._control_lock:
             if self._health[name] == "up" and self.members.ended(name):
                 self._health[name] = "dead"
-                self._shown.pop(name, None)
+                self._statuses.pop(name, None)
                 last_line = self.members.last_words(name)
                 self._record(
                     name, "error", {"error": f"The server exited unexpectedly: {last_line}"}

@@ -3,7 +3,7 @@
 | question | module |
 |---|---|
 | Does the code reproduce the trace? | `replay`, with `agreement` and `choices` |
-| What was each node's state at each point? | `follow` |
+| What was each node's state at each point? | `reconstruct` |
 | What led to the violation? | `story`, with `changes` |
 | What did one step do, line by line? | `steps`, `source_lines` |
 | Which steps are suspect? | `clues`, `log_clues`, `stalls`, with `replicas` |

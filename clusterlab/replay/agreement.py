@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from clusterlab.core.delays import bounds_ms
-from clusterlab.core.history import Invoked, Returned, told_by
+from clusterlab.core.history import Invoked, Returned, event_data
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import (
     WORLD,
@@ -26,11 +26,11 @@ STEPS = frozenset(("start", "deliver", "fire"))
 OUTPUTS = frozenset(
     ("save", "send", "set_timer", "cancel_timer", "note", "state", "invoke", "return", "error")
 )
-ROUNDED_MS = 0.001
+ROUNDING_TOLERANCE_MS = 0.001
 """The tolerance for comparing sampled delays, which traces round."""
 
 
-class Record:
+class TraceIndex:
     """An index of a trace's events by node, and of each step's outputs."""
 
     def __init__(self, trace: Trace, until: int | None) -> None:
@@ -60,7 +60,7 @@ class Record:
         return (
             cause.kind in ("send", "duplicate")
             and (cause.node, cause.data["dst"]) == (src, event.node)
-            and same(cause.data["msg"], msg)
+            and equal_as_recorded(cause.data["msg"], msg)
         )
 
 
@@ -68,7 +68,7 @@ def _is_mid_step_crash(event: TraceEvent) -> bool:
     return event.kind == "kill" and event.data.get("effects") is not None
 
 
-def same(a: Any, b: Any) -> bool:
+def equal_as_recorded(a: Any, b: Any) -> bool:
     """Whether two values are equal as recorded in a trace, which identifies classes by name.
 
     A class that a notebook cell has redefined, or a placeholder for an unknown class, matches any
@@ -77,10 +77,10 @@ def same(a: Any, b: Any) -> bool:
     return equal(a, b) or json.dumps(_plain(encode(a))) == json.dumps(_plain(encode(b)))
 
 
-def shows_alike(status: Mapping[str, Any], recorded: Mapping[str, Any] | None) -> bool:
+def status_matches(status: Mapping[str, Any], recorded: Mapping[str, Any] | None) -> bool:
     """Whether a status matches the recorded status, ignoring `label`, `title` and extra keys."""
     return recorded is not None and all(
-        key in status and same(status[key], value)
+        key in status and equal_as_recorded(status[key], value)
         for key, value in recorded.items()
         if key not in ("label", "title")
     )
@@ -104,7 +104,7 @@ def _plain(data: Any) -> Any:
     return data
 
 
-def tells(effect: Effect, pending: set[Timer]) -> bool:
+def track_timers(effect: Effect, pending: set[Timer]) -> bool:
     """Update `pending` for an effect, and return whether an engine would record the effect.
 
     Canceling a timer that isn't pending is not recorded.
@@ -127,7 +127,7 @@ def _result(data: Mapping[str, Any]) -> dict[str, Any]:
     return {**data, "value": ""} if has_explanation else dict(data)
 
 
-def saves_agree(
+def saves_match(
     values: Mapping[str, Any], recorded: Mapping[str, Any], disk: Mapping[str, Any] | None
 ) -> bool:
     """Whether a step saves the recorded values, some of which may be patches to `disk`.
@@ -142,7 +142,9 @@ def saves_agree(
     # Old traces leave out a change to an equal value, such as a reordered dict.
     extra = () if disk is None else values.keys() - recorded.keys()
     equal_ones = {name for name in extra if is_equal_change(base.get(name), values[name])}
-    return same({name: v for name, v in values.items() if name not in equal_ones}, whole)
+    return equal_as_recorded(
+        {name: v for name, v in values.items() if name not in equal_ones}, whole
+    )
 
 
 def is_equal_change(old: Any, change: Any) -> bool:
@@ -151,36 +153,45 @@ def is_equal_change(old: Any, change: Any) -> bool:
     return is_applicable and equal(old, apply_change(old, change))
 
 
-def agrees(
+def effect_matches(
     effect: Effect, event: TraceEvent, *, timed: bool = True, disk: Mapping[str, Any] | None = None
 ) -> bool:
     """Whether `event` records this effect. Timer delays are compared only if `timed` is true."""
     kind, data = event.kind, event.data
     match effect:
         case Send(dst=dst, msg=Invoked(operation=operation)) if dst == WORLD:
-            return kind == "invoke" and same(operation, data["operation"])
+            return kind == "invoke" and equal_as_recorded(operation, data["operation"])
         case Send(dst=dst, msg=Returned() as returned) if dst == WORLD:
-            return kind == "return" and same(_result(told_by(returned)), _result(data))
+            return kind == "return" and equal_as_recorded(
+                _result(event_data(returned)), _result(data)
+            )
         case Send(dst=dst, msg=msg):
-            return kind == "send" and dst == data["dst"] and same(msg, data["msg"])
+            return kind == "send" and dst == data["dst"] and equal_as_recorded(msg, data["msg"])
         case Save(values=values):
-            return kind == "save" and saves_agree(values, data["values"], disk)
+            return kind == "save" and saves_match(values, data["values"], disk)
         case SetTimer(timer=timer, after_ms=after_ms):
             low, high = bounds_ms(after_ms)
             return (
                 kind == "set_timer"
-                and same(timer, data["timer"])
-                and (not timed or low - ROUNDED_MS <= data["after_ms"] <= high + ROUNDED_MS)
+                and equal_as_recorded(timer, data["timer"])
+                and (
+                    not timed
+                    or low - ROUNDING_TOLERANCE_MS
+                    <= data["after_ms"]
+                    <= high + ROUNDING_TOLERANCE_MS
+                )
             )
         case CancelTimer(timer=timer):
-            return kind == "cancel_timer" and same(timer, data["timer"])
+            return kind == "cancel_timer" and equal_as_recorded(timer, data["timer"])
         case Note(name=name, data=noted):
-            return kind == "note" and name == data["name"] and same(noted, data["data"])
+            return (
+                kind == "note" and name == data["name"] and equal_as_recorded(noted, data["data"])
+            )
     return False
 
 
-def words(effect: Effect) -> str:
-    """Describe an effect in the form of `TraceEvent.words`."""
+def describe_effect(effect: Effect) -> str:
+    """Describe an effect in the form of `TraceEvent.describe`."""
     match effect:
         case Send(dst=dst, msg=msg):
             return f"send to {dst} {msg!r}"
@@ -195,6 +206,6 @@ def words(effect: Effect) -> str:
     return repr(effect)
 
 
-def name(event: TraceEvent) -> str:
+def describe_event(event: TraceEvent) -> str:
     """Format an event's number and description for use in a message."""
-    return f"event {event.seq} ({event.words()})"
+    return f"event {event.seq} ({event.describe()})"

@@ -9,7 +9,7 @@ from contextlib import suppress
 from clusterlab._runtime.debugging import skipped_breakpoints, unobserved
 from clusterlab.core.errors import NodeError
 from clusterlab.replay.steps import RecordedStep
-from clusterlab.replay.story import trigger
+from clusterlab.replay.story import describe_input
 
 _HELP = "Type c to continue, n for the next line, p EXPRESSION to print, q to quit.\n"
 
@@ -35,7 +35,7 @@ def stop_at_breakpoints(steps: Sequence[RecordedStep], rerun: Callable[[], objec
         return
     sys.stdout.write(f"\nReplaying the shrunk run, to stop at your breakpoint.\n{_HELP}")
     for step in stopping:
-        sys.stdout.write(f"Step {step.number}: {trigger(step.event)}.\n")
+        sys.stdout.write(f"Step {step.number}: {describe_input(step.event)}.\n")
         try:
             step.run()
         except NodeError as error:

@@ -8,20 +8,20 @@ from typing import Any
 
 from clusterlab.core.values import equal, sort_key
 
-WORDS_MAX = 100
+VALUE_CHARS_MAX = 100
 """The maximum length of a value in a sentence, in characters."""
 ITEMS_MAX = 3
 """The maximum number of items to list. Any others are only counted."""
-SMALL = 30
+SMALL_RECORD_CHARS = 30
 """A record that fits into this many characters is shown whole, rather than field by field."""
 
 
-def describe_change(name: str, old: Any, new: Any) -> list[str]:
+def describe_difference(name: str, old: Any, new: Any) -> list[str]:
     """Describe how the value of a field changed, as a list of verb phrases.
 
-    >>> describe_change("log", ["a", "b", "c"], ["a", "x"])
+    >>> describe_difference("log", ["a", "b", "c"], ["a", "x"])
     ["truncates 2 entries from log ('b' and 'c')", "appends 'x' to log"]
-    >>> describe_change("kv", {"x": 1}, {"x": 1, "y": 2})
+    >>> describe_difference("kv", {"x": 1}, {"x": 1, "y": 2})
     ["sets kv['y'] to 2"]
     """
     if equal(old, new):
@@ -35,16 +35,19 @@ def describe_change(name: str, old: Any, new: Any) -> list[str]:
         found += [f"adds {_items(added)} to {name}"] if added else []
     elif type(old) is type(new) and _is_collection(old, new):
         found = _sequence_change(name, list(old), list(new))
-    elif type(old) is type(new) and max(len(in_short(old)), len(in_short(new))) > SMALL:
-        before, after = parts_of(old), parts_of(new)
+    elif (
+        type(old) is type(new)
+        and max(len(abbreviate(old)), len(abbreviate(new))) > SMALL_RECORD_CHARS
+    ):
+        before, after = fields_of(old), fields_of(new)
         for part, value in after.items():
-            found += describe_change(f"{name}.{part}", before[part], value)
+            found += describe_difference(f"{name}.{part}", before[part], value)
     return found or [
-        f"changes {name} from {in_short(old, exact=True)} to {in_short(new, exact=True)}"
+        f"changes {name} from {abbreviate(old, exact=True)} to {abbreviate(new, exact=True)}"
     ]
 
 
-def parts_of(record: Any) -> dict[str, Any]:
+def fields_of(record: Any) -> dict[str, Any]:
     """Return the fields of a dataclass or a NamedTuple. Other values have none."""
     if is_dataclass(record):
         return {field.name: getattr(record, field.name) for field in fields(record)}
@@ -54,7 +57,7 @@ def parts_of(record: Any) -> dict[str, Any]:
 def _is_collection(old: Any, new: Any) -> bool:
     """Whether two values are lists of items, as opposed to short tuples such as ballots."""
     if type(old) is tuple:
-        return len(old) != len(new) or len(in_short(new)) > SMALL
+        return len(old) != len(new) or len(abbreviate(new)) > SMALL_RECORD_CHARS
     return type(old) in (list, deque)
 
 
@@ -62,11 +65,11 @@ def _mapping_change(name: str, old: Mapping[Any, Any], new: Mapping[Any, Any]) -
     removed = [key for key in old if key not in new]
     found = [f"removes {_items(removed)} from {name}"] if removed else []
     for key, value in new.items():
-        item = f"{name}[{in_short(key, exact=True)}]"
+        item = f"{name}[{abbreviate(key, exact=True)}]"
         if key in old:
-            found += describe_change(item, old[key], value)
+            found += describe_difference(item, old[key], value)
         else:
-            found.append(f"sets {item} to {in_short(value, exact=True)}")
+            found.append(f"sets {item} to {abbreviate(value, exact=True)}")
     return _at_most(found, name)
 
 
@@ -80,7 +83,9 @@ def _sequence_change(name: str, old: list[Any], new: list[Any]) -> list[str]:
             return [front, *([f"appends {_items(rest)} to {name}"] if rest else [])]
         if len(old) == len(new) and (equal(old[-1], new[-1]) or kept == len(old) - 1):
             pairs = enumerate(zip(old, new, strict=True))
-            found = [text for at, pair in pairs for text in describe_change(f"{name}[{at}]", *pair)]
+            found = [
+                text for at, pair in pairs for text in describe_difference(f"{name}[{at}]", *pair)
+            ]
             return _at_most(found, name)
     removed, added = old[kept:], new[kept:]
     found = [f"truncates {_entries(len(removed))} from {name} ({_items(removed)})"] * bool(removed)
@@ -103,7 +108,7 @@ def _entries(count: int) -> str:
 
 def _items(items: Sequence[Any]) -> str:
     more = [f"{len(items) - ITEMS_MAX} more"] if len(items) > ITEMS_MAX else []
-    return with_and([*(in_short(item, exact=True) for item in items[:ITEMS_MAX]), *more])
+    return join_with_and([*(abbreviate(item, exact=True) for item in items[:ITEMS_MAX]), *more])
 
 
 def _at_most(phrases: list[str], name: str) -> list[str]:
@@ -112,7 +117,7 @@ def _at_most(phrases: list[str], name: str) -> list[str]:
     return [*phrases[:ITEMS_MAX], f"makes {len(phrases) - ITEMS_MAX} more changes to {name}"]
 
 
-def in_short(value: Any, *, exact: bool = False, most: int = WORDS_MAX) -> str:
+def abbreviate(value: Any, *, exact: bool = False, most: int = VALUE_CHARS_MAX) -> str:
     """Format a value compactly, using its class's `__str__` if it defines one.
 
     Message fields that have their default value are omitted.
@@ -155,6 +160,6 @@ def _named(items: Iterable[tuple[str, Any]], exact: bool) -> str:
     return ", ".join(f"{name}={_format(value, exact)}" for name, value in items)
 
 
-def with_and(words: Sequence[str]) -> str:
+def join_with_and(words: Sequence[str]) -> str:
     """Join words as in "a, b and c"."""
     return " and ".join([", ".join(words[:-1]), words[-1]] if len(words) > 1 else words)

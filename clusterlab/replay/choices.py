@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
-from clusterlab.core.effects import Clock, Env, shows
+from clusterlab.core.effects import Clock, Env, local_time
 from clusterlab.core.trace import TraceEvent
 
 T = TypeVar("T")
@@ -11,7 +11,7 @@ T = TypeVar("T")
 
 def clock_at(event: TraceEvent, clock: Clock) -> int:
     """Return the time in ms on a node's clock when it handled this event."""
-    return int(event.data.get("now_ms", shows(event.at_ms, clock)))
+    return int(event.data.get("now_ms", local_time(event.at_ms, clock)))
 
 
 class ScriptEnv(Env):
@@ -37,7 +37,7 @@ class ScriptEnv(Env):
 Scripted = TypeVar("Scripted", bound=ScriptEnv)
 
 
-def all_ways(
+def each_choice_sequence(
     make: Callable[[Sequence[int]], Scripted], run: Callable[[Scripted], T]
 ) -> Iterator[tuple[tuple[int, ...], T]]:
     """Run a step once for every combination of choices.

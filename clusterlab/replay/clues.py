@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import WORLD, Effect, Node, NodeId, Send
-from clusterlab.core.replica import EPOCH_WORDS
+from clusterlab.core.replica import EPOCH_FIELD_NAMES
 from clusterlab.core.values import copy_value, equal
-from clusterlab.replay.changes import in_short, parts_of, with_and
+from clusterlab.replay.changes import abbreviate, fields_of, join_with_and
 from clusterlab.replay.replicas import epoch_text, fields_behind, replica_of
 from clusterlab.replay.steps import RecordedStep
 
@@ -84,7 +84,7 @@ def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         if changed:
             yield from _stale_message(step, changed)
         kind = type(step.message).__name__
-        what = f"{step.node} changes {with_and(changed)} because of this {kind},"
+        what = f"{step.node} changes {join_with_and(changed)} because of this {kind},"
         if changed and first is not step:
             reason = f"{what} which it already received in step {first.number}"
             is_repeat = first.origin is step.origin or step.src in clients
@@ -109,9 +109,9 @@ def _only_proposes(step: RecordedStep) -> bool:
 def _stale_message(step: RecordedStep, changed: list[str]) -> Iterator[Clue]:
     """Report a node that acts on a message from an earlier epoch, or on an outdated reply."""
     replica, kind = replica_of(step.before), type(step.message).__name__
-    effect = f"changes {with_and(changed)}"
-    for name, value in parts_of(step.message).items():
-        if name in EPOCH_WORDS:
+    effect = f"changes {join_with_and(changed)}"
+    for name, value in fields_of(step.message).items():
+        if name in EPOCH_FIELD_NAMES:
             own = replica.epoch if replica is not None else getattr(step.before, name, None)
             if is_less(value, own):
                 reason = (
@@ -151,7 +151,7 @@ def _lost_fields(
                 break
             if difference := _decides_differently(other, name, value, clients):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {in_short(value, exact=True)}. With "
+                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. With "
                     f"that value, it would have {difference} in step {other.number}"
                 )
                 weight = (
@@ -179,9 +179,7 @@ def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set
                 if extra
                 else next(s for s in actual if s not in imagined[: len(actual) - 1])
             )
-            return (
-                f"{'sent' if extra else 'not sent'} {in_short(send.msg, exact=True)} to {send.dst}"
-            )
+            return f"{'sent' if extra else 'not sent'} {abbreviate(send.msg, exact=True)} to {send.dst}"
     return ""
 
 
@@ -191,7 +189,7 @@ def _sends(effects: Sequence[Effect], clients: set[NodeId]) -> list[Send]:
 
 def _decision(send: Send) -> tuple[Any, ...]:
     """The parts of a message that express a decision: its class, its flags and its gaps."""
-    values = parts_of(send.msg).values()
+    values = fields_of(send.msg).values()
     return send.dst, type(send.msg), [v if isinstance(v, bool) else v in (None, ()) for v in values]
 
 
@@ -208,7 +206,7 @@ def _lost_before_reply(steps: Sequence[RecordedStep], reply: RecordedStep) -> It
         with suppress(NodeError):
             if _sends(reply.run(node).effects, set()) != _sends(reply.run().effects, set()):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {in_short(value, exact=True)}. With "
+                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. With "
                     f"that value, it would have replied differently in step {reply.number}"
                 )
                 yield Clue(Weight.WRONG, step, reason, frozenset([name]), name)
@@ -217,7 +215,7 @@ def _lost_before_reply(steps: Sequence[RecordedStep], reply: RecordedStep) -> It
 def wrong_result_clues(steps: Sequence[RecordedStep], return_seq: int) -> Iterator[Clue]:
     """Yield the steps behind an operation's wrong result, given the seq of its `return` event."""
     last = next(s for s in steps if any(event.seq == return_seq for event in s.outputs))
-    value = in_short(last.outputs_of("return")[0]["value"])
+    value = abbreviate(last.outputs_of("return")[0]["value"])
     source = last.origin if last.message is not None else None
     if source is None:
         yield Clue(Weight.SUSPICIOUS, last, f"{last.node} returns the wrong result, {value}")

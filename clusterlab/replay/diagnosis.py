@@ -11,10 +11,10 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.errors import ScenarioError, is_own
+from clusterlab.core.errors import ScenarioError, is_user_code
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.replay.changes import describe_change, in_short, with_and
+from clusterlab.replay.changes import abbreviate, describe_difference, join_with_and
 from clusterlab.replay.clues import (
     Clue,
     Weight,
@@ -34,7 +34,7 @@ from clusterlab.replay.source_lines import (
 )
 from clusterlab.replay.stalls import Stall, until_stuck
 from clusterlab.replay.steps import RecordedStep, recorded_steps, surviving_state
-from clusterlab.replay.story import trigger
+from clusterlab.replay.story import describe_input
 
 SUSPECTS_MAX, STALL_SUSPECTS_MAX = 3, 5
 MESSAGE_MAX = 160
@@ -221,7 +221,7 @@ def _suspect(clue: Clue) -> Suspect:
     executed = executed_lines(step, clue.fields)
     marked = [e for e in executed if _is_behind(e, clue)]
     declared = declaration_of(step.after, clue.declared) if clue.declared else None
-    code = [f"  {trigger(step.event, MESSAGE_MAX, exact=True)}."] if step.number else []
+    code = [f"  {describe_input(step.event, MESSAGE_MAX, exact=True)}."] if step.number else []
     lines = [e.line for e in marked]
     if declared is not None:
         code += [f"  {declared}, in {declared.function}:"]
@@ -232,9 +232,9 @@ def _suspect(clue: Clue) -> Suspect:
         end = max(e.calls_seen for e in marked)
         calls = list(dict.fromkeys(e.call for e in executed))[:end]
         executed = [e for e in executed if e.call in calls]
-    if any(is_own(e.line.file) for e in executed):  # hide most of the built-in base classes
+    if any(is_user_code(e.line.file) for e in executed):  # hide most of the built-in base classes
         needed = {e.call for e in marked}
-        executed = [e for e in executed if is_own(e.line.file) or e.call in needed]
+        executed = [e for e in executed if is_user_code(e.line.file) or e.call in needed]
     code += listing(executed, lines)
     ran = tuple(e.line for e in executed)
     return Suspect(step.number, step.node, clue.reason, tuple(lines), ran, tuple(code))
@@ -258,7 +258,7 @@ def _walkthrough(
             continue
         sent = f" (sent in step {step.origin.number})" if _is_delayed(step) and step.origin else ""
         mark = ">" if step.number in suspects else " "
-        yield f"{mark}{step.number:>4}. {trigger(step.event, MESSAGE_MAX, exact=True)}{sent}"
+        yield f"{mark}{step.number:>4}. {describe_input(step.event, MESSAGE_MAX, exact=True)}{sent}"
         yield from (f"         {line}" for line in _consequences(step, delivered))
         if step.number in suspects or step is steps[-1]:
             yield from _logs(diagrams, nodes, latest.values(), f"Logs after step {step.number}:")
@@ -288,33 +288,33 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
     if step.event.kind == "restart" and step.origin is not None:
         lost = changed_fields(step.origin.after, step.after)
         values = [
-            f"{name}={in_short(getattr(step.origin.after, name), exact=True, most=40)}"
+            f"{name}={abbreviate(getattr(step.origin.after, name), exact=True, most=40)}"
             for name in lost
         ]
-        yield from [f"loses {with_and(values)}"] if lost else []
+        yield from [f"loses {join_with_and(values)}"] if lost else []
     else:
         by_place: dict[str, list[str]] = defaultdict(list)
         order = {name: at for at, e in enumerate(executed) for name in e.changed}
         for name in sorted(changed_fields(old, step.after), key=lambda name: order.get(name, 0)):
             if is_plumbing(old, name):
                 continue
-            words = describe_change(name, getattr(old, name), getattr(step.after, name))
-            if name == "procedures" and (own := step.after.in_words(name, old)) is not None:
+            words = describe_difference(name, getattr(old, name), getattr(step.after, name))
+            if name == "procedures" and (own := step.after.describe_change(name, old)) is not None:
                 words = [own] if own else []  # the journal of a waiting procedure is unreadable
             by_place[_place(e for e in executed if name in e.changed)] += words
-        yield from (f"{with_and(words)}{place}" for place, words in by_place.items() if words)
+        yield from (f"{join_with_and(words)}{place}" for place, words in by_place.items() if words)
     receivers: dict[str, list[NodeId]] = defaultdict(list)
     for sent in step.outputs_of("send"):
         if (step, sent["dst"], sent["msg"]) in delivered:
             receivers[type(sent["msg"]).__name__].append(sent["dst"])
     for kind, names in receivers.items():
-        yield f"sends {kind} to {with_and(names)}{_place(e for e in executed if kind in e.sent)}"
+        yield f"sends {kind} to {join_with_and(names)}{_place(e for e in executed if kind in e.sent)}"
     for event in step.outputs:
         match event.kind:
             case "invoke":
-                yield f"begins the operation {in_short(event.data['operation'])}"
+                yield f"begins the operation {abbreviate(event.data['operation'])}"
             case "return":
-                yield f"returns {in_short(event.data['value'])} ({event.data['outcome']})"
+                yield f"returns {abbreviate(event.data['value'])} ({event.data['outcome']})"
             case "kill":
                 yield f"crashes after {event.data['effects']} of this step's effects"
             case "error":

@@ -24,7 +24,7 @@ from clusterlab.replay.figures import (
     plain,
     short,
 )
-from clusterlab.replay.reconstruct import Walk
+from clusterlab.replay.reconstruct import Reconstruction
 
 EVENTS_MAX = 100_000
 """The maximum number of events to process at once. There is no limit for a running cluster."""
@@ -72,7 +72,7 @@ class Drawings:
         self.reached = 0
         """The figures have been computed for all events before this sequence number."""
         self._peers: list[NodeId] = []
-        self._walk = Walk(trace, only=lambda node: declaring_class(node) is not None)
+        self._walk = Reconstruction(trace, only=lambda node: declaring_class(node) is not None)
         self._declared: dict[NodeId, list[Plain]] = {}
         self._converted: Converted = {}
         self._shown: dict[NodeId, list[Plain]] = {}

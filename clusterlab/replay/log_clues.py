@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.core.values import equal
-from clusterlab.replay.changes import describe_change, in_short, parts_of, with_and
+from clusterlab.replay.changes import abbreviate, describe_difference, fields_of, join_with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
 from clusterlab.replay.replicas import Replica, epoch_text, fields_behind, replica_of
 from clusterlab.replay.steps import RecordedStep
@@ -156,7 +156,7 @@ class _Group:
         votes = [s.origin for s in counted.values() if s.origin and s.origin.node != step.node]
         leads = f"becomes the leader of epoch {epoch}"
         if (step.src is None or step.src in self.now) and len(votes) + 1 < majority(self.size):
-            others = with_and([vote.node for vote in votes]) or "no other server"
+            others = join_with_and([vote.node for vote in votes]) or "no other server"
             reason = f"{leads} after hearing from {others}, which is no majority of {self.size}"
             yield self._clue(Weight.WRONG, reason, lambda r: r.role)
         rival, earlier = self.elections.setdefault(epoch, (step.node, [step, *votes]))
@@ -219,7 +219,7 @@ class _Group:
             entry = f"the entry at index {index} that {how}"
             # If votes carry logs, as in Paxos, the new leader merges them. In Raft, voters refuse.
             merges = any(
-                isinstance(v, tuple | list | dict) for v in parts_of(step.message).values()
+                isinstance(v, tuple | list | dict) for v in fields_of(step.message).values()
             )
             for vote in votes:
                 voter = replica_of(vote.before)
@@ -317,11 +317,11 @@ class _Group:
         ]
         for heard in self.heard[step.node]:
             counts = type(heard.message) is type(step.message) and heard.src not in holders
-            if new.allows_holes and index not in parts_of(heard.message).values():
+            if new.allows_holes and index not in fields_of(heard.message).values():
                 continue  # it acknowledges another slot, and says nothing about this one
             if counts and heard.origin is not None and changed_fields(heard.before, heard.after):
                 reason = (
-                    f"{heard.src} sends {in_short(heard.message, exact=True)} without having the "
+                    f"{heard.src} sends {abbreviate(heard.message, exact=True)} without having the "
                     f"leader's entry {index}, and {step.node} commits it in step {step.number}"
                 )
                 yield Clue(Weight.WRONG, heard.origin, reason)
@@ -331,7 +331,7 @@ class _Group:
         how = f"{self.step.node} committed in step {self.step.number}"
         first = self.committed.setdefault(index, _Commit(command, self.step, new.epoch, how))
         if len(holders) < majority(self.size):
-            who = f"{with_and(holders)} of the {self.size} servers"
+            who = f"{join_with_and(holders)} of the {self.size} servers"
             return Weight.WRONG, f"commits entry {index}, which only {who} ever stored"
         if first.command != command:
             return (
@@ -362,7 +362,7 @@ class _Group:
                     reason = (
                         f"{step.node} reaches commit index {index}, but its {name} differs from "
                         f"what {other.node} had at that index in step {other.number}. In "
-                        f"comparison, it {with_and(describe_change(name, theirs, value))}"
+                        f"comparison, it {join_with_and(describe_difference(name, theirs, value))}"
                     )
                     yield Clue(Weight.SUSPICIOUS, step, reason, frozenset([name]))
                     return

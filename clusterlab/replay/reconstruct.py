@@ -1,7 +1,7 @@
 """Reconstruct each node's state at every point of a trace, even while the trace is growing.
 
-`replay` verifies a complete trace against the code. `Walk` trusts the trace instead, and passes
-each recorded input through `step` once, so it costs about as much as the original run.
+`replay` verifies a complete trace against the code. `Reconstruction` trusts the trace instead, and
+passes each recorded input through `step` once, so it costs about as much as the original run.
 
 A reconstructed node can diverge from the original, for example if its class has changed or a random
 choice can't be inferred from its outputs. The trace records every disk write, so a divergence is
@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.effects import TRUE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import damage
 from clusterlab.core.node import (
@@ -28,23 +28,23 @@ from clusterlab.core.node import (
     Save,
     Start,
     Step,
+    apply_save,
     restart,
     step,
-    write,
 )
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import Splice
-from clusterlab.replay.agreement import OUTPUTS, STEPS, agrees, saves_agree
-from clusterlab.replay.choices import ScriptEnv, all_ways, clock_at
+from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
+from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
 from clusterlab.replay.replay import replay
 
-OUTPUTS_WITHIN = 400
+LOOKAHEAD_EVENTS = 400
 """How many events to look ahead when searching for the outputs of a step that made choices."""
 SCRIPTS_MAX = 64
 """The maximum number of choice sequences to try for one step."""
 
 
-class Seen(NamedTuple):
+class NodeState(NamedTuple):
     """The known state of a node after an event."""
 
     seq: int
@@ -62,27 +62,27 @@ class Seen(NamedTuple):
 
 
 @dataclass
-class _Life:
+class _NodeTracker:
     """A node with its disk and clock. `node` is None if only its disk writes are known."""
 
     node: Node | None = None
     disk: dict[str, Any] = field(default_factory=dict)
     synced: dict[str, Any] | None = None
     """The data that has actually been flushed to disk. Used only while DiskLies is active."""
-    clock: Clock = TRUE_CLOCK
+    clock: Clock = ACCURATE_CLOCK
     saves: dict[int, Mapping[str, Any]] = field(default_factory=dict)
     """Disk writes that the trace hasn't confirmed yet, keyed by the step's sequence number."""
     diverged: bool = False
     dead: bool = False
 
-    def seen(self, seq: int, name: NodeId) -> Seen:
+    def seen(self, seq: int, name: NodeId) -> NodeState:
         """Return the known state of the node after event `seq`."""
         if self.node is None or self.dead or self.diverged:
-            return Seen(seq, name, dict(self.disk), {}, self.dead, whole=False)
-        return Seen(seq, name, self.node.state(), self.node.marks(), dead=False, whole=True)
+            return NodeState(seq, name, dict(self.disk), {}, self.dead, whole=False)
+        return NodeState(seq, name, self.node.state(), self.node.marks(), dead=False, whole=True)
 
 
-class Walk:
+class Reconstruction:
     """Reconstructs the state of every node along a trace.
 
     Args:
@@ -107,30 +107,30 @@ class Walk:
         self._given = tuple(nodes)
         self._choices = choices or {}
         self._only = only
-        self._lives: dict[NodeId, _Life] = {}
+        self._lives: dict[NodeId, _NodeTracker] = {}
 
-    def until(self, end: int) -> Iterator[Seen]:
+    def until(self, end: int) -> Iterator[NodeState]:
         """Process the events before `end`, and yield each updated node state."""
         for event, life in self.lives(end):
             yield life.seen(event.seq, event.node or "")
 
-    def lives(self, end: int) -> Iterator[tuple[TraceEvent, _Life]]:
-        """Like `until`, but yield each event together with the affected node's `_Life`."""
+    def lives(self, end: int) -> Iterator[tuple[TraceEvent, _NodeTracker]]:
+        """Like `until`, but yield each event together with the affected node's `_NodeTracker`."""
         events = self.trace.events
         for node in self._given or self.trace.nodes:  # clients may have joined
             if node.id not in self._lives:
-                self._lives[node.id] = _Life(
+                self._lives[node.id] = _NodeTracker(
                     node.copy() if self._only(node) else None, node.saved()
                 )
         while self.count < min(end, len(events)):
             event = events[self.count]
             self.count += 1
             if event.node is not None:
-                life = self._lives.setdefault(event.node, _Life())
+                life = self._lives.setdefault(event.node, _NodeTracker())
                 if self._take(event, life):
                     yield event, life
 
-    def _take(self, event: TraceEvent, life: _Life) -> bool:
+    def _take(self, event: TraceEvent, life: _NodeTracker) -> bool:
         """Apply an event to its node, and return whether the node's state may have changed."""
         kind, data = event.kind, event.data
         if kind in STEPS:
@@ -157,19 +157,19 @@ class Walk:
             life.clock = Clock(**data, since_ms=event.at_ms)
         return kind in ("kill", "error", "restart", "corrupt_disk")
 
-    def _save(self, event: TraceEvent, life: _Life) -> bool:
+    def _save(self, event: TraceEvent, life: _NodeTracker) -> bool:
         """Apply a recorded disk write. Return True if only the node's durable state is known."""
         values = event.data["values"]
         for name, value in values.items():
             if type(value) is Splice:
                 life.disk.setdefault(name, ())  # assume that an unknown node's tuple began empty
-        write(life.disk, Save(values))
+        apply_save(life.disk, Save(values))
         expected = life.saves.pop(event.cause or 0, None)
-        if expected is None or not saves_agree(expected, values, None):
+        if expected is None or not saves_match(expected, values, None):
             life.diverged = True
         return life.node is None or life.diverged
 
-    def _step(self, event: TraceEvent, life: _Life) -> bool:
+    def _step(self, event: TraceEvent, life: _NodeTracker) -> bool:
         if life.node is None or life.dead or life.diverged:
             return False
         after = self.trace.events[event.seq + 1 : event.seq + 2]
@@ -191,22 +191,22 @@ class Walk:
 
         Return None if no such choices are found.
         """
-        following = self.trace.events[event.seq + 1 : event.seq + OUTPUTS_WITHIN]
+        following = self.trace.events[event.seq + 1 : event.seq + LOOKAHEAD_EVENTS]
         recorded = [e for e in following if e.cause == event.seq and e.kind in OUTPUTS]
         recorded = [e for e in recorded if e.kind not in ("state", "error", "cancel_timer")]
-        ways = all_ways(partial(ScriptEnv, now_ms), partial(_run, node, event))
+        ways = each_choice_sequence(partial(ScriptEnv, now_ms), partial(_run, node, event))
         tried = (result for _, result in islice(ways, SCRIPTS_MAX))
         return next((result for result in tried if _matches_outputs(result, recorded)), None)
 
 
-def lives_of(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple[Node, Node]]:
+def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple[Node, Node]]:
     """Return the node's state before and after each of its events, keyed by sequence number.
 
     A restart event includes the `on_start` step that follows it. The trace must be replayable.
     """
     now, lives = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
     choices = replay(trace, nodes).choices if nodes else {}
-    for event, life in Walk(trace, nodes, choices).lives(len(trace) if nodes else 0):
+    for event, life in Reconstruction(trace, nodes, choices).lives(len(trace) if nodes else 0):
         if life.node is not None and event.node is not None:
             before, now[event.node] = now[event.node], life.node
             lives[event.seq] = before, life.node
@@ -233,4 +233,4 @@ def _matches_outputs(result: Step, recorded: list[TraceEvent]) -> bool:
     """Whether the effects of a step match its recorded outputs, in order."""
     effects = [effect for effect in result.effects if not isinstance(effect, CancelTimer)]
     pairs = zip(effects, recorded, strict=False)
-    return all(agrees(effect, event, timed=False) for effect, event in pairs)
+    return all(effect_matches(effect, event, timed=False) for effect, event in pairs)

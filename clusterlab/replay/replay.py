@@ -23,7 +23,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
-from clusterlab.core.effects import TRUE_CLOCK, Clock
+from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
 from clusterlab.core.faults import Damaged, damage
 from clusterlab.core.naming.lookup import check_name
@@ -39,26 +39,26 @@ from clusterlab.core.node import (
     Send,
     Start,
     Timer,
+    apply_save,
     restart,
     step,
-    write,
 )
 from clusterlab.core.result import Result, Violation
-from clusterlab.core.trace import Trace, TraceEvent, showing
+from clusterlab.core.trace import Trace, TraceEvent, status_reader
 from clusterlab.core.values import Patch, apply_change
 from clusterlab.replay.agreement import (
     OUTPUTS,
     STEPS,
-    Record,
-    agrees,
+    TraceIndex,
+    describe_effect,
+    describe_event,
+    effect_matches,
+    equal_as_recorded,
     is_equal_change,
-    name,
-    same,
-    shows_alike,
-    tells,
-    words,
+    status_matches,
+    track_timers,
 )
-from clusterlab.replay.choices import ScriptEnv, all_ways, clock_at
+from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
 
 CANDIDATES_MAX = 64
 """The maximum number of possible states to track for a node whose choices are unknown."""
@@ -187,7 +187,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
         )
     given = {node.id for node in nodes}
     found = Replay(left_out=tuple(sorted(known - given)), trace=trace)
-    record = Record(trace, until)
+    record = TraceIndex(trace, until)
     for node in nodes:
         replayed = _Replayed(node, record)
         disagreement = replayed.run()
@@ -242,7 +242,7 @@ class _Try(NamedTuple):
 class _Replayed:
     """The state of one node during a replay: candidates, disk, timers and clock."""
 
-    def __init__(self, node: Node, record: Record) -> None:
+    def __init__(self, node: Node, record: TraceIndex) -> None:
         self.id = node.id
         self.record = record
         self.candidates = [_Candidate(node.copy())]
@@ -252,7 +252,7 @@ class _Replayed:
         self.pending: set[Timer] = set()
         self.alive = True
         self.shown: Mapping[str, Any] | None = None
-        self.clock = TRUE_CLOCK
+        self.clock = ACCURATE_CLOCK
         self.steps = 0
         self.chose = 0
 
@@ -284,9 +284,9 @@ class _Replayed:
             elif kind in OUTPUTS and event.cause not in begun:
                 return Disagreement(
                     event,
-                    event.words(),
+                    event.describe(),
                     None,
-                    f"The trace contains {name(event)}, but not the step of {self.id} that "
+                    f"The trace contains {describe_event(event)}, but not the step of {self.id} that "
                     "produced it. The trace is incomplete or comes from an older version, so "
                     "record the run again.",
                 )
@@ -303,7 +303,7 @@ class _Replayed:
             return self._step(event, Deliver(event.data["src"], event.data["msg"]))
         if event.kind == "fire":
             timer = event.data["timer"]
-            mine = next((t for t in self.pending if same(t, timer)), None)
+            mine = next((t for t in self.pending if equal_as_recorded(t, timer)), None)
             if mine is None:
                 return self._impossible(event, "that timer was not pending")
             self.pending.discard(mine)
@@ -311,8 +311,8 @@ class _Replayed:
         return self._step(event, Start())
 
     def _impossible(self, event: TraceEvent, why: str) -> Disagreement:
-        sentence = f"The trace contains {name(event)}, which is impossible because {why}."
-        return Disagreement(event, event.words(), None, sentence)
+        sentence = f"The trace contains {describe_event(event)}, which is impossible because {why}."
+        return Disagreement(event, event.describe(), None, sentence)
 
     def _crash(self) -> None:
         self.alive = False
@@ -349,7 +349,7 @@ class _Replayed:
         self.pending = first.pending
         for effect in first.effects:
             if isinstance(effect, Save):
-                write(self.written, effect)
+                apply_save(self.written, effect)
                 self.disk |= self._stored(effect, recorded)
         for output in recorded:
             if output.kind == "state":
@@ -380,7 +380,9 @@ class _Replayed:
                 return self._compare(node, (), recorded, error)
             return self._compare(after, effects, recorded, None)
 
-        for took, attempt in islice(all_ways(partial(ScriptEnv, now_ms), run), SCRIPTS_MAX):
+        for took, attempt in islice(
+            each_choice_sequence(partial(ScriptEnv, now_ms), run), SCRIPTS_MAX
+        ):
             self.chose += bool(took)
             yield attempt._replace(took=took)
 
@@ -398,14 +400,18 @@ class _Replayed:
         outputs = [e for e in recorded if e.kind not in ("kill", "error", "state")]
         agreed = 0
         for index, effect in enumerate(effects):
-            if not tells(effect, pending) or self._is_unrecorded_save(effect, outputs):
+            if not track_timers(effect, pending) or self._is_unrecorded_save(effect, outputs):
                 continue
             if agreed == len(outputs):
                 if end is not None and end.kind == "error" and self._has_unknown_receiver(effect):
                     return _Try(node, effects[:index], pending, agreed, agrees=True)
-                return _Try(node, effects, pending, agreed, None, words(effect))
-            if not agrees(effect, outputs[agreed], timed=self.record.timed, disk=self.written):
-                return _Try(node, effects, pending, agreed, outputs[agreed], words(effect))
+                return _Try(node, effects, pending, agreed, None, describe_effect(effect))
+            if not effect_matches(
+                effect, outputs[agreed], timed=self.record.timed, disk=self.written
+            ):
+                return _Try(
+                    node, effects, pending, agreed, outputs[agreed], describe_effect(effect)
+                )
             agreed += 1
         if agreed < len(outputs):
             did = f"raise: {raised}" if raised is not None else None
@@ -429,11 +435,11 @@ class _Replayed:
 
     def _compare_state(self, attempt: _Try, recorded: list[TraceEvent], *, dies: bool) -> _Try:
         state_event = next((e for e in recorded if e.kind == "state"), None)
-        status_of = showing(type(attempt.node), record=True)
+        status_of = status_reader(type(attempt.node), record=True)
         if dies or status_of is None:
             return attempt._replace(event=state_event, agrees=state_event is None)
         status = status_of(attempt.node)
-        if shows_alike(status, self.shown if state_event is None else state_event.data):
+        if status_matches(status, self.shown if state_event is None else state_event.data):
             return attempt._replace(agrees=True)
         return attempt._replace(event=state_event, did=f"state {dict(status)}")
 
@@ -445,16 +451,16 @@ class _Replayed:
         event, did = best.event, best.did
         if event is None:
             text = (
-                f"While replaying {name(begin)}, {self.id} produced an effect that isn't in the "
+                f"While replaying {describe_event(begin)}, {self.id} produced an effect that isn't in the "
                 f"trace: {did}"
             )
         else:
-            text = f"While replaying {name(begin)}, {self.id} should have produced {name(event)}"
+            text = f"While replaying {describe_event(begin)}, {self.id} should have produced {describe_event(event)}"
             text += f", but produced this instead: {did}" if did else ", but didn't"
         if self.chose > 1:
             text += (
                 f". The trace doesn't record the results of `choose`, and none of the {self.chose} "
                 "possible combinations matches"
             )
-        recorded = None if event is None else event.words()
+        recorded = None if event is None else event.describe()
         return Disagreement(event or begin, recorded, did, text + ".")

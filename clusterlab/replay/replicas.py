@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.replica import ReplicaState, split_entry
 from clusterlab.core.values import equal, freeze
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 COLUMNS_MAX = 10
 """The maximum number of log indexes in a diagram."""
@@ -124,12 +124,12 @@ class LogDiagrams:
         if self._letters:
             yield "In the logs, 2:A is command A from epoch 2, and [brackets] mean committed."
         for letter, command in self._letters.values():
-            yield f"  {letter} = {in_short(command)}{' (a no-op)' * (command is None)}"
+            yield f"  {letter} = {abbreviate(command)}{' (a no-op)' * (command is None)}"
 
 
 def epoch_text(epoch: Any) -> str:
     """Format an epoch compactly. A ballot such as (3, "n1") becomes 3.n1."""
-    return ".".join(map(str, epoch)) if isinstance(epoch, tuple) else in_short(epoch)
+    return ".".join(map(str, epoch)) if isinstance(epoch, tuple) else abbreviate(epoch)
 
 
 def _indexes_to_show(replicas: list[Replica]) -> list[int]:

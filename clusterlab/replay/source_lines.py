@@ -17,10 +17,10 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, NamedTuple
 
-from clusterlab.core.errors import PACKAGE, PROTOCOLS, NodeError, is_own
+from clusterlab.core.errors import PACKAGE_DIR, PROTOCOLS_DIR, NodeError, is_user_code
 from clusterlab.core.node import Node, Send
 from clusterlab.core.values import copy_value, equal
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.steps import RecordedStep
 
 EXECUTIONS_MAX = 2_000
@@ -28,11 +28,11 @@ EXECUTIONS_MAX = 2_000
 VALUE_MAX, VALUES_MAX = 32, 6
 """The maximum length of a value that is shown beside a line, and the maximum number of values."""
 
-_CORE = str(Path(PACKAGE, "core"))
+_CORE = str(Path(PACKAGE_DIR, "core"))
 _PLUMBING = (
     _CORE,
-    *(str(Path(PROTOCOLS, name)) for name in ("calls.py", "client.py")),
-    *(str(Path(PACKAGE, "project", name)) for name in ("client.py", "log_probe.py")),
+    *(str(Path(PROTOCOLS_DIR, name)) for name in ("calls.py", "client.py")),
+    *(str(Path(PACKAGE_DIR, "project", name)) for name in ("client.py", "log_probe.py")),
 )
 """The framework and the base classes for clients and procedures, whose lines aren't shown."""
 _NAME = re.compile(r"""(?<![\w.'"])(len\()?([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)(?![\w.(=]|\s=\s)""")
@@ -118,7 +118,7 @@ class _Tracer:
         if self.node is None and code.co_name == "react" and code.co_filename.startswith(_CORE):
             self.node = node = frame.f_locals["node"]
             self.fields = node.state()
-        is_protocol = code.co_filename in self.files or is_own(code.co_filename)
+        is_protocol = code.co_filename in self.files or is_user_code(code.co_filename)
         if self.node is None or not is_protocol or code.co_name.startswith(("<", "__")):
             return None
         self._attribute()
@@ -155,7 +155,7 @@ class _Tracer:
         if code.lstrip().startswith(("if ", "elif ")) and _source(done).endswith(":"):
             done.result = "true" if following and _is_in_body(done, following.line) else "false"
         elif value is not None:
-            text = in_short(value, exact=True)
+            text = abbreviate(value, exact=True)
             done.result = f"returns {text}" if len(text) <= VALUE_MAX else ""
         if self.frozen is not None:
             self.frozen.add(done.line)
@@ -248,7 +248,7 @@ def _values(source: str, frame: FrameType) -> str:
             value = frame.f_locals[first]
             for attribute in attributes:
                 value = getattr(value, attribute)
-            text = str(len(value)) if length else in_short(value, exact=True)
+            text = str(len(value)) if length else abbreviate(value, exact=True)
             if len(text) <= VALUE_MAX and not callable(value) and not isinstance(value, Node):
                 found[f"len({name})" if length else name] = text
     return ", ".join(f"{name}={text}" for name, text in list(found.items())[:VALUES_MAX])

@@ -8,7 +8,7 @@ from typing import Any
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.values import sort_key
-from clusterlab.replay.changes import in_short, parts_of
+from clusterlab.replay.changes import abbreviate, fields_of
 from clusterlab.replay.clues import Clue, Weight, changed_fields
 from clusterlab.replay.replicas import replica_of
 from clusterlab.replay.steps import RecordedStep, surviving_state
@@ -67,7 +67,7 @@ class Stall:
             for name in changed_fields(step.before, step.after)
         }
         for name, step in self.last.items():
-            timers = sorted(in_short(timer).removesuffix("()") for timer in self.timers[name])
+            timers = sorted(abbreviate(timer).removesuffix("()") for timer in self.timers[name])
             waiting = f"pending timers: {', '.join(timers)}" if timers else "no timer is pending"
             yield f"{name} is down" if step.crashes else f"{name} is up ({waiting})"
             values = [
@@ -138,7 +138,7 @@ class Stall:
             is_idle = not (self.timers[name] or self.last[name].crashes or name in self.clients)
             if is_idle and type(timer) not in stopped:
                 stopped.add(type(timer))
-                reason = f"{name} has had no pending timer since {in_short(timer)} ended here"
+                reason = f"{name} has had no pending timer since {abbreviate(timer)} ended here"
                 yield Clue(Weight.SUSPICIOUS, step, reason)
         repeating = self._unusual_repeats()
         timers = {(s.node, s.event.data["timer"]): s for s in self.recent if s.event.kind == "fire"}
@@ -204,7 +204,7 @@ def _behavior(step: RecordedStep) -> tuple[Any, ...]:
     """Summarize a step by its input, the kinds of messages it sent and the fields it changed."""
 
     def kind(message: Any) -> tuple[Any, ...]:
-        return type(message), *(v for v in parts_of(message).values() if isinstance(v, bool))
+        return type(message), *(v for v in fields_of(message).values() if isinstance(v, bool))
 
     sent = frozenset(kind(data["msg"]) for data in step.outputs_of("send"))
     changed = tuple(changed_fields(step.before, step.after))
@@ -212,19 +212,19 @@ def _behavior(step: RecordedStep) -> tuple[Any, ...]:
 
 
 def _message(message: Any) -> str:
-    return in_short(message, exact=True, most=2 * VALUE_MAX)
+    return abbreviate(message, exact=True, most=2 * VALUE_MAX)
 
 
 def _brief(value: Any) -> str:
     """Format a field. For a long collection, give its size and its first or last item."""
-    text = in_short(value, exact=True, most=2 * VALUE_MAX)
+    text = abbreviate(value, exact=True, most=2 * VALUE_MAX)
     if len(text) <= VALUE_MAX or not isinstance(value, dict | list | tuple | deque):
         return text
     if isinstance(value, dict):
-        keys = [in_short(key, exact=True) for key in sorted(value, key=sort_key)]
+        keys = [abbreviate(key, exact=True) for key in sorted(value, key=sort_key)]
         shown = keys if len(keys) <= 4 else [*keys[:2], "...", keys[-1]]
         return text if text.endswith("}") else f"<{len(value)} items, keys {', '.join(shown)}>"
-    return f"<{len(value)} items, last {in_short(value[-1], exact=True, most=VALUE_MAX)}>"
+    return f"<{len(value)} items, last {abbreviate(value[-1], exact=True, most=VALUE_MAX)}>"
 
 
 def until_stuck(trace: Trace, end_ms: float) -> tuple[Trace, float]:

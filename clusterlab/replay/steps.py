@@ -17,7 +17,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, Start, Step, restart, step
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.replay.choices import ScriptEnv, clock_at
-from clusterlab.replay.reconstruct import Walk
+from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
 
 FRAMEWORK_MODULES = (
@@ -142,7 +142,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
     previous: dict[NodeId, RecordedStep] = {}
     steps: list[RecordedStep] = []
     count = 0
-    for event, life in Walk(trace, list(latest.values()), choices).lives(len(trace)):
+    for event, life in Reconstruction(trace, list(latest.values()), choices).lives(len(trace)):
         if life.node is None or event.kind in ("save", "error"):
             continue
         name = life.node.id

@@ -10,7 +10,7 @@ Messages that were lost, or were blocked by a partition, aren't mentioned, becau
 them.
 
 By default, a step is described by the changes that it made to the node's fields. A protocol
-can override `Node.in_words` to give a better description, such as "votes for n1 in term 2".
+can override `Node.describe_change` to give a better description, such as "votes for n1 in term 2".
 
 >>> from clusterlab.core.node import Message, Node, durable
 >>> class Set(Message):
@@ -37,8 +37,13 @@ from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.core.values import apply_change, equal
 from clusterlab.replay.agreement import STEPS
-from clusterlab.replay.changes import WORDS_MAX, describe_change, in_short, with_and
-from clusterlab.replay.reconstruct import lives_of
+from clusterlab.replay.changes import (
+    VALUE_CHARS_MAX,
+    abbreviate,
+    describe_difference,
+    join_with_and,
+)
+from clusterlab.replay.reconstruct import states_around_events
 
 
 class Sentence(NamedTuple):
@@ -72,7 +77,7 @@ class Story:
         return {"text/plain": str(self)}
 
 
-def tell(
+def explain_run(
     trace: Trace,
     nodes: Iterable[Node] = (),
     *,
@@ -84,7 +89,7 @@ def tell(
     Args:
         trace: A trace from any engine. A shrunk trace gives the clearest explanation.
         nodes: The nodes as they were passed to the cluster. Defaults to `trace.nodes`. Without the
-            nodes, the explanation can't include volatile fields or `in_words` descriptions.
+            nodes, the explanation can't include volatile fields or `describe_change` descriptions.
         property: The name of the violated property. Defaults to the name stored in a shrunk trace.
         explanation: How the property was violated. Defaults to the explanation stored in a shrunk
             trace. If this text mentions a node, the steps that led to that node's final state are
@@ -116,7 +121,7 @@ class _Explainer:
         for event in trace:
             if event.cause is not None and event.kind not in ("deliver", "drop"):
                 self.outputs[event.cause].append(event)
-        self.lives = lives_of(trace, nodes)
+        self.lives = states_around_events(trace, nodes)
         self.moments = self._moments()
         # For each (node, field), the seq and description of its latest change. Changes that are
         # lost in a crash move to `forgotten`.
@@ -198,13 +203,13 @@ class _Explainer:
 
     def _sentence(self, moment: _Moment, restarted: _Moment | None) -> str:
         node = moment.begin.node or ""
-        text = trigger(moment.begin)
+        text = describe_input(moment.begin)
         if moment.begin.kind == "kill":
             self.state_at_crash[node] = moment.before
         elif any(item.kind == "kill" for item in moment.outputs):
             self.state_at_crash[node] = moment.after  # the step's changes may have reached the disk
         if restarted is not None:
-            text += f" and {trigger(restarted.begin).removeprefix(node).strip()}"
+            text += f" and {describe_input(restarted.begin).removeprefix(node).strip()}"
             moment = restarted
         if moment.begin.kind in ("kill", "corrupt_disk"):
             return f"{text}."
@@ -221,7 +226,7 @@ class _Explainer:
         if not clauses:
             return f"{text}."
         ends_with_node = moment.begin.kind == "fire" or moment.begin.data.get("src") == WORLD
-        return f"{text}{', which' if ends_with_node else '. It'} {with_and(clauses)}."
+        return f"{text}{', which' if ends_with_node else '. It'} {join_with_and(clauses)}."
 
     def _changes(self, node: NodeId, moment: _Moment) -> list[str]:
         clauses = []
@@ -244,13 +249,16 @@ class _Explainer:
             if owner == node and not equal(moment.before.get(name), moment.after.get(name)):
                 self.forgotten[owner, name] = self.changes.pop((owner, name))
                 lost.append(f"step #{seq} (“{words}”)")
-        return [f"has forgotten {with_and(lost)}"] if lost else []
+        return [f"has forgotten {join_with_and(lost)}"] if lost else []
 
     def _notes(self, moment: _Moment) -> list[str]:
-        if moment.nodes is not None and type(moment.nodes[1]).in_words is not Node.in_words:
+        if (
+            moment.nodes is not None
+            and type(moment.nodes[1]).describe_change is not Node.describe_change
+        ):
             return []  # the protocol describes its own steps
         notes = [item.data for item in moment.outputs if item.kind == "note"]
-        return [f"records the note {item['name']} {in_short(item['data'])}" for item in notes]
+        return [f"records the note {item['name']} {abbreviate(item['data'])}" for item in notes]
 
     def _sends(self, moment: _Moment) -> list[str]:
         """Describe the messages that a step sends.
@@ -264,15 +272,15 @@ class _Explainer:
                 to[type(item.data["msg"]).__name__].append(item.data["dst"])
             elif item.kind == "return":
                 clauses.append(_result(item.data["outcome"], item.data["value"]))
-        return [*(f"sends {kind} to {with_and(dsts)}" for kind, dsts in to.items()), *clauses]
+        return [*(f"sends {kind} to {join_with_and(dsts)}" for kind, dsts in to.items()), *clauses]
 
 
 def _result(outcome: str, value: Any) -> str:
     """Describe the result that a node reports to its user."""
     if outcome == "ok" and value is not None:
-        return f"returns {in_short(value)} to the user"
+        return f"returns {abbreviate(value)} to the user"
     reported = {"ok": "success", "fail": "failure"}.get(outcome, "an unknown outcome")
-    detail = "" if value is None else f" ({in_short(value)})"
+    detail = "" if value is None else f" ({abbreviate(value)})"
     return f"reports {reported}{detail} to the user"
 
 
@@ -286,8 +294,8 @@ def _is_input(event: TraceEvent) -> bool:
     return event.kind == "restart" or (event.kind in STEPS and not is_restart)
 
 
-def trigger(event: TraceEvent, most: int = WORDS_MAX, *, exact: bool = False) -> str:
-    """Describe the input of a step. `most` and `exact` apply to its message, as in `in_short`."""
+def describe_input(event: TraceEvent, most: int = VALUE_CHARS_MAX, *, exact: bool = False) -> str:
+    """Describe the input of a step. `most` and `exact` apply to its message, as in `abbreviate`."""
     node, data = event.node, event.data
     match event.kind:
         case "kill":
@@ -298,24 +306,24 @@ def trigger(event: TraceEvent, most: int = WORDS_MAX, *, exact: bool = False) ->
             disk = "its disk intact" if data["disk"] == "keep" else "an empty disk"
             return f"{node} restarts with {disk}"
         case "fire":
-            return f"{in_short(data['timer']).removesuffix('()')} fires at {node}"
+            return f"{abbreviate(data['timer']).removesuffix('()')} fires at {node}"
     msg = data["msg"]
     if data["src"] == WORLD:
         operation = msg.operation if isinstance(msg, Invoke) else msg
-        return f"A user submits {in_short(operation)} to {node}"
-    return f"{node} receives {in_short(msg, exact=exact, most=most)} from {data['src']}"
+        return f"A user submits {abbreviate(operation)} to {node}"
+    return f"{node} receives {abbreviate(msg, exact=exact, most=most)} from {data['src']}"
 
 
 def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
     """Describe a change to a field. Return "" if the field is unchanged or not worth mentioning."""
     if moment.nodes is not None:
         before, after = moment.nodes
-        words = after.in_words(name, before)
+        words = after.describe_change(name, before)
         if words is not None:
             return words
         if name not in after._durable and isinstance(new, (dict, list, set, tuple)):
             return ""  # skip volatile collections, whose effects show up in later steps
-    return with_and(describe_change(name, old, new))
+    return join_with_and(describe_difference(name, old, new))
 
 
 def _write(fields: dict[str, Any], outputs: Iterable[TraceEvent]) -> None:

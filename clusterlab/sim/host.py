@@ -7,11 +7,11 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any, TypeAlias, TypeVar
 
-from clusterlab.core.effects import TRUE_CLOCK, shows
+from clusterlab.core.effects import ACCURATE_CLOCK, local_time
 from clusterlab.core.faults import CorruptDisk, DiskLies, Fault, Range, damage
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
-from clusterlab.core.trace import showing
+from clusterlab.core.trace import status_reader
 from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
 from clusterlab.core.values.tracking import Tracker
 
@@ -32,14 +32,14 @@ class HostEnv(Env):
     @property
     def now_ms(self) -> int:
         """The time (ms) on the node's own clock."""
-        return shows(self._now(), self._host.clock)
+        return local_time(self._now(), self._host.clock)
 
     def choose(self, options: Sequence[T]) -> T:
         """Pick an option using the simulation's random number generator."""
         return options[int(self._draw() * len(options))]
 
 
-class Line:
+class Channel:
     """The engine's state for a one-way link between two nodes."""
 
     __slots__ = ("last_due_ms", "plain", "src", "target")
@@ -57,8 +57,23 @@ class Host:
     """A simulated node with its disk, clock, timers and links."""
 
     __slots__ = (
-        "alive", "calls", "clock", "crash_after", "disk", "env", "flips", "held", "id", "lines",
-        "node", "paused", "shown", "shows", "synced", "timers", "tracker",
+        "alive",
+        "calls",
+        "channels",
+        "clock",
+        "crash_after",
+        "disk",
+        "env",
+        "flips",
+        "held",
+        "id",
+        "node",
+        "paused",
+        "read_status",
+        "shown",
+        "synced",
+        "timers",
+        "tracker",
     )  # fmt: skip
 
     def __init__(
@@ -75,14 +90,14 @@ class Host:
         self.flips: tuple[tuple[str, int], ...] = ()
         # The data that has actually been flushed to disk. Used only while DiskLies is active.
         self.synced: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
-        self.clock = TRUE_CLOCK
+        self.clock = ACCURATE_CLOCK
         self.env: Env = HostEnv(now, self, random)
-        self.lines: dict[NodeId, Line] = {}  # outgoing links, by destination
+        self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
         self.calls: list[Call] = []  # submitted operations that are awaiting a result
         self.timers: dict[Timer, int] = {}  # the heap entry number of each pending timer
         self.held: list[tuple[Any, ...]] = []  # entries that came due while the node was paused
         self.crash_after: int | None = None
-        self.shows = showing(type(node), record=record)
+        self.read_status = status_reader(type(node), record=record)
         self.shown: Mapping[str, Any] | None = None
 
     def strike_disk(self, fault: Fault) -> bool:
@@ -128,10 +143,10 @@ class Host:
             self.flips = tuple(flip for flip in self.flips if flip[1] < kept.get(flip[0], math.inf))
 
 
-Entry: TypeAlias = tuple[float, int, Host, Line | None, Any, int | None, float]
+Entry: TypeAlias = tuple[float, int, Host, Channel | None, Any, int | None, float]
 """A scheduled message or timer: (due_ms, number, host, line, m, cause, after_ms).
 
-For a message, `m` arrives at `host` over `line`. For a timer, `line` is None and `after_ms` is the
-timer's original delay. `number` identifies the entry and breaks ties. `cause` is the sequence
-number of the event that sent or set `m`.
+For a message, `m` arrives at `host` over `channel`. For a timer, `channel` is None and `after_ms`
+is the timer's original delay. `number` identifies the entry and breaks ties. `cause` is the
+sequence number of the event that sent or set `m`.
 """

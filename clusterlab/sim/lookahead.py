@@ -15,8 +15,8 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause, Restart
 from clusterlab.core.node import NodeId
-from clusterlab.core.snapshot import Situation
-from clusterlab.sim.resume import go_on
+from clusterlab.core.snapshot import ClusterSnapshot
+from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation
 
 STEP_MS = 20.0
@@ -36,7 +36,7 @@ def look_ahead(
     Return None if the condition might hold, if the condition is waiting for the user to inject a
     fault, or if the outcome can't be predicted.
     """
-    situation = cluster.situation()
+    situation = cluster.snapshot()
     if situation is None:
         return None
     forecast = _Forecast(cluster, situation, condition, min(limit_ms, FAR_MS))
@@ -82,7 +82,7 @@ class _Forecast:
     def __init__(
         self,
         cluster: BaseCluster,
-        situation: Situation,
+        situation: ClusterSnapshot,
         condition: Callable[[Any], object],
         limit_ms: float,
     ) -> None:
@@ -99,7 +99,9 @@ class _Forecast:
         deadline_s = time.monotonic() + WORTH_S
         try:
             with unobserved():
-                copy = go_on(self._situation, network=self._cluster.network, record=False)
+                copy = resume_simulation(
+                    self._situation, network=self._cluster.network, record=False
+                )
                 for fault in faults:
                     copy.apply(fault)
                 until_ms = copy.now_ms + (0 if at_once else self._limit_ms)
@@ -123,7 +125,9 @@ class _Forecast:
         return any(self.holds(click, at_once=True) for click in (Heal(), *clicks))
 
 
-def _fixes(cluster: BaseCluster, situation: Situation) -> Iterator[tuple[str, tuple[Fault, ...]]]:
+def _fixes(
+    cluster: BaseCluster, situation: ClusterSnapshot
+) -> Iterator[tuple[str, tuple[Fault, ...]]]:
     """Yield possible fixes, smallest first.
 
     Each fix is a pair: the advice for the user, and the faults that simulate the fix.
@@ -149,7 +153,7 @@ def _fixes(cluster: BaseCluster, situation: Situation) -> Iterator[tuple[str, tu
             yield f"{bring_back}, then crash {kill}", (*recover, Kill(leader))
 
 
-def _active_faults(situation: Situation) -> Iterator[str]:
+def _active_faults(situation: ClusterSnapshot) -> Iterator[str]:
     for nodes, health in ((situation.dead, "down"), (situation.paused, "paused")):
         names = [node.id for node in situation.servers if node.id in nodes]
         if names:

@@ -13,7 +13,7 @@ LAG_S_MAX = 0.1
 """The maximum lag that one tick makes up for, in real seconds. Any further lag is skipped."""
 
 
-class Pace:
+class Pacer:
     """Advances virtual time in the background, without changing the order of events.
 
     Args:

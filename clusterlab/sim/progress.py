@@ -5,14 +5,14 @@ import time
 from collections.abc import Iterator
 
 PARTS = 100
-QUIET_S = 2.0
+PRINT_DELAY_S = 2.0
 """Print nothing for this many seconds, unless the run is expected to take minutes."""
-WORTH_S = 3.0
+REMAINING_S_MIN = 3.0
 """Print nothing if fewer than this many seconds remain."""
 MINUTE_S = 60.0
 
 
-def in_parts(begin_ms: float, until_ms: float) -> Iterator[float]:
+def with_progress(begin_ms: float, until_ms: float) -> Iterator[float]:
     """Split a run into parts, yielding each part's end time and printing progress in between.
 
     If the run is expected to take minutes, progress is printed after the first 1%.
@@ -27,19 +27,19 @@ def in_parts(begin_ms: float, until_ms: float) -> Iterator[float]:
         elapsed = now - started
         left = elapsed / part * (PARTS - part)
         long = left > MINUTE_S and not wrote
-        if long or (elapsed > QUIET_S and left > WORTH_S and now - last_printed > 1):
+        if long or (elapsed > PRINT_DELAY_S and left > REMAINING_S_MIN and now - last_printed > 1):
             wrote, last_printed = True, now
-            stream.write(f"\r{part}% simulated, {duration(left)} to go   ")
+            stream.write(f"\r{part}% simulated, {format_duration(left)} to go   ")
             stream.flush()
     yield until_ms
     if wrote:
         stream.write(f"\r{'':40}\r")
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format an approximate duration.
 
-    >>> duration(7.4), duration(200)
+    >>> format_duration(7.4), format_duration(200)
     ('about 7 s', 'about 3 minutes')
     """
     return (

@@ -9,44 +9,46 @@ when the entry is scheduled and again when it is processed.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, TypeAlias
 
-from clusterlab.core.history import Invoked, Returned, told_by
+from clusterlab.core.history import Invoked, Returned, event_data
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.trace import Trace, TraceEvent, no_garbage_collection
 from clusterlab.sim.host import Entry
 
-Said: TypeAlias = Mapping[str, Any] | Invoked | Returned
-Told: TypeAlias = Entry | tuple[float, NodeId | None, str, Said, int | None] | TraceEvent
+RecordData: TypeAlias = Mapping[str, Any] | Invoked | Returned
+RawRecord: TypeAlias = Entry | tuple[float, NodeId | None, str, RecordData, int | None] | TraceEvent
 """A raw record: a heap entry, (at_ms, node, kind, data, cause), or an already built event."""
 
 STEPS = ("start", "deliver", "fire")
 
 
 class Recording(Trace):
-    """A Trace that builds its events from the raw records that the engine appends to `told`."""
+    """A Trace that builds its events from the raw records that the engine appends to `records`."""
 
     def __init__(self, **meta: Any) -> None:
-        self.told: list[Told] = []
+        self.records: list[RawRecord] = []
         """One record per event. Records that have been read are replaced by TraceEvents."""
         super().__init__(**meta)
 
     @property
     def events(self) -> list[TraceEvent]:
         """All events so far."""
-        if len(self._events) < len(self.told):
-            with no_garbage_collection():  # too costly in `_make`, which can run on every step
-                self._make()
+        if len(self._events) < len(self.records):
+            with (
+                no_garbage_collection()
+            ):  # too costly in `_build_events`, which can run on every step
+                self._build_events()
         return self._events
 
     @events.setter
     def events(self, events: list[TraceEvent]) -> None:
         self._events = events
-        self.told[:] = events
+        self.records[:] = events
 
-    def _make(self) -> None:
+    def _build_events(self) -> None:
         """Build events for the records added since the last call."""
         # Other threads may read or append concurrently. Slice assignment is atomic and never moves
         # an event, so at worst an event is built twice.
-        built, records = self._events, self.told
+        built, records = self._events, self.records
         begin, end = len(built), len(records)
         if begin < end:
             records[begin:end] = built[begin:end] = list(_events(built, begin, records[begin:end]))
@@ -54,7 +56,7 @@ class Recording(Trace):
     def keep_up(self) -> None:
         """If `events` has been read, bring the list that it returned up to date."""
         if self._events:
-            self._make()
+            self._build_events()
 
     def append(
         self,
@@ -65,17 +67,17 @@ class Recording(Trace):
         cause: int | None = None,
     ) -> int:
         """Add an event, and return its sequence number."""
-        seq = len(self.told)
-        self.told.append((at_ms, node, kind, data, cause))
+        seq = len(self.records)
+        self.records.append((at_ms, node, kind, data, cause))
         self.keep_up()
         return seq
 
     def __len__(self) -> int:
-        return len(self.told)
+        return len(self.records)
 
     def __getstate__(self) -> dict[str, Any]:
         """Build all events first, so that a copy or pickle doesn't reference the engine."""
-        self._make()
+        self._build_events()
         return vars(self)
 
 
@@ -83,7 +85,7 @@ _new = tuple.__new__  # builds a NamedTuple faster than its own constructor does
 
 
 def _events(
-    built: Sequence[TraceEvent], begin: int, records: Sequence[Told]
+    built: Sequence[TraceEvent], begin: int, records: Sequence[RawRecord]
 ) -> Iterator[TraceEvent]:
     """Convert raw records to events, starting at sequence number `begin`."""
     step = None  # the event that started the current step and caused its effects
@@ -91,24 +93,24 @@ def _events(
         match record:
             case at_ms, node, kind, data, cause:
                 if isinstance(data, Message):
-                    data = told_by(data)
-            case due_ms, _, host, line, m, cause, _ if cause != seq:
+                    data = event_data(data)
+            case due_ms, _, host, channel, m, cause, _ if cause != seq:
                 at_ms, node = due_ms, host.id
-                if line is None:
+                if channel is None:
                     kind, data = "fire", {"timer": m}
                 else:
-                    kind, data = "deliver", {"src": line.src, "msg": m}
-            case due_ms, _, host, line, m, _, after_ms:  # the event that scheduled this entry
+                    kind, data = "deliver", {"src": channel.src, "msg": m}
+            case due_ms, _, host, channel, m, _, after_ms:  # the event that scheduled this entry
                 if step is None:
                     step = next(
                         built[i] for i in range(begin - 1, -1, -1) if built[i].kind in STEPS
                     )
                 at_ms, cause = step.at_ms, step.seq
-                if line is None:
+                if channel is None:
                     node, kind = host.id, "set_timer"
                     data = {"timer": m, "after_ms": round(after_ms, 3)}
                 else:
-                    node, kind = line.src, "send"
+                    node, kind = channel.src, "send"
                     data = {"dst": host.id, "msg": m, "delay_ms": due_ms - at_ms}
             case _, at_ms, node, kind, data, cause:  # another thread has already built the event
                 pass

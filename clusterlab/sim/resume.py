@@ -1,15 +1,19 @@
-"""Create a simulation from a snapshot (`Situation`) of a cluster on any engine."""
+"""Create a simulation from a snapshot (`ClusterSnapshot`) of a cluster on any engine."""
 
 from clusterlab.core.network import Network
-from clusterlab.core.snapshot import Situation
+from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.values import copy_value
 from clusterlab.sim.simulation import Simulation
 
 
-def go_on(
-    situation: Situation, *, seed: int = 0, network: Network | None = None, record: bool = True
+def resume_simulation(
+    situation: ClusterSnapshot,
+    *,
+    seed: int = 0,
+    network: Network | None = None,
+    record: bool = True,
 ) -> Simulation:
-    """Create a simulation that continues from `situation`."""
+    """Create a simulation that continues from `snapshot`."""
     nodes = [*situation.servers, *situation.clients]
     sim = Simulation(nodes, network=network, seed=seed, record=record, start=False)
     sim.servers = tuple(node.id for node in situation.servers)
@@ -27,14 +31,14 @@ def go_on(
         if name in situation.clocks:
             host.clock = situation.clocks[name]
         if name in situation.shown:
-            host.shown = sim._shown[name] = situation.shown[name]
+            host.shown = sim._statuses[name] = situation.shown[name]
     for pending in situation.timers:
         host = sim._hosts[pending.node]
         number = sim._push(pending.due_ms, host, None, pending.timer, pending.cause)
         host.timers[pending.timer] = number
     for flight in sorted(situation.flights, key=lambda message: message.seq or 0):
-        line = sim._line(flight.src, flight.dst)
-        sim._push(flight.due_ms, line.target, line, flight.msg, flight.seq)
+        channel = sim._channel(flight.src, flight.dst)
+        sim._push(flight.due_ms, channel.target, channel, flight.msg, flight.seq)
         if flight.in_order:
-            line.last_due_ms = max(flight.due_ms, line.last_due_ms)
+            channel.last_due_ms = max(flight.due_ms, channel.last_due_ms)
     return sim

@@ -23,39 +23,40 @@ from clusterlab.core.delays import draw_ms
 from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault, NodeError, ScenarioError
 from clusterlab.core.faults import Fault
-from clusterlab.core.history import Call, Invoke, Invoked, Returned, answered
-from clusterlab.core.naming.aliases import with_old_keys
+from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
+from clusterlab.core.naming.aliases import aliases, with_old_keys
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.network import Flight, Network, Switch
+from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.node import (
     WORLD,
-    Asked,
     Message,
     Node,
     NodeId,
     Note,
+    RawEffect,
     Save,
     Send,
     SetTimer,
     Timer,
-    react,
+    handle_event,
     restart,
 )
-from clusterlab.core.snapshot import InFlight, PendingTimer, Situation
+from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import TraceEvent, no_garbage_collection
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
 from clusterlab.core.values.tracking import Tracker
-from clusterlab.sim.host import Entry, Host, Line
-from clusterlab.sim.pace import Pace
-from clusterlab.sim.progress import in_parts
-from clusterlab.sim.recording import Recording, Said
+from clusterlab.sim.host import Channel, Entry, Host
+from clusterlab.sim.pace import Pacer
+from clusterlab.sim.progress import with_progress
+from clusterlab.sim.recording import RecordData, Recording
 
-LONG_MS = 1_000
+PROGRESS_MS_MIN = 1_000
 """Runs shorter than this many ms of virtual time never print progress."""
 
 
+@aliases(hand_over="force_deliver")
 class Simulation(BaseCluster):
     """A cluster that runs deterministically on virtual time.
 
@@ -66,7 +67,7 @@ class Simulation(BaseCluster):
             operations, notes, status changes, starts, errors, faults, and dropped or duplicated
             messages. It omits send, delivery, timer and save events, along with the causal links to
             those events.
-        start: Whether to start the nodes. Pass False when continuing from a `Situation`.
+        start: Whether to start the nodes. Pass False when continuing from a `ClusterSnapshot`.
 
     >>> from clusterlab.core.node import Message, Node, volatile
     >>> class Hello(Message):
@@ -89,7 +90,7 @@ class Simulation(BaseCluster):
     engine: ClassVar[str] = "sim"
     _trace_class = Recording
     trace: Recording
-    _pace: Pace | None = None
+    _pacer: Pacer | None = None
 
     def __init__(
         self,
@@ -105,7 +106,7 @@ class Simulation(BaseCluster):
         nodes = list(nodes)
         super().__init__(nodes, network=network, client=client, seed=seed, speed=speed)
         self.trace.meta["record"] = record
-        self._told = self.trace.told
+        self._records = self.trace.records
         self._random = Random(seed)
         self._draw = self._random.random
         self._switch = Switch(self.network)
@@ -113,12 +114,12 @@ class Simulation(BaseCluster):
         self._heap: list[Entry] = []
         self._count = 0
         self._record = record
-        self._taken: set[int] = set()  # the numbers of manually removed heap entries
-        self._parked: dict[int, Entry] = {}  # held messages, by the seq of their send event
+        self._removed: set[int] = set()  # the numbers of manually removed heap entries
+        self._held_messages: dict[int, Entry] = {}  # held messages, by the seq of their send event
         self._lock = RLock()
         self._stopped = False
         # Copy the nodes, so that the caller can reuse the same list for other clusters.
-        self._hosts = {node.id: self._host_of(node) for node in nodes}
+        self._hosts = {node.id: self._create_host(node) for node in nodes}
         for host in self._hosts.values() if start else ():
             self._start(host, None)
 
@@ -127,7 +128,7 @@ class Simulation(BaseCluster):
         """Virtual time in ms."""
         return self._now
 
-    def _true_time(self) -> float:
+    def _cluster_time(self) -> float:
         return self._now
 
     def state(self, node: NodeId) -> dict[str, Any]:
@@ -146,8 +147,8 @@ class Simulation(BaseCluster):
         host = self._host(node)
         return "dead" if not host.alive else "paused" if host.paused else "up"
 
-    def _host_of(self, node: Node) -> Host:
-        return Host(self._true_time, node.copy(), self._random, record=self._record)
+    def _create_host(self, node: Node) -> Host:
+        return Host(self._cluster_time, node.copy(), self._random, record=self._record)
 
     def _host(self, node: NodeId) -> Host:
         check_name(node, self._hosts)
@@ -156,25 +157,25 @@ class Simulation(BaseCluster):
     def _add_client(self, node: Node) -> None:
         with self._lock:
             self._check_running()
-            self._hosts[node.id] = host = self._host_of(node)
+            self._hosts[node.id] = host = self._create_host(node)
             self._start(host, None)
 
     def _add_server(self, node: Node) -> None:
         with self._lock:
-            self._list_server(node)
+            self._register_server(node)
             self._add_client(node)  # the simulator runs servers and clients alike
 
     # --- time ---
 
     def _run_to(self, until_ms: float) -> None:
         with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
-            if self._paced(lambda: self._now >= until_ms, wait):
+            if self._wait_during_playback(lambda: self._now >= until_ms, wait):
                 return
-        if until_ms - self._now < LONG_MS:
+        if until_ms - self._now < PROGRESS_MS_MIN:
             self.advance_to(until_ms)
             return
         with self._lock, no_garbage_collection():
-            for end_ms in in_parts(self._now, until_ms):
+            for end_ms in with_progress(self._now, until_ms):
                 self.advance_to(end_ms)
 
     def advance_to(self, end_ms: float) -> None:
@@ -198,11 +199,11 @@ class Simulation(BaseCluster):
         """
         is_true = bind(condition, self)
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
-            if not self._until(is_true, limit_ms, wait):
-                quiet = "" if self._to_come() else ", and no messages or timers are pending"
+            if not self._run_until_true(is_true, limit_ms, wait):
+                quiet = "" if self._pending_entries() else ", and no messages or timers are pending"
                 raise wait.too_late(limit_ms, quiet)
 
-    def _until(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
+    def _run_until_true(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
         """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
         end = self._now + limit_ms
         held = False
@@ -213,7 +214,7 @@ class Simulation(BaseCluster):
                 held = condition()
                 return held or self._now >= end
 
-        if not self._paced(over, wait):
+        if not self._wait_during_playback(over, wait):
             with self._lock, no_garbage_collection():
                 self._check_running()
                 while not over() and self._heap and self._heap[0][0] <= end:
@@ -223,19 +224,19 @@ class Simulation(BaseCluster):
                     held = condition()  # the condition may depend on the time
         return held
 
-    def situation(self) -> Situation | None:
+    def snapshot(self) -> ClusterSnapshot | None:
         """Return a snapshot of the cluster, from which another simulation can continue."""
         with self._lock:
             hosts = self._hosts
             if any(host.crash_after is not None for host in hosts.values()):
                 return None
             timers, flights = [], []
-            for due_ms, _, host, line, m, cause, _ in self._to_come():
-                if line is None:
+            for due_ms, _, host, channel, m, cause, _ in self._pending_entries():
+                if channel is None:
                     timers.append(PendingTimer(host.id, m, due_ms, cause or 0))
-                elif line.src != WORLD:
-                    flights.append(InFlight(line.src, host.id, m, due_ms, cause))
-            return Situation(
+                elif channel.src != WORLD:
+                    flights.append(InFlight(channel.src, host.id, m, due_ms, cause))
+            return ClusterSnapshot(
                 now_ms=self._now,
                 servers=[hosts[name].node.copy() for name in self.servers],
                 clients=[hosts[name].node.copy() for name in self.clients],
@@ -246,7 +247,7 @@ class Simulation(BaseCluster):
                 timers=timers,
                 clocks={name: host.clock for name, host in hosts.items()},
                 faults=tuple(self._switch.faults),
-                shown=dict(self._shown),
+                shown=dict(self._statuses),
                 past=list(self.trace.events),
             )
 
@@ -274,11 +275,11 @@ class Simulation(BaseCluster):
                 playing.advance_to(playing._now + ms)
             return playing is not None
 
-        self._pace = Pace(advance, self._lock, speed)
+        self._pacer = Pacer(advance, self._lock, speed)
 
     def halt(self) -> None:
         """Stop the playback that `play` started."""
-        pace, self._pace = self._pace, None
+        pace, self._pacer = self._pacer, None
         if pace is not None:
             pace.stop()
 
@@ -286,20 +287,20 @@ class Simulation(BaseCluster):
         """End the simulation. Its trace and history remain readable."""
         self.halt()
         self._stopped = True
-        self._tell_stopped()
+        self._run_stop_callbacks()
 
-    def _paced(self, over: Callable[[], bool], wait: Wait) -> bool:
+    def _wait_during_playback(self, over: Callable[[], bool], wait: Wait) -> bool:
         """During playback, wait until `over()` is true. Return False if playback isn't running.
 
         If an event raises an exception, playback stops and the exception is raised here.
         """
-        pace = self._pace
+        pace = self._pacer
         if pace is None:
             return False
         try:
             return pace.wait(over, wait.look)
         except Exception:
-            if self._pace is pace and pace.failed:
+            if self._pacer is pace and pace.failed:
                 self.halt()
             raise
 
@@ -330,13 +331,13 @@ class Simulation(BaseCluster):
         """
         messages, timers = [], []
         with self._lock:
-            for entry in self._to_come():
-                due_ms, _, host, line, m, seq, _ = entry
+            for entry in self._pending_entries():
+                due_ms, _, host, channel, m, seq, _ = entry
                 due_ms = max(due_ms, self._now)
-                if line is None:
+                if channel is None:
                     timers.append(PendingTimer(host.id, m, due_ms))
                 else:
-                    messages.append(InFlight(line.src, host.id, m, due_ms, seq))
+                    messages.append(InFlight(channel.src, host.id, m, due_ms, seq))
         return messages, timers
 
     def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> TraceEvent:
@@ -356,9 +357,9 @@ class Simulation(BaseCluster):
         """
         with self._lock:
             host = self._unpaused_host(dst)
-            line, msg, cause = self._take(src, dst, message)
+            channel, msg, cause = self._remove_message(src, dst, message)
             before = len(self.trace)
-            self._arrive(host, line, msg, cause)
+            self._arrive(host, channel, msg, cause)
             return self.trace[min(before, len(self.trace) - 1)]
 
     def drop(self, src: NodeId, dst: NodeId, message: str | Message | None = None) -> None:
@@ -374,10 +375,10 @@ class Simulation(BaseCluster):
         """
         with self._lock:
             self._host(src)
-            _, msg, cause = self._take(src, dst, message)
-            self._dropped(dst, src, msg, "lost", cause)
+            _, msg, cause = self._remove_message(src, dst, message)
+            self._log_drop(dst, src, msg, "lost", cause)
 
-    def hand_over(self, src: NodeId, dst: NodeId, msg: Message, cause: int | None) -> None:
+    def force_deliver(self, src: NodeId, dst: NodeId, msg: Message, cause: int | None) -> None:
         """Deliver a message now, ignoring any network faults.
 
         If an equal message is in flight, that copy is removed so that the message doesn't arrive
@@ -386,9 +387,9 @@ class Simulation(BaseCluster):
         with self._lock:
             host = self._unpaused_host(dst)
             with suppress(ScenarioError):
-                self._take(src, dst, msg)
+                self._remove_message(src, dst, msg)
             seq = self._log(dst, "deliver", {"src": src, "msg": msg}, cause)
-            self._run(host, src, msg, seq)
+            self._run_step(host, src, msg, seq)
 
     def fire(self, node: NodeId, timer: str | None = None) -> None:
         """Fire a node's next timer now.
@@ -405,8 +406,8 @@ class Simulation(BaseCluster):
             host = self._unpaused_host(node)
             pending = [
                 (m, cause)
-                for _, _, owner, line, m, cause, _ in self._to_come()
-                if owner is host and line is None
+                for _, _, owner, channel, m, cause, _ in self._pending_entries()
+                if owner is host and channel is None
             ]
             for candidate, cause in pending:
                 if timer in (None, type(candidate).__name__):
@@ -417,12 +418,12 @@ class Simulation(BaseCluster):
                 f"{node} has no {timer or 'timer'} pending. Its pending timers are: {names}."
             )
 
-    def _to_come(self) -> list[Entry]:
+    def _pending_entries(self) -> list[Entry]:
         """Return the heap entries that are still valid, sorted by due time."""
         return [
             entry
             for entry in sorted(self._heap, key=lambda entry: entry[:2])
-            if entry[1] not in self._taken
+            if entry[1] not in self._removed
             and (entry[3] is not None or entry[2].timers.get(entry[4]) == entry[1])
         ]
 
@@ -433,18 +434,18 @@ class Simulation(BaseCluster):
             raise ScenarioError(f"{node} is paused, so it can't handle events. Resume it first.")
         return host
 
-    def _take(
+    def _remove_message(
         self, src: NodeId, dst: NodeId, message: str | Message | None
-    ) -> tuple[Line, Message, int | None]:
+    ) -> tuple[Channel, Message, int | None]:
         """Remove the oldest matching message from the heap. Return its link, message and cause."""
         self._check_running()
         self._host(dst)
         if src != WORLD:
             self._host(src)
         in_flight = [
-            (number, line, msg, cause)
-            for _, number, _, line, msg, cause, _ in self._to_come()
-            if line is not None
+            (number, channel, msg, cause)
+            for _, number, _, channel, msg, cause, _ in self._pending_entries()
+            if channel is not None
         ]
         matching = [
             item
@@ -460,9 +461,9 @@ class Simulation(BaseCluster):
                 f"No {message or 'message'} is in flight from {src} to {dst}. The messages in "
                 f"flight are: {names or 'none'}."
             )
-        number, line, msg, cause = min(matching, key=lambda item: item[0])
-        self._taken.add(number)
-        return line, msg, cause
+        number, channel, msg, cause = min(matching, key=lambda item: item[0])
+        self._removed.add(number)
+        return channel, msg, cause
 
     # --- clients ---
 
@@ -474,7 +475,7 @@ class Simulation(BaseCluster):
     def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         with waiting_for(self, node, limit_ms) as wait:
             call = self._submit(node, operation)
-            self._until(lambda: call.answer is not None, limit_ms, wait)
+            self._run_until_true(lambda: call.answer is not None, limit_ms, wait)
             return call.answer
 
     def _submit(self, node: NodeId, operation: Message) -> Call:
@@ -483,7 +484,7 @@ class Simulation(BaseCluster):
             invoke = sealed(Invoke(operation))
             call, host = Call(invoke.operation), self._host(node)
             host.calls.append(call)
-            self._push(self._now, host, Line(WORLD, host), invoke, None)
+            self._push(self._now, host, Channel(WORLD, host), invoke, None)
             return call
 
     # --- faults ---
@@ -492,21 +493,21 @@ class Simulation(BaseCluster):
         with self._lock:
             self._check_running()
             if isinstance(fault, faults.MessageFault):
-                return self._handle(fault)
-            host = self._hosts.get(fault.about or "")
+                return self._apply_message_fault(fault)
+            host = self._hosts.get(fault.affected_node or "")
             if host is not None:
-                strikes = faults.can_strike(fault, self.health(host.id))
+                strikes = faults.has_effect(fault, self.health(host.id))
                 if not strikes or not host.strike_disk(fault):
                     return False
                 if isinstance(fault, faults.Kill) and fault.effects is not None:
                     host.crash_after = fault.effects  # recorded when the node crashes
                     return True
-            seq = self.trace.append(self._now, fault.about, fault.kind, fault.data())
+            seq = self.trace.append(self._now, fault.affected_node, fault.kind, fault.data())
             self._change_links(fault)
             if host is not None:
-                self._strike(host, fault, seq)
+                self._apply_to_host(host, fault, seq)
             elif isinstance(fault, faults.Heal):
-                for held in list(self._parked):
+                for held in list(self._held_messages):
                     self._release(held)
             return True
 
@@ -515,10 +516,10 @@ class Simulation(BaseCluster):
             for host in self._hosts.values():
                 host.crash_after = None
 
-    def _strike(self, host: Host, fault: faults.Fault, seq: int) -> None:
+    def _apply_to_host(self, host: Host, fault: faults.Fault, seq: int) -> None:
         match fault:
             case faults.Kill():
-                self._die(host)
+                self._crash(host)
             case faults.Restart(disk=disk):
                 host.node = restart(host.node, host.read() if disk == "keep" else {})
                 host.disk, host.tracker = host.node.saved(), Tracker(host.node)
@@ -544,99 +545,99 @@ class Simulation(BaseCluster):
 
     def _rescale_timers(self, host: Host, factor: float) -> None:
         """Scale the remaining time of a node's timers by `factor` after a clock rate change."""
-        for due, _, owner, line, timer, cause, _ in self._to_come():
-            if owner is host and line is None:
+        for due, _, owner, channel, timer, cause, _ in self._pending_entries():
+            if owner is host and channel is None:
                 due_ms = self._now + (due - self._now) * factor
                 host.timers[timer] = self._push(due_ms, host, None, timer, cause)
 
-    def _handle(self, fault: faults.MessageFault) -> bool:
+    def _apply_message_fault(self, fault: faults.MessageFault) -> bool:
         """Apply a fault to a single message, if it is still in flight."""
         seq = fault.message
-        held = seq in self._parked
-        entry = self._parked.get(seq) or self._find_in_flight(seq)
+        held = seq in self._held_messages
+        entry = self._held_messages.get(seq) or self._find_in_flight(seq)
         redundant = faults.HoldMessage if held else faults.ReleaseMessage
         if entry is None or isinstance(fault, redundant):
             return False
         self.trace.append(self._now, None, fault.kind, fault.data())
-        due, number, host, line, msg, *_ = entry
-        assert line is not None
+        due, number, host, channel, msg, *_ = entry
+        assert channel is not None
         if not held and not isinstance(fault, faults.DuplicateMessage):
-            self._taken.add(number)
+            self._removed.add(number)
         match fault:
             case faults.HoldMessage():
-                self._parked[seq] = entry
+                self._held_messages[seq] = entry
             case faults.ReleaseMessage():
                 self._release(seq)
             case faults.DropMessage():
-                self._parked.pop(seq, None)
-                self._dropped(host.id, line.src, msg, "lost", seq)
+                self._held_messages.pop(seq, None)
+                self._log_drop(host.id, channel.src, msg, "lost", seq)
             case faults.DuplicateMessage():
                 due = max(due, self._now)
                 data = {"dst": host.id, "msg": msg, "delay_ms": due - self._now}
-                copy = self._log(line.src, "duplicate", data, seq)
-                self._push(due, host, line, msg, copy)
+                copy = self._log(channel.src, "duplicate", data, seq)
+                self._push(due, host, channel, msg, copy)
         return True
 
     def _find_in_flight(self, seq: int) -> Entry | None:
         """If the message that event `seq` sent is still in flight, return its heap entry."""
         for entry in self._heap:
-            if entry[3] is not None and entry[5] == seq and entry[1] not in self._taken:
+            if entry[3] is not None and entry[5] == seq and entry[1] not in self._removed:
                 return entry
         return None
 
     def _release(self, seq: int) -> None:
-        due, _, host, line, msg, *_ = self._parked.pop(seq)
-        self._push(max(due, self._now), host, line, msg, seq)
+        due, _, host, channel, msg, *_ = self._held_messages.pop(seq)
+        self._push(max(due, self._now), host, channel, msg, seq)
 
     # --- the event loop ---
     # This is the hot path. To keep it fast, trace events are built only when they are read (see
     # `recording.py`), and fault-free links bypass the full network model.
 
     def _push(
-        self, due_ms: float, host: Host, line: Line | None, m: Message, cause: int | None
+        self, due_ms: float, host: Host, channel: Channel | None, m: Message, cause: int | None
     ) -> int:
         """Schedule a message or timer without recording an event. Return its entry number."""
         self._count = number = self._count + 1
         # A heap of distinct times with a dict of events was slower (560 vs. 470 ns per event).
-        heappush(self._heap, (due_ms, number, host, line, m, cause, 0.0))
+        heappush(self._heap, (due_ms, number, host, channel, m, cause, 0.0))
         return number
 
-    def _plan(
-        self, host: Host, line: Line | None, m: Message, ms: float, after_ms: float = 0.0
+    def _schedule(
+        self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0
     ) -> int:
         """Schedule and record a message or timer that is due in `ms`. Return its entry number."""
         due_ms = self._now + ms
-        if line is not None:
+        if channel is not None:
             # Links are FIFO, so a message never arrives before an earlier one.
-            if due_ms < line.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
-                due_ms = line.last_due_ms
-            line.last_due_ms = due_ms
+            if due_ms < channel.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
+                due_ms = channel.last_due_ms
+            channel.last_due_ms = due_ms
         self._count = number = self._count + 1
-        seq = len(self._told) if self._record else None
-        entry = (due_ms, number, host, line, m, seq, after_ms)
+        seq = len(self._records) if self._record else None
+        entry = (due_ms, number, host, channel, m, seq, after_ms)
         heappush(self._heap, entry)
         if seq is not None:
-            self._told.append(entry)
+            self._records.append(entry)
         return number
 
     def _advance(self, end_ms: float, *, once: bool = False) -> None:
         """Process all events that are due by `end_ms`. If `once` is true, process only one."""
-        heap, taken, record, records = self._heap, self._taken, self._record, self._told
+        heap, taken, record, records = self._heap, self._removed, self._record, self._records
         while heap and heap[0][0] <= end_ms:
             entry = heappop(heap)
-            due_ms, number, host, line, m, cause, _ = entry
+            due_ms, number, host, channel, m, cause, _ = entry
             if taken and number in taken:
                 taken.discard(number)
                 continue
-            if line is None and host.timers.get(m) != number:
+            if channel is None and host.timers.get(m) != number:
                 continue  # the timer was canceled or reset, or the node crashed
             # Entries queued at a paused node may be overdue. (max() is ten times slower.)
             if due_ms > self._now:  # noqa: PLR1730
                 self._now = due_ms
             if host.paused:
                 host.held.append(entry)
-            elif line is not None and (line.plain is None or not host.alive):
-                self._arrive(host, line, m, cause)
+            elif channel is not None and (channel.plain is None or not host.alive):
+                self._arrive(host, channel, m, cause)
             else:
                 seq = None
                 if record:
@@ -644,11 +645,11 @@ class Simulation(BaseCluster):
                     # Record the current time, since the entry may have been queued at a paused
                     # node. Compare by identity, because 5 and 5.0 serialize differently.
                     records.append(entry if due_ms is self._now else (self._now, *entry[1:]))
-                if line is None:
+                if channel is None:
                     del host.timers[m]
-                    self._run(host, None, m, seq)
+                    self._run_step(host, None, m, seq)
                 else:
-                    self._run(host, line.src, m, seq)
+                    self._run_step(host, channel.src, m, seq)
             if once:
                 break
         self.trace.keep_up()
@@ -656,71 +657,76 @@ class Simulation(BaseCluster):
     def _fire(self, host: Host, timer: Timer, cause: int | None) -> None:
         del host.timers[timer]
         seq = self._log(host.id, "fire", {"timer": timer}, cause) if self._record else None
-        self._run(host, None, timer, seq)
+        self._run_step(host, None, timer, seq)
 
-    def _arrive(self, host: Host, line: Line, msg: Message, cause: int | None) -> None:
-        if not host.alive or line.plain is None:
-            why = self._why_lost(host, line)
+    def _arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
+        if not host.alive or channel.plain is None:
+            why = self._drop_reason(host, channel)
             if why is not None:
-                if line.src == WORLD:
+                if channel.src == WORLD:
                     host.calls.clear()
                 else:
-                    self._dropped(host.id, line.src, msg, why, cause)
+                    self._log_drop(host.id, channel.src, msg, why, cause)
                 return
         seq = None
         if self._record:
-            seq = self._log(host.id, "deliver", {"src": line.src, "msg": msg}, cause)
-        self._run(host, line.src, msg, seq)
+            seq = self._log(host.id, "deliver", {"src": channel.src, "msg": msg}, cause)
+        self._run_step(host, channel.src, msg, seq)
 
-    def _why_lost(self, host: Host, line: Line) -> str | None:
-        """Return why a message on `line` would be dropped now, or None if it would arrive."""
+    def _drop_reason(self, host: Host, channel: Channel) -> str | None:
+        """Return why a message on `channel` would be dropped now, or None if it would arrive."""
         if not host.alive:
             return "dead"
-        if line.src == WORLD:
+        if channel.src == WORLD:
             return None
-        why = self._switch.cut(line.src, host.id)
-        line.plain = self._switch.plain.get((line.src, host.id))
+        why = self._switch.cut(channel.src, host.id)
+        channel.plain = self._switch.plain.get((channel.src, host.id))
         return why
 
     def _start(self, host: Host, cause: int | None) -> None:
-        self._run(host, None, None, self._log(host.id, "start", {}, cause))
+        self._run_step(host, None, None, self._log(host.id, "start", {}, cause))
 
-    def _log(self, node: NodeId, kind: str, data: Said, cause: int | None) -> int:
-        records = self._told
+    def _log(self, node: NodeId, kind: str, data: RecordData, cause: int | None) -> int:
+        records = self._records
         seq = len(records)
         records.append((self._now, node, kind, data, cause))
         self.trace.keep_up()
         return seq
 
-    def _dropped(self, dst: NodeId, src: NodeId, msg: Message, why: str, cause: int | None) -> None:
+    def _log_drop(
+        self, dst: NodeId, src: NodeId, msg: Message, why: str, cause: int | None
+    ) -> None:
         self._log(dst, "drop", {"src": src, "msg": msg, "why": why}, cause)
 
-    def _die(self, host: Host) -> None:
+    def _crash(self, host: Host) -> None:
         host.alive = host.paused = False
         host.timers.clear()
         host.lose_cache()
         if host.calls:  # keep the calls that haven't arrived yet, since the node may restart first
-            lines = (entry[3] for entry in self._heap if entry[2] is host)
-            coming = sum(line is not None and line.src == WORLD for line in lines)
+            channels = (entry[3] for entry in self._heap if entry[2] is host)
+            coming = sum(channel is not None and channel.src == WORLD for channel in channels)
             unstarted = [call for call in host.calls if not call.begun]
             host.calls[:] = unstarted[-coming:] if coming else []
-        for _, _, _, line, msg, cause, _ in host.held:
+        for _, _, _, channel, msg, cause, _ in host.held:
             # Messages queued at a paused node are lost if the node crashes.
-            if line is not None and line.src != WORLD:
-                self._dropped(host.id, line.src, msg, "dead", cause)
+            if channel is not None and channel.src != WORLD:
+                self._log_drop(host.id, channel.src, msg, "dead", cause)
         host.held.clear()
 
     # --- a step and its effects ---
 
-    def _run(self, host: Host, src: NodeId | None, m: Message | None, cause: int | None) -> None:
+    def _run_step(
+        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+    ) -> None:
         """Run one step and perform its effects.
 
         If the node crashes during the step, only a prefix of the effects is performed.
 
-        `src` and `m` identify the event as in `react`, and `cause` is the event's sequence number.
+        `src` and `m` identify the event as in `handle_event`, and `cause` is the event's sequence
+        number.
         """
         try:
-            effects = react(host.node, src, m, host.env, host.tracker)
+            effects = handle_event(host.node, src, m, host.env, host.tracker)
         except NodeError as error:
             self._fail(host, error, cause)
         crash_after = host.crash_after
@@ -728,10 +734,10 @@ class Simulation(BaseCluster):
             kind = effect[0]
             if kind is Send:
                 _, dst, msg = effect
-                line = host.lines.get(dst)
-                if line is not None and line.plain is not None:
-                    low_ms, spread_ms = line.plain
-                    self._plan(line.target, line, msg, low_ms + self._draw() * spread_ms)
+                channel = host.channels.get(dst)
+                if channel is not None and channel.plain is not None:
+                    low_ms, spread_ms = channel.plain
+                    self._schedule(channel.target, channel, msg, low_ms + self._draw() * spread_ms)
                 elif dst == WORLD:
                     self._send_to_world(host, msg, cause)
                 else:
@@ -740,28 +746,28 @@ class Simulation(BaseCluster):
                 _, timer, delay = effect
                 after_ms = draw_ms(delay, self._draw)
                 ms = after_ms / host.clock.rate
-                host.timers[timer] = self._plan(host, None, timer, ms, after_ms)
+                host.timers[timer] = self._schedule(host, None, timer, ms, after_ms)
             else:
                 self._perform(host, effect, cause)
         if crash_after is not None:
             host.crash_after = None
             self._log(host.id, "kill", {"effects": crash_after}, cause)
-            self._die(host)
-        elif host.shows is not None:
-            status = host.shows(host.node)
+            self._crash(host)
+        elif host.read_status is not None:
+            status = host.read_status(host.node)
             if status is not host.shown and status != host.shown:
                 if not all_immutable(status.values()):
                     status = copy_value(dict(status))
-                host.shown = self._shown[host.id] = status
+                host.shown = self._statuses[host.id] = status
                 self._log(host.id, "state", status, cause)
 
     def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
         """Record a node's error, crash the node, and raise the error."""
         self._log(host.id, "error", {"error": str(error)}, cause)
-        self._die(host)
+        self._crash(host)
         raise error
 
-    def _perform(self, host: Host, effect: Asked, cause: int | None) -> None:
+    def _perform(self, host: Host, effect: RawEffect, cause: int | None) -> None:
         """Perform one of the rarer effects: Save, Note or CancelTimer."""
         kind = effect[0]
         if kind is Save:
@@ -779,54 +785,54 @@ class Simulation(BaseCluster):
             names = ", ".join(self._hosts)
             problem = f"{host.node} sends {msg!r} to {dst!r}, but there is no such node"
             self._fail(host, NodeError(f"{problem}. Send to one of {names}."), cause)
-        line = self._line(host.id, dst)
-        line.plain = plain = self._switch.plain.get((host.id, dst))
+        channel = self._channel(host.id, dst)
+        channel.plain = plain = self._switch.plain.get((host.id, dst))
         if plain is not None:
-            self._plan(line.target, line, msg, plain[0] + self._draw() * plain[1])
+            self._schedule(channel.target, channel, msg, plain[0] + self._draw() * plain[1])
             return
         flights = self._switch.fate(host.id, dst, self._draw)
         if isinstance(flights, str):
             data = {"dst": dst, "msg": msg, "delay_ms": None}
             seq = self._log(host.id, "send", data, cause) if self._record else None
-            self._dropped(dst, host.id, msg, flights, seq)
+            self._log_drop(dst, host.id, msg, flights, seq)
             return
         kind = "send"
         for flight in flights:
-            cause = self._fly(line, msg, flight, kind, cause)
+            cause = self._transmit(channel, msg, flight, kind, cause)
             kind = "duplicate"  # further copies have the send as their cause
 
-    def _fly(
-        self, line: Line, msg: Message, flight: Flight, kind: str, cause: int | None
+    def _transmit(
+        self, channel: Channel, msg: Message, flight: MessageCopy, kind: str, cause: int | None
     ) -> int | None:
         """Schedule one copy of a message on a possibly faulty link, and return its seq."""
         if kind == "send" and not flight.reordered:
-            seq = len(self._told) if self._record else None
-            self._plan(line.target, line, msg, flight.delay_ms)
+            seq = len(self._records) if self._record else None
+            self._schedule(channel.target, channel, msg, flight.delay_ms)
             return seq
         due_ms = self._now + flight.delay_ms
         if not flight.reordered:
-            line.last_due_ms = due_ms = max(due_ms, line.last_due_ms)
-        data = {"dst": line.target.id, "msg": msg, "delay_ms": due_ms - self._now}
+            channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
+        data = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self._now}
         if flight.reordered:
             data["reordered"] = True
         recorded = self._record or kind == "duplicate"
-        seq = self._log(line.src, kind, data, cause) if recorded else None
-        self._push(due_ms, line.target, line, msg, seq)
+        seq = self._log(channel.src, kind, data, cause) if recorded else None
+        self._push(due_ms, channel.target, channel, msg, seq)
         return seq
 
-    def _line(self, src: NodeId, dst: NodeId) -> Line:
+    def _channel(self, src: NodeId, dst: NodeId) -> Channel:
         """Return the link from `src` to `dst`, creating it on first use."""
-        lines = self._hosts[src].lines
-        if dst not in lines:
-            lines[dst] = Line(src, self._hosts[dst])
-        return lines[dst]
+        channels = self._hosts[src].channels
+        if dst not in channels:
+            channels[dst] = Channel(src, self._hosts[dst])
+        return channels[dst]
 
     def _change_links(self, fault: Fault) -> None:
         """Apply a fault to the network, and clear each link's cached delay range."""
         self._switch.apply(fault)
         for host in self._hosts.values():
-            for line in host.lines.values():
-                line.plain = None
+            for channel in host.channels.values():
+                channel.plain = None
 
     def _send_to_world(self, host: Host, msg: Message, cause: int | None) -> None:
         """Record the start or result of an operation, and notify the operation's caller."""
@@ -835,4 +841,4 @@ class Simulation(BaseCluster):
             return
         self._log(host.id, "invoke" if isinstance(msg, Invoked) else "return", msg, cause)
         if host.calls:
-            answered(host.calls, msg)
+            complete_call(host.calls, msg)

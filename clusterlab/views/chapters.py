@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator
 from difflib import get_close_matches
 from typing import NamedTuple, TypeAlias
 
-from clusterlab.core.cluster import LEADING
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import Trace, TraceEvent
@@ -98,7 +98,7 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
             text = f"{event.node} sends the first message, {type_of(data['msg'])}."
         elif kind == "partition" and len(data["groups"]) > 1:
             text = f"The network is partitioned: {' | '.join(map(', '.join, data['groups']))}."
-        elif kind == "state" and _takes_new_role(event, roles) and data.get("role") in LEADING:
+        elif kind == "state" and _takes_new_role(event, roles) and data.get("role") in LEADER_ROLES:
             text = f"{event.node} becomes {data.get('title') or data['role']}."
         elif kind in _CAPTIONS:
             text = _filled(_CAPTIONS[kind], event)

@@ -8,7 +8,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import (
-    KINDS,
+    FAULT_CLASSES,
     DiskLies,
     Fault,
     Heal,
@@ -49,7 +49,7 @@ def _links(command: Command) -> tuple[Fault, ...]:
 COMMANDS: dict[str, Callable[[Command], tuple[Fault, ...]]] = {
     **{
         kind.removesuffix("_message"): partial(_fault, fault_class)
-        for kind, fault_class in KINDS.items()
+        for kind, fault_class in FAULT_CLASSES.items()
     },
     "link": _links,
 }
@@ -121,7 +121,7 @@ class Deeds:
 
         def undo() -> str:
             changed = [self._cluster.apply(item) for item in action.reverse]
-            what = " ".join(filter(None, (fault.kind.replace("_", " "), fault.about)))
+            what = " ".join(filter(None, (fault.kind.replace("_", " "), fault.affected_node)))
             return f"{what} was undone" if any(changed) else f"{what} had already been undone"
 
         return fault, undo
@@ -175,4 +175,8 @@ class Deeds:
 
 def _place(fault: LinkFault) -> object:
     """Return a key for a network fault. Faults that replace each other have the same key."""
-    return fault.kind, fault.about, (fault.src, fault.dst) if isinstance(fault, Link) else None
+    return (
+        fault.kind,
+        fault.affected_node,
+        (fault.src, fault.dst) if isinstance(fault, Link) else None,
+    )

@@ -165,7 +165,7 @@ class Feed:
             return False
 
         def in_turn(fault: Fault | None, work: Callable[[], bool]) -> bool:
-            node = None if fault is None else fault.about
+            node = None if fault is None else fault.affected_node
             changed = self._lanes.run(node, lambda: reporting(work))
             if changed is None and node in self._starting():
                 then = "" if action in ("restart", "undo") else f", and '{about}' will follow"

@@ -13,9 +13,9 @@ from clusterlab.core.errors import UnknownName
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
-from clusterlab.replay.changes import in_short
-from clusterlab.replay.reconstruct import Walk
-from clusterlab.replay.story import Story, tell
+from clusterlab.replay.changes import abbreviate
+from clusterlab.replay.reconstruct import Reconstruction
+from clusterlab.replay.story import Story, explain_run
 
 FIELDS_MAX = 4
 """The maximum number of fields that are shown with a violation."""
@@ -66,7 +66,9 @@ class Finding:
         if not name or trace is None or not trace.events:
             return None
         get_story = getattr(found, "story", None)
-        story = get_story() if get_story else tell(trace, property=name, explanation=explanation)
+        story = (
+            get_story() if get_story else explain_run(trace, property=name, explanation=explanation)
+        )
         last = trace.events[-1]
         nodes = named_in(explanation, trace) or ((last.node,) if last.node else ())
         state = _violating_state(trace, name, explanation, nodes)
@@ -106,7 +108,7 @@ def _violating_state(
     """
     final: dict[NodeId, dict[str, Any]] = {}
     changed: list[str] = []
-    for seen in Walk(trace).until(len(trace)):
+    for seen in Reconstruction(trace).until(len(trace)):
         if seen.node in nodes:
             before, final[seen.node] = final.get(seen.node, {}), dict(seen.fields)
             changed = [k for k, v in seen.fields.items() if not equal(before.get(k), v)] or changed
@@ -128,6 +130,6 @@ def _violating_state(
     ]
     shown = list(dict.fromkeys(relevant or changed))[:FIELDS_MAX]
     rows = {
-        n: {k: in_short(final[n][k]) for k in shown if k in final[n]} for n in nodes if n in final
+        n: {k: abbreviate(final[n][k]) for k in shown if k in final[n]} for n in nodes if n in final
     }
     return {node: row for node, row in rows.items() if row}

@@ -21,7 +21,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.figures import term_of as number_in
-from clusterlab.replay.reconstruct import Seen, Walk
+from clusterlab.replay.reconstruct import NodeState, Reconstruction
 from clusterlab.views.records import cut
 
 JSON: TypeAlias = Any
@@ -73,7 +73,7 @@ class Values:
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
-        self._walk = Walk(trace)
+        self._walk = Reconstruction(trace)
         self._changes: list[Change] = []
         self._now: dict[NodeId, dict[str, Any]] = {}
         self._marks: dict[NodeId, Mapping[str, Mapping[str, int]]] = {}
@@ -143,7 +143,7 @@ class Values:
             if budget_s is not None and time.perf_counter() - begun > budget_s:
                 return
 
-    def _change(self, seen: Seen) -> Change | None:
+    def _change(self, seen: NodeState) -> Change | None:
         """Return how a node has changed since its last step, or None if it hasn't."""
         old = self._now.get(seen.node, {})
         new = dict(seen.fields)

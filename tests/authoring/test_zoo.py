@@ -115,7 +115,7 @@ def test_seeds_see_that_a_leader_is_stuck_and_are_shrunk_to_the_faults_it_needs(
     assert (caught.property, caught.checker) == ("Converges", "seeds")
     assert "committed" in caught.explanation
     assert caught.trace is not None
-    assert "kill" in caught.trace.fired()
+    assert "kill" in caught.trace.fault_counts()
     faults = [one for one in caught.trace if one.kind in FAULT_KINDS]
     assert len(faults) < 10
     assert (silence.property, silence.covered) == (None, "20 seeds")

@@ -25,7 +25,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.replay.choices import ScriptEnv, all_ways
+from clusterlab.replay.choices import ScriptEnv, each_choice_sequence
 
 
 @dataclass(frozen=True)
@@ -161,7 +161,7 @@ class Naive:
 
     def run(self, s: State, name: str, event: Event, *, dies: bool = True) -> Iterator[State]:
         take = partial(step, s.nodes[name], event)
-        for _, (node, effects) in all_ways(partial(ScriptEnv, 0), take):
+        for _, (node, effects) in each_choice_sequence(partial(ScriptEnv, 0), take):
             up = replace(put(s, nodes={name: node}), up=s.up | {name})
             yield self.perform(up, name, effects)
             if dies and s.left.get("crashes"):

@@ -157,11 +157,11 @@ def test_only_those_who_may_act_change_the_cluster_and_not_without_end(
     room.hear(ada.guest, {"do": "name", "name": "  Ada \n"})
     room.hear(bob.guest, {"do": "kill", "node": "n1"})
     assert "hasn't allowed faults" in bob.last("error")["text"]
-    assert cluster.trace.fired() == {}
+    assert cluster.trace.fault_counts() == {}
     room.let("act", "ada")
     for node in ("n1", "n2", "n3"):
         room.hear(ada.guest, {"do": "kill", "node": node})
-    assert cluster.trace.fired() == {"kill": 2}
+    assert cluster.trace.fault_counts() == {"kill": 2}
     assert "have a turn" in ada.last("error")["text"]
     assert bob.last("said")["text"] == "Ada: kill n2"
     room.hear(ada.guest, {"do": "speed", "speed": 1000})
@@ -270,7 +270,7 @@ def test_guests_vote_see_the_answer_and_inject_faults_if_allowed(cluster: Any) -
         expect(pages[0].locator(".cl-room-said")).to_contain_text("hasn't allowed faults")
         dead = f'[data-node="{name}"][data-health="dead"]'
         expect(phone.locator(dead)).to_have_count(1)
-        assert cluster.trace.fired()["kill"] == 1
+        assert cluster.trace.fault_counts()["kill"] == 1
 
         room.close()
         expect(pages[2].get_by_text("The room is closed")).to_be_visible()

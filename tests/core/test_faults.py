@@ -16,7 +16,7 @@ CLIENTS = ("c1",)
 
 def test_an_unknown_node_error_lists_the_known_nodes() -> None:
     for fault in (faults.Kill("n4"), faults.Pause("N1"), faults.Isolate("n4"), faults.Skew("n4")):
-        with pytest.raises(UnknownName, match=f"no node {fault.about!r}.* n1, n2, n3, c1"):
+        with pytest.raises(UnknownName, match=f"no node {fault.affected_node!r}.* n1, n2, n3, c1"):
             faults.check_fault(fault, SERVERS, CLIENTS)
     with pytest.raises(UnknownName, match=r"node1, node2\. Did you mean node2\?$"):
         faults.check_fault(faults.Kill("nod2"), ("node1", "node2"))

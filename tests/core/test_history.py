@@ -26,8 +26,8 @@ from clusterlab.core.history import (
     Invoked,
     Operation,
     Returned,
-    answered,
-    told_by,
+    complete_call,
+    event_data,
 )
 from clusterlab.core.spec import Dequeue, Enqueue, Queue
 from clusterlab.sim import Simulation
@@ -149,9 +149,9 @@ def test_callers_and_histories_pair_results_alike(steps: list[tuple[str, int]]) 
             if kind != "own":
                 calls.append(Call(said.operation))
                 open_calls.append(calls[-1])
-        answered(open_calls, said)
+        complete_call(open_calls, said)
         trace.append(
-            number, "n1", "invoke" if isinstance(said, Invoked) else "return", told_by(said)
+            number, "n1", "invoke" if isinstance(said, Invoked) else "return", event_data(said)
         )
     results = {op.call: op.value for op in History.of(trace)}
     for call in calls:

@@ -24,7 +24,7 @@ def test_a_collector_merges_all_lines_in_causal_order() -> None:
     for seed in range(3):
         trace = shop(seed).trace
         by_clock = Log.of(trace)
-        assert trace.fired()["message duplicated"]
+        assert trace.fault_counts()["message duplicated"]
         merged = by_clock.merged_by(Collector)
         assert not merged.held_back
         assert set(merged) == set(by_clock)

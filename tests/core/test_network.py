@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause
-from clusterlab.core.network import REORDER_DELAYS, Flight, Network, Switch
+from clusterlab.core.network import REORDER_DELAYS, MessageCopy, Network, Switch
 
 NODES = ("a", "b", "c", "d")
 
@@ -55,20 +55,20 @@ def test_unspecified_link_conditions_keep_their_defaults() -> None:
 @pytest.mark.parametrize(
     ("network", "drawn", "fate"),
     [
-        (Network(delay_ms=(10, 20)), (0.25,), [Flight(12.5, False)]),
-        (Network(delay_ms=(7, 7)), (), [Flight(7, False)]),  # nothing is to be drawn
+        (Network(delay_ms=(10, 20)), (0.25,), [MessageCopy(12.5, False)]),
+        (Network(delay_ms=(7, 7)), (), [MessageCopy(7, False)]),  # nothing is to be drawn
         (Network(delay_ms=(7, 7), block=True), (), "blocked"),
         (Network(delay_ms=(7, 7), loss=0.5), (0.49,), "lost"),
-        (Network(delay_ms=(7, 7), loss=0.5), (0.5,), [Flight(7, False)]),
+        (Network(delay_ms=(7, 7), loss=0.5), (0.5,), [MessageCopy(7, False)]),
         (
             Network(delay_ms=(0, 10), duplicate=0.5),
             (0.1, 0.2, 0.9),
-            [Flight(1, False), Flight(9, False)],
+            [MessageCopy(1, False), MessageCopy(9, False)],
         ),
         (
             Network(delay_ms=(10, 10), reorder=0.5),
             (0.4, 0.5),
-            [Flight(10 + 0.5 * REORDER_DELAYS * 10, True)],
+            [MessageCopy(10 + 0.5 * REORDER_DELAYS * 10, True)],
         ),
     ],
 )

@@ -8,7 +8,15 @@ from hypothesis import strategies as st
 
 from clusterlab.core import quorum
 from clusterlab.core.errors import BadValue
-from clusterlab.core.quorum import Flexible, Grid, Majority, Quorums, Weighted, disjoint, majority
+from clusterlab.core.quorum import (
+    Flexible,
+    Grid,
+    Majority,
+    Quorums,
+    Weighted,
+    find_disjoint_quorums,
+    majority,
+)
 
 ABCDE = ("a", "b", "c", "d", "e")
 
@@ -80,7 +88,7 @@ RULES: list[tuple[Quorums, Quorums, bool]] = [
 
 @pytest.mark.parametrize(("first", "second", "meet"), RULES)
 def test_disjoint_quorums_are_found(first: Quorums, second: Quorums, meet: bool) -> None:
-    found = disjoint(first, second)
+    found = find_disjoint_quorums(first, second)
     assert (found is None) == meet
     if found:
         assert first.is_quorum(found[0])
@@ -99,7 +107,7 @@ def test_disjoint_quorums_are_found(first: Quorums, second: Quorums, meet: bool)
 def test_disjoint_rejects_too_many_nodes() -> None:
     many = Majority(tuple(f"n{i}" for i in range(21)))
     with pytest.raises(BadValue, match=r"21 nodes have too many quorums to compare.* at most"):
-        disjoint(many, many)
+        find_disjoint_quorums(many, many)
 
 
 def test_rules_describe_themselves() -> None:

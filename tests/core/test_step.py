@@ -23,12 +23,12 @@ from clusterlab.core.node import (
     SetTimer,
     Start,
     Timer,
+    apply_save,
     durable,
     restart,
     run_in_place,
     step,
     volatile,
-    write,
 )
 from clusterlab.core.values import Splice
 from tests.effort import LETTERS
@@ -336,7 +336,7 @@ def test_a_disk_that_performs_every_save_holds_the_durable_fields(changes: Any) 
 
         node, made = act(node, change)
         for effect in made:
-            write(disk, effect)
+            apply_save(disk, effect)
         assert disk == node.saved()
 
 

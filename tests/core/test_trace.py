@@ -87,7 +87,7 @@ def test_faults_that_took_effect_are_counted() -> None:
     second = trace.append(21, "n1", "duplicate", copy, first)
     trace.append(22, "n2", "deliver", {"src": "n1", "msg": Hello("x")}, second)
     trace.append(23, "n2", "deliver", {"src": "n1", "msg": Hello("x")}, first)
-    assert trace.fired() == {
+    assert trace.fault_counts() == {
         "message lost": 1,
         "kill": 1,
         "partition": 1,

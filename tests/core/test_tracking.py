@@ -11,7 +11,7 @@ import pytest
 
 from clusterlab import Cluster, Message, Node, Trace, durable, volatile
 from clusterlab.core.faults import Damaged
-from clusterlab.core.node import Env, react
+from clusterlab.core.node import Env, handle_event
 from clusterlab.core.values import Patch, apply_change, copy_value, encode, tracked, tracking
 from clusterlab.live.disk import Disk, written
 from clusterlab.live.wire import Wire
@@ -140,8 +140,8 @@ def test_the_disk_matches_the_node_after_any_sequence_of_changes(seed):
         m = Change(
             "; ".join(random.sample(STATEMENTS, random.randint(1, 3))), random.randrange(SIZE)
         )
-        saves = [dict(effect[1]) for effect in react(node, "n2", m, Env(), tracker)]
-        expected = [dict(effect[1]) for effect in react(untracked, "n2", m, Env())]
+        saves = [dict(effect[1]) for effect in handle_event(node, "n2", m, Env(), tracker)]
+        expected = [dict(effect[1]) for effect in handle_event(untracked, "n2", m, Env())]
         assert [set(save) for save in saves] == [set(save) for save in expected], m
         for name, change in saves[0].items() if saves else ():
             disk[name] = apply_change(disk[name], change)
@@ -241,12 +241,12 @@ def test_a_huge_dict_that_was_bypassed_once_is_checked_after_every_step(monkeypa
 def test_a_step_compares_only_the_items_that_something_else_refers_to():
     node = Large("n1")
     tracker = tracking.Tracker(node)
-    react(node, "n2", Change("self.alias = self.d[3].votes", 0), Env(), tracker)
+    handle_event(node, "n2", Change("self.alias = self.d[3].votes", 0), Env(), tracker)
     for n in range(500):
-        react(node, "n2", Change("self.d[n] = Slot()", 100 + n), Env(), tracker)
+        handle_event(node, "n2", Change("self.d[n] = Slot()", 100 + n), Env(), tracker)
     assert 3 in node.d._touched
     assert len(node.d._touched) < 20
-    [(_, saved)] = react(node, "n2", Change("self.alias.append(n)", 5), Env(), tracker)
+    [(_, saved)] = handle_event(node, "n2", Change("self.alias.append(n)", 5), Env(), tracker)
     assert type(saved["d"]) is Patch
 
 
@@ -267,7 +267,7 @@ def test_a_live_disk_applies_patches_in_order_until_the_field_is_damaged(tmp_pat
         disk.commit([("n1", written(node.saved(), wire))])
     for n in range(2 * SIZE + 5):  # long enough to include a full save
         with Disk(tmp_path / "n1.sqlite") as disk:
-            [(_, values)] = react(
+            [(_, values)] = handle_event(
                 node, "n2", Change("self.d[n % 3].votes += [n]", n), Env(), tracker
             )
             disk.commit([("n1", written(values, wire))])

@@ -19,15 +19,15 @@ from clusterlab.core.node import Message
 from clusterlab.core.values import (
     Splice,
     apply_change,
-    change,
-    changes,
+    changes_since,
     copy_value,
     decode,
+    dict_like,
+    diff,
     encode,
     equal,
     freeze,
-    like,
-    remember,
+    snapshot_fields,
 )
 from tests.effort import LETTERS
 
@@ -96,7 +96,7 @@ values = st.recursive(
 def shuffled(value: Any) -> Any:
     """An equal value whose dicts and sets were filled in the opposite order."""
     if isinstance(value, dict):
-        return like(value, {shuffled(k): shuffled(v) for k, v in reversed(value.items())})
+        return dict_like(value, {shuffled(k): shuffled(v) for k, v in reversed(value.items())})
     if isinstance(value, set):
         return {shuffled(v) for v in reversed(list(value))}
     if isinstance(value, list):
@@ -155,22 +155,22 @@ def test_a_dataclass_is_state_like_a_dict_of_its_fields(has_eq: bool) -> None:
     assert one.votes == {"n1"}
     assert not equal(one, copied)
     assert freeze(one) != freeze(copied)
-    before = remember({"tally": one}, ["tally"])
+    before = snapshot_fields({"tally": one}, ["tally"])
     one.count = 1
-    assert changes(before, {"tally": one})["tally"].count == 1
+    assert changes_since(before, {"tally": one})["tally"].count == 1
     assert not equal(one, Tally({"n1"}, count=True))
 
 
 @given(values, values)
 def test_a_change_turns_the_old_value_into_the_new(old: Any, new: Any) -> None:
-    assert apply_change(old, change(old, new)) == new
+    assert apply_change(old, diff(old, new)) == new
 
 
 def test_only_the_new_part_of_a_long_log_is_written() -> None:
     log = tuple(range(1000))
-    assert change(log, (*log, 7)) == Splice(1000, (7,))
-    assert change(log, log[:500]) == Splice(500, ())
-    assert change(Pair(1, 2), Pair(1, 3)) == Pair(1, 3)
+    assert diff(log, (*log, 7)) == Splice(1000, (7,))
+    assert diff(log, log[:500]) == Splice(500, ())
+    assert diff(Pair(1, 2), Pair(1, 3)) == Pair(1, 3)
 
 
 @given(values)
@@ -236,7 +236,7 @@ def test_equal_values_must_have_the_same_type(one: Any, other: Any) -> None:
     for a, b in zip(within(one), within(other), strict=True):
         assert equal(a, b) is (one is other), (a, b)
         assert (freeze(a) == freeze(b)) is (one is other), (a, b)
-        assert json.dumps(encode(apply_change(a, change(a, b)))) == json.dumps(encode(b))
+        assert json.dumps(encode(apply_change(a, diff(a, b)))) == json.dumps(encode(b))
 
 
 @given(values, values)

@@ -342,7 +342,7 @@ def test_a_swarm_generates_valid_faults_and_omits_some_types():
         assert [at for at, _ in schedule] == sorted(at for at, _ in schedule)
         for _, fault in schedule:
             check_fault(fault, servers, clients)
-        assert all(fault.about not in clients for _, fault in schedule)
+        assert all(fault.affected_node not in clients for _, fault in schedule)
         kinds.append(frozenset(fault.kind for _, fault in schedule))
     for kind in ("kill", "pause", "partition", "isolate", "skew"):
         assert 5 < sum(kind in some for some in kinds) < 55, kind

@@ -29,7 +29,7 @@ from clusterlab.fuzz.trial import SeedRun, Trial
 from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay
-from clusterlab.replay.story import tell
+from clusterlab.replay.story import explain_run
 from clusterlab.views.page import save as save_page
 from clusterlab.views.picture import picture
 from clusterlab.views.state import State
@@ -85,7 +85,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     loaded = Trace.load(trace)
     assert loaded.digest() == shortest.trace.digest() == played.trace.digest()
     assert not replay(loaded, shortest.nodes)
-    assert str(tell(loaded, shortest.nodes)) == str(shortest.story())
+    assert str(explain_run(loaded, shortest.nodes)) == str(shortest.story())
     assert picture(State.of(loaded)).startswith("<svg")
     page = save_page(loaded, tmp_path / "shortest.html").read_text(encoding="utf-8")
     assert "RequestVote" in page

@@ -189,7 +189,7 @@ def test_a_partition_lets_nothing_pass_until_it_is_healed(cluster: LiveCluster) 
     cluster.partition(["n1"], ["n2", "n3"])
     with pytest.raises(OperationUnknown, match="no reply within 300 ms"):
         cluster.invoke("n1", Add(1), limit_ms=300)
-    until(cluster, lambda: cluster.trace.fired().get("message partition") == 2)
+    until(cluster, lambda: cluster.trace.fault_counts().get("message partition") == 2)
     assert cluster.state("n2")["log"] != cluster.state("n1")["log"]
     cluster.heal()
     cluster.invoke("n1", Add(1))

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Message
-from clusterlab.core.values import Splice, change
+from clusterlab.core.values import Splice, diff
 from clusterlab.live import disk as disks
 from clusterlab.live.disk import lose, newest_frame, read_disk, written
 from clusterlab.live.wire import Wire, vocabulary
@@ -218,7 +218,7 @@ def test_any_changes_of_a_tuple_are_read_back_with_one_item_damaged(
     with Disk(Path(":memory:")) as disk:
         disk.save([("n1", {"log": values[0]})])
         for before, after in pairwise(values):
-            disk.save([("n1", {"log": change(before, after)})])
+            disk.save([("n1", {"log": diff(before, after)})])
         kept = values[-1]
         assert disk.read("n1", WIRE)["log"] == kept
         item = data.draw(st.integers(-7, 6))

@@ -18,8 +18,8 @@ from typing import Any, ClassVar
 import pytest
 
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
-from clusterlab.live import other_machines
 from clusterlab.live import records as r
+from clusterlab.live import remote
 from clusterlab.live.cluster import _collect
 from clusterlab.live.processes import CLIENTS, Processes
 from clusterlab.live.remote import Machines, OtherMachine
@@ -121,9 +121,9 @@ THREE = (node("b", 2), node("a", 1), node("c", 3), node("d", 4, alive=False))
 def ray(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> StandIn:
     made = StandIn(*THREE)
     folders = (tmp_path / f"there-{number}" for number in range(9))
-    monkeypatch.setattr(other_machines, "load_ray", lambda: made)
-    monkeypatch.setattr(other_machines.temporary, "Folder", lambda _: Kept(next(folders)))
-    monkeypatch.setattr(other_machines.Caretaker, "_watch", lambda _: None)  # it ends its process
+    monkeypatch.setattr(remote, "load_ray", lambda: made)
+    monkeypatch.setattr(remote.temporary, "Folder", lambda _: Kept(next(folders)))
+    monkeypatch.setattr(remote.Caretaker, "_watch", lambda _: None)  # it ends its process
     return made
 
 
@@ -267,6 +267,6 @@ def test_a_machine_with_different_sources_is_refused(
     ray: StandIn, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     digests = iter(["aaa", "bbb"])
-    monkeypatch.setattr(other_machines, "source_digest", lambda: next(digests))
+    monkeypatch.setattr(remote, "source_digest", lambda: next(digests))
     with pytest.raises(EngineUnavailable, match="source digest aaa, but bbb on this machine"):
-        OtherMachine("10.0.0.2", "b", Actor(other_machines.Caretaker()))
+        OtherMachine("10.0.0.2", "b", Actor(remote.Caretaker()))

@@ -162,12 +162,12 @@ def test_a_node_that_told_of_its_own_end_is_not_killed_again() -> None:
 
 def test_a_restart_is_the_cause_of_the_start_and_clears_what_was_shown() -> None:
     merge, trace, _ = merger()
-    merge._shown["a"] = {"role": "leader"}
+    merge._statuses["a"] = {"role": "leader"}
     merge.feed("a", [(r.FAULT, 1.0, "a", "restart", {"disk": "keep"})])
     merge.feed("a", [(r.STEP, 2.0, "a", (r.STARTED,), [])])
     merge.merge()
     assert [(e.kind, e.cause) for e in trace] == [("restart", None), ("start", 0)]
-    assert merge._shown == {}
+    assert merge._statuses == {}
 
 
 def test_a_duplicate_has_the_send_as_its_cause_and_its_own_arrival() -> None:

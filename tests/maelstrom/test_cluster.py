@@ -43,7 +43,7 @@ def test_network_faults_apply_between_nodes_and_are_recorded(tmp_path):
         assert read(cluster, "n1") == ["n0", 3, 3]
         with pytest.raises(BadFault, match="can't be injected"):
             cluster.skew("n0", 5)
-    fired = Trace.load(cluster.trace.save(tmp_path / "trace.jsonl")).fired()
+    fired = Trace.load(cluster.trace.save(tmp_path / "trace.jsonl")).fault_counts()
     assert [fired[f"message {fate}"] for fate in ("partition", "lost", "duplicated")] == [1, 1, 1]
     with pytest.raises(ClusterStopped):
         cluster.kill("n0")
@@ -155,5 +155,5 @@ def test_the_nemesis_repairs_its_faults_before_the_final_reads():
     with start("disk") as cluster:
         settings = {**UNTIMED, "rate": 0, "nemesis_interval": 0.01}
         cluster.start_workload("broadcast", nemesis="partition,kill,pause", **settings)
-        cluster.run_until(lambda c: {"restart", "pause"} <= c.trace.fired().keys(), SLOW_MS)
+        cluster.run_until(lambda c: {"restart", "pause"} <= c.trace.fault_counts().keys(), SLOW_MS)
         assert [(op.is_final, op.outcome) for op in cluster.check().ops] == [(True, "ok")]

@@ -425,6 +425,8 @@ def test_a_delayed_nack_does_not_move_the_lease_to_another_proposer() -> None:
 
 def test_explanations_describe_ballots_and_slots() -> None:
     before, after = replica(name="n2").node, follower().node
-    assert after.in_words("promised", before) == "promises ballot 1.n1"
-    assert after.in_words("log", before).startswith("accepts Put(key='x', value='x') for slot 1")
-    assert leader().node.in_words("role", before) == "becomes leader in ballot 1.n1"
+    assert after.describe_change("promised", before) == "promises ballot 1.n1"
+    assert after.describe_change("log", before).startswith(
+        "accepts Put(key='x', value='x') for slot 1"
+    )
+    assert leader().node.describe_change("role", before) == "becomes leader in ballot 1.n1"

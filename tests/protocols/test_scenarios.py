@@ -16,7 +16,7 @@ from clusterlab import Client, Node, Raft
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.paxos import roles
-from clusterlab.replay.story import tell
+from clusterlab.replay.story import explain_run
 
 FOLDER = Path(__file__).parent.parent / "scenarios"
 
@@ -61,7 +61,7 @@ def test_scenario(path: Path, golden: Callable[[Path, str], None]) -> None:
     traces = [
         play_scenario("\n".join(blocks[:count]), nodes).trace for count in range(1, len(blocks) + 1)
     ]
-    story = tell(traces[-1], nodes).sentences
+    story = explain_run(traces[-1], nodes).sentences
     told, begin = [], 0
     for block, trace in zip(blocks, traces, strict=True):
         outcome = [one.text for one in story if begin <= one.seq < len(trace)]

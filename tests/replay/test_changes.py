@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from clusterlab.replay.changes import describe_change
+from clusterlab.replay.changes import describe_difference
 
 LONG = list(range(200))
 
@@ -37,4 +37,4 @@ class Session:
     ],
 )
 def test_only_the_difference_is_described(old, new, words):
-    assert describe_change("f", old, new) == words
+    assert describe_difference("f", old, new) == words

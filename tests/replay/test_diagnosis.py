@@ -25,7 +25,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz import diagnose, play_scenario
 from clusterlab.protocols.client import Reply
 from clusterlab.replay.diagnosis import diagnose_trace
-from clusterlab.replay.story import tell
+from clusterlab.replay.story import explain_run
 from tests.replay import faulty_log as log
 
 A_LEADS = "fire a Alarm; deliver a b; deliver b a; "
@@ -98,7 +98,7 @@ def test_logs_are_drawn_with_committed_entries_in_brackets():
 def test_no_step_of_a_long_run_is_omitted():
     found = diagnosis_of(log.Server, "; ".join(["fire a Alarm"] * 40))
     assert found.counterexample.count("Alarm fires at a") == 40
-    assert str(tell(found.trace)).count("Alarm fires at a") == 40
+    assert str(explain_run(found.trace)).count("Alarm fires at a") == 40
 
 
 def test_a_stall_shows_the_states_the_repeating_messages_and_their_code():

@@ -6,7 +6,7 @@ from clusterlab.check.explore import explore
 from clusterlab.core.node import Message, Node, durable, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.protocols.raft import Raft
-from clusterlab.replay.reconstruct import Walk
+from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.sim import Simulation
 from tests.replay.runs import failover
 
@@ -34,7 +34,7 @@ def run() -> Simulation:
 def test_incrementally_followed_nodes_match_the_cluster(
     run: Simulation,
 ) -> None:
-    walk = Walk(run.trace)
+    walk = Reconstruction(run.trace)
     pieces = (walk.until(end) for end in range(0, len(run.trace) + 7, 7))
     newest = {seen.node: seen for piece in pieces for seen in piece}
     assert set(newest) == {*run.servers, *run.clients}
@@ -46,7 +46,7 @@ def test_incrementally_followed_nodes_match_the_cluster(
 
 def test_a_crashed_node_has_only_its_disk(run: Simulation) -> None:
     (death,) = run.trace.of("kill")
-    seen = [seen for seen in Walk(run.trace).until(len(run.trace)) if seen.dead]
+    seen = [seen for seen in Reconstruction(run.trace).until(len(run.trace)) if seen.dead]
     assert [(one.seq, one.node, one.whole) for one in seen] == [(death.seq, death.node, False)]
     assert set(seen[0].fields) == {"current_term", "voted_for", "log"}
     assert seen[0].fields["current_term"] >= 1
@@ -55,7 +55,7 @@ def test_a_crashed_node_has_only_its_disk(run: Simulation) -> None:
 def test_without_nodes_only_durable_fields_are_known(run: Simulation) -> None:
     copy = Trace(**run.trace.meta)
     copy.events = run.trace.events
-    newest = {seen.node: seen for seen in Walk(copy).until(len(copy))}
+    newest = {seen.node: seen for seen in Reconstruction(copy).until(len(copy))}
     assert not newest["n1"].whole
     state = run.state("n1")
     assert newest["n1"].fields == {name: state[name] for name in newest["n1"].fields}
@@ -70,9 +70,9 @@ def test_a_diverged_node_has_only_its_disk() -> None:
     for word in ("a", "b"):
         seq = trace.append(0, "p", "deliver", {"src": "q", "msg": Say(word)})
         trace.append(0, "p", "save", {"values": {"word": word}}, seq)
-    right = [seen.fields for seen in Walk(trace, [Parrot("p")]).until(9)]
+    right = [seen.fields for seen in Reconstruction(trace, [Parrot("p")]).until(9)]
     assert right == [{"word": "a", "heard": 1}, {"word": "b", "heard": 2}]
-    seen = list(Walk(trace, [Deaf("p")]).until(9))
+    seen = list(Reconstruction(trace, [Deaf("p")]).until(9))
     assert [(one.fields, one.whole) for one in seen][1:] == [
         ({"word": "a"}, False),
         ({"word": "b"}, False),
@@ -84,7 +84,7 @@ def test_a_counterexample_includes_its_nodes() -> None:
         [Parrot("p")], invoke=[], goal=lambda world: not world.up, crashes=1, restarts="never"
     )
     assert report.trace is not None
-    last = list(Walk(report.trace).until(len(report.trace)))[-1]
+    last = list(Reconstruction(report.trace).until(len(report.trace)))[-1]
     assert (last.node, last.dead, last.fields) == ("p", True, {"word": ""})
 
 
@@ -92,7 +92,7 @@ def test_a_disk_that_lied_or_was_damaged_is_followed() -> None:
     cluster = Simulation(Raft.group(3), seed=3)
     cluster.disk_lies("n1")
     cluster.run_until_leader()
-    walk = Walk(cluster.trace)
+    walk = Reconstruction(cluster.trace)
     for happens in (cluster.kill, lambda n: cluster.corrupt_disk(n, "voted_for"), cluster.restart):
         happens("n1")
         newest = {seen.node: seen for seen in walk.until(len(cluster.trace))}

@@ -87,7 +87,7 @@ def test_a_run_with_faults_agrees_in_every_step() -> None:
     assert sum(found.steps.values()) == len(began)
     assert len(began) > 200
     assert not errors
-    fired = trace.fired()
+    fired = trace.fault_counts()
     assert fired["kill"] == 4
     assert fired["message lost"]
     assert fired["message duplicated"]
@@ -181,7 +181,7 @@ def test_a_changed_record_is_named(kind: str, data: dict[str, Any]) -> None:
     found = replay(changed(trace, seq, **data), nodes)
     disagreement = found.disagreements[0]
     assert disagreement.event.seq == seq
-    assert disagreement.recorded == disagreement.event.words()
+    assert disagreement.recorded == disagreement.event.describe()
     assert f"event {seq} ({kind}" in str(disagreement)
     assert f"{disagreement.event.node} should have produced" in str(disagreement)
 

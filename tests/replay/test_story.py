@@ -8,7 +8,7 @@ from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote, VotesFo
 from clusterlab.experiments.delivery.crashes import DeliveryTwoWrites
 from clusterlab.fuzz.scenario import Scenario, play_scenario
 from clusterlab.protocols.paxos import Propose
-from clusterlab.replay.story import Story, tell
+from clusterlab.replay.story import Story, explain_run
 from clusterlab.sim import Simulation
 from tests.check.toys import Breaks, duel, relays
 
@@ -30,7 +30,7 @@ def two_leaders() -> tuple[Scenario, Story]:
     assert played.violation is not None
     name, explanation, _ = played.violation
     nodes = ForgetsItsVote.group(3)
-    return played, tell(played.trace, nodes, property=name, explanation=explanation)
+    return played, explain_run(played.trace, nodes, property=name, explanation=explanation)
 
 
 def test_a_double_vote_mentions_the_forgotten_vote() -> None:
@@ -67,7 +67,7 @@ def test_a_double_vote_without_a_crash_is_also_pointed_out() -> None:
     text = TWO_LEADERS.replace("kill n2\nrestart n2\n", "")
     played = play_scenario(text, VotesForAll.group(3), raft.ELECTION_SAFETY)
     assert played.violation is not None
-    story = str(tell(played.trace, VotesForAll.group(3)))
+    story = str(explain_run(played.trace, VotesForAll.group(3)))
     assert "votes for n3 in term 1, although it voted for n1 in that term" in story
 
 
@@ -88,9 +88,9 @@ def test_paxos_steps_use_in_words_and_field_values() -> None:
 
 def test_without_nodes_only_recorded_data_is_described() -> None:
     played, _ = two_leaders()
-    assert "votes for itself in term 1" in str(tell(played.trace))
+    assert "votes for itself in term 1" in str(explain_run(played.trace))
     played.trace.nodes = ()  # as if it came from a file
-    story = str(tell(played.trace))
+    story = str(explain_run(played.trace))
     assert "changes current_term from None to 1" in story
     assert "records the note leader 1" in story
     assert "votes for" not in story
@@ -99,7 +99,7 @@ def test_without_nodes_only_recorded_data_is_described() -> None:
 def test_irrelevant_steps_are_omitted_from_a_long_run() -> None:
     sim = Simulation(Raft.group(3), seed=2)
     leader = sim.run_until_leader()
-    story = tell(sim.trace, Raft.group(3), property="Sought", explanation=f"{leader} leads")
+    story = explain_run(sim.trace, Raft.group(3), property="Sought", explanation=f"{leader} leads")
     votes = [s for s in story.sentences if "VoteReply" in s.text]
     assert story.sentences[-1].node == leader
     assert "leads in term 1" in story.sentences[-1].text
@@ -134,8 +134,8 @@ def test_withdrawing_a_vote_is_not_described_as_a_new_term() -> None:
     before.current_term, before.voted_for = 1, "n2"
     after = before.copy()
     after.voted_for = None
-    assert after.in_words("current_term", before) == ""
-    assert after.in_words("voted_for", before) == "takes back its vote for n2 in term 1"
+    assert after.describe_change("current_term", before) == ""
+    assert after.describe_change("voted_for", before) == "takes back its vote for n2 in term 1"
     after.current_term = 2
-    assert after.in_words("current_term", before) == "moves on to term 2"
-    assert after.in_words("voted_for", before) == ""
+    assert after.describe_change("current_term", before) == "moves on to term 2"
+    assert after.describe_change("voted_for", before) == ""

@@ -9,7 +9,7 @@ from tests.sim.nodes import Number, Peer, got
 
 
 def test_the_reference_run_includes_every_source_of_nondeterminism() -> None:
-    fired = gossip(7).trace.fired()
+    fired = gossip(7).trace.fault_counts()
     wanted = ("kill", "restart", "message lost", "message duplicated", "message reordered")
     assert all(fired[kind] > 0 for kind in wanted), fired
     kills = gossip(7).trace.of("kill")

@@ -29,7 +29,7 @@ def test_a_handler_that_raises_kills_its_node_and_says_where() -> None:
     assert sim.health("f") == "dead"
     sim.run(1000)
     assert got(sim, "b", "a") == [1, 2, 3, 4, 5], "the others go on"
-    assert sim.trace.fired() == {"message dead": 2}
+    assert sim.trace.fault_counts() == {"message dead": 2}
     assert sim.restart("f")
     assert sim.state("f") == {"seen": 0}
 
@@ -143,9 +143,9 @@ def test_a_short_trace_leaves_out_messages_timers_and_saves_and_changes_nothing_
     kinds = {kind for _, _, kind, _ in kept}
     assert kinds >= {"start", "state", "invoke", "return", "drop", "duplicate", "kill", "restart"}
     assert [op.outcome for op in short.history] == [op.outcome for op in long.history]
-    fired = long.trace.fired()
+    fired = long.trace.fault_counts()
     assert fired.pop("message reordered") > 0, "this alone is seen in deliveries only"
-    assert short.trace.fired() == fired
+    assert short.trace.fault_counts() == fired
     assert short.trace.meta["record"] is False
 
 

@@ -48,7 +48,7 @@ def test_a_link_keeps_the_order_however_wide_the_delays() -> None:
     sim.run(10_000)
     assert got(sim, "b", "a") == list(range(1, 401))
     assert max(flights(sim)) > 10 * 5, "no message could have been overtaken"
-    assert sim.trace.fired() == {}
+    assert sim.trace.fault_counts() == {}
 
 
 def test_messages_are_lost_at_the_given_rate_and_counted() -> None:
@@ -59,7 +59,7 @@ def test_messages_are_lost_at_the_given_rate_and_counted() -> None:
     assert 0.2 < len(lost) / 800 < 0.3
     assert arrived == 800 - len(lost)
     assert {event.data["why"] for event in lost} == {"lost"}
-    assert sim.trace.fired() == {"message lost": len(lost)}
+    assert sim.trace.fault_counts() == {"message lost": len(lost)}
     assert all(sim.trace[event.cause].kind == "send" for event in lost if event.cause is not None)
     assert all(event.cause is not None for event in lost)
 
@@ -69,7 +69,7 @@ def test_duplicates_arrive_twice_and_are_counted() -> None:
     sim.run(10_000)
     copies = sim.trace.of("duplicate")
     assert 0.2 < len(copies) / 800 < 0.3
-    assert sim.trace.fired() == {"message duplicated": len(copies)}
+    assert sim.trace.fault_counts() == {"message duplicated": len(copies)}
     assert len(got(sim, "b", "a")) + len(got(sim, "a", "b")) == 800 + len(copies)
     for copy in copies:
         assert copy.cause is not None
@@ -83,7 +83,7 @@ def test_reordering_lets_later_messages_overtake_and_the_rest_stays_in_order() -
     sim.run(10_000)
     numbers = got(sim, "b", "a"), got(sim, "a", "b")
     assert sorted(numbers[0]) == sorted(numbers[1]) == list(range(1, 401))
-    assert sim.trace.fired() == {"message reordered": sum(map(overtaken, numbers))}
+    assert sim.trace.fault_counts() == {"message reordered": sum(map(overtaken, numbers))}
     assert overtaken(numbers[0]) > 10
     marked = {
         event.data["msg"].number
@@ -98,7 +98,7 @@ def test_reordering_without_overtaking_is_not_counted() -> None:
     sim = pair(count=20, every_ms=1000, reorder=1)
     sim.run(30_000)
     assert any(event.data.get("reordered") for event in sim.trace.of("send"))
-    assert sim.trace.fired() == {}
+    assert sim.trace.fault_counts() == {}
 
 
 def test_a_message_to_oneself_needs_no_network() -> None:
@@ -121,7 +121,7 @@ def test_a_link_fault_holds_in_one_direction_only_until_the_heal() -> None:
     late = got(sim, "b", "a")
     assert late == list(range(late[0], 301))
     assert 95 < late[0] < 105
-    assert sim.trace.fired() == {"link": 1, "heal": 1, "message lost": late[0] - 1}
+    assert sim.trace.fault_counts() == {"link": 1, "heal": 1, "message lost": late[0] - 1}
 
 
 def test_a_blocked_link_drops_new_and_in_flight_messages_one_way() -> None:
@@ -134,4 +134,4 @@ def test_a_blocked_link_drops_new_and_in_flight_messages_one_way() -> None:
     drops = sim.trace.of("drop", node="b")
     assert {event.data["why"] for event in drops} == {"blocked"}
     assert sorted(event.data["msg"].number for event in drops) == list(range(3, 51))
-    assert sim.trace.fired() == {"link": 1, "message blocked": len(drops)}
+    assert sim.trace.fault_counts() == {"link": 1, "message blocked": len(drops)}

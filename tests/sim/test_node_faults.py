@@ -9,7 +9,7 @@ from clusterlab.core.errors import BadFault
 from clusterlab.core.faults import Damaged, Fault, LinkFault, MessageFault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId, durable
-from clusterlab.replay.reconstruct import lives_of
+from clusterlab.replay.reconstruct import states_around_events
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from tests.sim.nodes import Journal, Number, Peer, Watch, Writer, clock, got
@@ -48,7 +48,7 @@ def test_a_kill_takes_memory_and_timers_and_leaves_the_disk() -> None:
     assert sim.state("j") == {"log": ("x",), "appended": 0, "reminded": 0}
     sim.run(200)
     assert sim.trace.of("fire") == [], "a timer of the old process went off in the new one"
-    assert sim.trace.fired()["kill"] == sim.trace.fired()["restart"] == 1
+    assert sim.trace.fault_counts()["kill"] == sim.trace.fault_counts()["restart"] == 1
     sim.kill("j")
     sim.state("j")["log"] = ("forged",)
     sim.restart("j")
@@ -103,7 +103,7 @@ STEP = ["save", "send k", "send w", "set_timer", "note"]
 def test_a_crash_performs_exactly_the_first_effects_of_the_step(kept: int) -> None:
     sim = journal()
     assert sim.kill("j", effects=kept)
-    assert "kill" not in sim.trace.fired(), "it strikes only with the next step"
+    assert "kill" not in sim.trace.fault_counts(), "it strikes only with the next step"
     assert sim.health("j") == "up"
     sim.run(500)
     (deliver,) = sim.trace.of("deliver", node="j")
@@ -119,7 +119,7 @@ def test_a_crash_performs_exactly_the_first_effects_of_the_step(kept: int) -> No
     assert sim.trace.of("fire") == [], "the timer of a dead process went off"
     (kill,) = sim.trace.of("kill")
     assert (kill.at_ms, kill.data) == (10.0, {"effects": kept})
-    assert sim.trace.fired()["kill"] == 1
+    assert sim.trace.fault_counts()["kill"] == 1
     sim.restart("j")
     assert sim.state("j") == {"log": ("x",) if kept >= 1 else (), "appended": 0, "reminded": 0}
 
@@ -160,7 +160,7 @@ def test_a_paused_node_queues_messages_and_timers_until_it_resumes() -> None:
     assert len(late) == 5, "what waited is handled when the node resumes"
     sim.run(500)
     assert got(sim, "b", "a") == list(range(1, 21))
-    assert sim.trace.fired() == {"pause": 1, "resume": 1}
+    assert sim.trace.fault_counts() == {"pause": 1, "resume": 1}
 
 
 def test_queued_events_are_handled_in_order_and_time_never_goes_back() -> None:
@@ -206,11 +206,11 @@ def test_a_lying_disk_loses_acknowledged_writes_in_a_crash() -> None:
     hand_another(sim)
     sim.kill("j")
     assert sim.state("j") == {"log": ("x", "x")}, "after a death it is honest again"
-    assert sim.trace.fired()["disk_lies"] == 1
+    assert sim.trace.fault_counts()["disk_lies"] == 1
     found = replay(sim.trace, nodes)
     assert not list(found)
     assert found.disks["j"] == {"log": ("x", "x")}
-    lives = lives_of(sim.trace, nodes)
+    lives = states_around_events(sim.trace, nodes)
     born = [lives[event.seq][1].state()["log"] for event in sim.trace.of("restart", node="j")]
     assert born == [("x",)]
 
@@ -243,7 +243,7 @@ def test_corruption_is_visible_after_restart_and_in_replay() -> None:
     found = replay(sim.trace, nodes)
     assert not list(found)
     assert found.disks["j"] == {"log": (Damaged(), Damaged())}
-    lives = lives_of(sim.trace, nodes)
+    lives = states_around_events(sim.trace, nodes)
     (born,) = sim.trace.of("restart", node="j")
     assert lives[born.seq][1].state() == sim.state("j")
 
@@ -319,6 +319,6 @@ def test_a_fault_that_the_simulator_does_not_know_is_refused() -> None:
 
     with pytest.raises(BadFault, match="SlowDisk doesn't declare which health"):
         journal().apply(SlowDisk("j"))
-    SlowDisk.strikes = ("up",)
+    SlowDisk.applies_to = ("up",)
     with pytest.raises(BadFault, match=r"_strike doesn't handle .*SlowDisk\(node='j'\)"):
         journal().apply(SlowDisk("j"))

@@ -11,7 +11,7 @@ from clusterlab.core.errors import ClusterStopped, HandlerRaised, LimitReached, 
 from clusterlab.core.network import Network
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation, progress
-from clusterlab.sim.pace import LAG_S_MAX, TICK_S, Pace
+from clusterlab.sim.pace import LAG_S_MAX, TICK_S, Pacer
 from tests.sim.nodes import Fragile, Peer, Server, Store, client, got
 
 STEADY = Network(delay_ms=(10, 10))
@@ -126,7 +126,7 @@ def test_playing_does_not_change_the_run() -> None:
 def test_a_pace_that_is_stopped_while_it_waits_for_the_lock_does_not_advance() -> None:
     lock, advanced = threading.RLock(), list[float]()
     with lock:
-        pace = Pace(advanced.append, lock, speed=1.0)
+        pace = Pacer(advanced.append, lock, speed=1.0)
         time.sleep(3 * TICK_S)
         pace.stop()
     assert pace.wait(lambda: False) is False
@@ -137,7 +137,7 @@ def test_a_pace_that_is_stopped_while_it_waits_for_the_lock_does_not_advance() -
 def test_excess_lag_is_skipped_on_a_slow_machine() -> None:
     lock, advanced = threading.RLock(), list[float]()
     with lock:
-        pace = Pace(advanced.append, lock, speed=2.0)
+        pace = Pacer(advanced.append, lock, speed=2.0)
         pace._last -= 10
         pace._tick()
         pace.stop()

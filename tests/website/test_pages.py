@@ -108,7 +108,7 @@ def test_methods_of_internal_base_classes_are_documented_only_once(sources):
     entry = r"autoclass:: {}\n.*\n   :inherited-members: (.*)"
     page = sources["api/clusterlab.rst"]
     assert re.findall(entry.format("Node"), page) == ["object"]
-    assert "Outputs" in re.findall(entry.format("Acceptor"), page)[0]
+    assert "Node" in re.findall(entry.format("Acceptor"), page)[0]
     assert "under :py:class:`~clusterlab.Cluster`" in sources["api/clusterlab.sim.rst"]
 
 

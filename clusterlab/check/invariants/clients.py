@@ -26,7 +26,7 @@ from clusterlab.check.properties import (
     eventually,
     sometimes,
 )
-from clusterlab.core.history import RETURNING, History, Operation
+from clusterlab.core.history import RETURNING_NOTE, History, Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
@@ -39,9 +39,9 @@ LINEARIZABLE = "linearizable"
 
 
 def _remember(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
-    if name == "return" and ghost and ghost[-1][1] == RETURNING:
+    if name == "return" and ghost and ghost[-1][1] == RETURNING_NOTE:
         return (*ghost[:-1], (node, name, (*data, ghost[-1][2])))
-    return (*ghost, (node, name, data)) if name in ("invoke", "return", RETURNING) else ghost
+    return (*ghost, (node, name, data)) if name in ("invoke", "return", RETURNING_NOTE) else ghost
 
 
 HISTORY = Ghost((), _remember)

@@ -24,7 +24,7 @@ from typing import Any, NamedTuple
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE, AN_OPERATION, NeedsNote
 from clusterlab.check.properties import Answer, Ghost, Property, always
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId
 
 SERVING = "leader"
@@ -90,7 +90,7 @@ class Told(NamedTuple):
 def _listen(ghost: Told, node: NodeId, name: str, data: Any) -> Told:
     if name == "leader":
         return ghost._replace(newest=max(data, ghost.newest or 0))
-    if name == "invoke" and not isinstance(data, Administration):
+    if name == "invoke" and not isinstance(data, AdminOperation):
         return ghost._replace(waiting=ghost.waiting | {(node, data)})
     if name == "invoke":  # the next result belongs to this request, and not to an earlier write
         return ghost._replace(waiting=frozenset(pair for pair in ghost.waiting if pair[0] != node))

@@ -14,7 +14,7 @@ from clusterlab.check.properties import Answer, Ghost, Property, always
 from clusterlab.check.replica_notes import COMMITS, LEADS, LOSES, STORES, has_replica_state
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import freeze
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 A_REPLICA = NeedsNode("a node with a `replica_state` method", has_replica_state)
 
@@ -52,7 +52,7 @@ def _in_group(group: Any) -> str:
 
 def _both(first: Any, second: Any) -> tuple[str, str]:
     """Format two commands, in full if their short forms look the same."""
-    short = in_short(first, exact=True), in_short(second, exact=True)
+    short = abbreviate(first, exact=True), abbreviate(second, exact=True)
     return short if short[0] != short[1] else (repr(first), repr(second))
 
 
@@ -97,7 +97,7 @@ def COMMITTED_ENTRIES_STAY(world: GlobalState) -> Answer:
         return True
     node, (index, command, replacements) = world.ghost
     if not replacements:
-        return f"{node} removed its committed entry {index}, {in_short(command, exact=True)}"
+        return f"{node} removed its committed entry {index}, {abbreviate(command, exact=True)}"
     old, new = _both(command, replacements[0])
     return f"{node} replaced its committed entry {index}, {old}, with {new}"
 

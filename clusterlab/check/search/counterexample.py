@@ -18,8 +18,8 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer
 from clusterlab.core.trace import Trace
 from clusterlab.sim import Simulation
-from clusterlab.sim.host import Host, Line
-from clusterlab.sim.recording import STEPS, Said
+from clusterlab.sim.host import Channel, Host
+from clusterlab.sim.recording import STEPS, RecordData
 
 MOVE_MS = 20.0
 """The time between moves. This spaces out the events in diagrams, and doesn't model latency."""
@@ -37,7 +37,7 @@ def apply_move(sim: Simulation, host: Host, move: Move) -> None:
         case "fire" if isinstance(move.msg, Timer):
             sim._fire(host, move.msg, host.timers[move.msg])
         case "invoke" if move.msg is not None:
-            sim._arrive(host, Line(WORLD, host), Invoke(move.msg), None)
+            sim._arrive(host, Channel(WORLD, host), Invoke(move.msg), None)
 
 
 class ScriptedSimulation(Simulation):
@@ -106,9 +106,9 @@ class ScriptedSimulation(Simulation):
             if move.kind == "drop":
                 cut = any((move.src in side) is not (host.id in side) for side in self._cut)
                 why = "partition" if cut else "lost" if host.alive else "dead"
-                self._dropped(host.id, move.src, msg, why, cause)
+                self._log_drop(host.id, move.src, msg, why, cause)
             else:
-                self._arrive(host, self._line(move.src, host.id), msg, cause)
+                self._arrive(host, self._channel(move.src, host.id), msg, cause)
 
     def _arrival(self, envelope: Envelope, move: Move) -> int | None:
         """Return the event that sent this message, or a new `duplicate` event for a redelivery."""
@@ -128,22 +128,22 @@ class ScriptedSimulation(Simulation):
         host.crash_after = self._effects  # restarting has reset this field
         super()._start(host, cause)
 
-    def _log(self, node: NodeId, kind: str, data: Said, cause: int | None) -> int:
+    def _log(self, node: NodeId, kind: str, data: RecordData, cause: int | None) -> int:
         if kind in STEPS:
             self._begun = len(self.trace)
             if self._clock.ticks is not None and isinstance(data, Mapping):
                 data = {**data, "now_ms": self._clock_ms}
         return super()._log(node, kind, data, cause)
 
-    def _plan(
-        self, host: Host, line: Line | None, m: Message, _: float, after_ms: float = 0.0
+    def _schedule(
+        self, host: Host, channel: Channel | None, m: Message, _: float, after_ms: float = 0.0
     ) -> int:
         """Record a send or a new timer. A later move delivers the message or fires the timer."""
-        if line is None:
+        if channel is None:
             return self._log(host.id, "set_timer", {"timer": m, "after_ms": after_ms}, self._begun)
         data = {"dst": host.id, "msg": m, "delay_ms": None}
-        seq = self._log(line.src, "send", data, self._begun)
-        envelope = Envelope(line.src, host.id, m)
+        seq = self._log(channel.src, "send", data, self._begun)
+        envelope = Envelope(channel.src, host.id, m)
         self._sent.setdefault(envelope, []).append(seq)
         self._last_sent[envelope] = seq
         return seq

@@ -14,7 +14,7 @@ from clusterlab.check.properties import Property, call, changed, said
 from clusterlab.check.replica_notes import has_replica_state, notes_between, replica_of
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
-from clusterlab.core.history import RETURNING, Invoke, Invoked, Returned
+from clusterlab.core.history import RETURNING_NOTE, Invoke, Invoked, Returned
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -35,7 +35,7 @@ from clusterlab.core.node import (
 )
 from clusterlab.core.result import Violation
 from clusterlab.core.values import freeze
-from clusterlab.replay.choices import ScriptEnv, all_ways
+from clusterlab.replay.choices import ScriptEnv, each_choice_sequence
 
 
 class Clock(NamedTuple):
@@ -252,7 +252,7 @@ class StepTable:
                     raise cause from None  # the error is in the model, not in the node
                 return error
 
-        return all_ways(partial(CheckerEnv, self.ids[i], self.clock, now), run)
+        return each_choice_sequence(partial(CheckerEnv, self.ids[i], self.clock, now), run)
 
     def _compute(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
         local = self.states[i][lid]
@@ -325,7 +325,7 @@ class StepTable:
                     notes.append((name, "invoke", msg.operation))
                 elif isinstance(msg, Returned):
                     if msg.operation is not None:
-                        notes.append((name, RETURNING, msg.operation))
+                        notes.append((name, RETURNING_NOTE, msg.operation))
                     notes.append((name, "return", (msg.outcome, msg.value)))
             elif isinstance(effect, Send):
                 if effect.dst not in self.index:

@@ -16,7 +16,7 @@ from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
-from clusterlab.replay.story import Story, tell
+from clusterlab.replay.story import Story, explain_run
 
 PROGRESS_S = 1.0
 UNASKED_S = 5.0
@@ -149,7 +149,9 @@ class Report(Result):
     def story(self) -> Story:
         """Return a step-by-step explanation of the path."""
         name = self.property if self.verdict == "violated" else None
-        return tell(self.trace or Trace(), self.nodes, property=name, explanation=self.explanation)
+        return explain_run(
+            self.trace or Trace(), self.nodes, property=name, explanation=self.explanation
+        )
 
     def diagnose(self) -> Diagnosis:
         """Explain the counterexample, and which steps and lines are suspect.

@@ -36,7 +36,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.result import Violation
-from clusterlab.core.values import FIXED, freeze, rebuild
+from clusterlab.core.values import ATOMIC_TYPES, freeze, rebuild
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
 WAYS_MAX = 720
@@ -57,7 +57,7 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
     if kind is str:
         return names.get(value, value)
     is_constant = SHAPES[kind].name == "record" and constant_name(value)
-    if kind in FIXED or SHAPES[kind].name in ("function", "node") or is_constant:
+    if kind in ATOMIC_TYPES or SHAPES[kind].name in ("function", "node") or is_constant:
         return value
     return rebuild(value, lambda part: renamed(part, names))
 

@@ -7,20 +7,20 @@ from collections.abc import Callable, Mapping
 from html import escape
 from typing import Any, TypeAlias
 
-Figure: TypeAlias = "float | int | str | bool | None"
+Metric: TypeAlias = "float | int | str | bool | None"
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
-Figures: TypeAlias = Mapping[str, Figure]
+Metrics: TypeAlias = Mapping[str, Metric]
 """A table row, which maps column names to values."""
 
-WORDS_MAX = 24
+CELL_CHARS_MAX = 24
 """In a terminal, columns with strings longer than this are printed below the table."""
-CLOSE = "padding:4px 6px"
+CELL_STYLE = "padding:4px 6px"
 
 
-def as_text(figure: Figure) -> str:
+def format_cell(figure: Metric) -> str:
     """Format a cell, rounding floats below 100 to three significant digits.
 
-    >>> [as_text(value) for value in (0.98765, 12.34, 1234.5, 7, True, None)]
+    >>> [format_cell(value) for value in (0.98765, 12.34, 1234.5, 7, True, None)]
     ['0.988', '12.3', '1,234', '7', 'yes', 'unknown']
     """
     if figure is None:
@@ -42,14 +42,14 @@ class Table:
     """
 
     def __init__(
-        self, rows: Mapping[str, Figures], labels: Mapping[str, str] | None = None
+        self, rows: Mapping[str, Metrics], labels: Mapping[str, str] | None = None
     ) -> None:
         self.labels = dict(labels or {})
         """Optional display text for row names, column names and string values."""
         self.rows = {name: dict(figures) for name, figures in rows.items()}
         self.columns = tuple(dict.fromkeys(item for row in self.rows.values() for item in row))
 
-    def column(self, name: str) -> list[Figure]:
+    def column(self, name: str) -> list[Metric]:
         """Return the values in one column, from top to bottom."""
         if name not in self.columns:  # the user may have copied the label from the heading
             name = next((key for key in self.columns if self.label(key) == name), name)
@@ -93,15 +93,20 @@ class Table:
         return "\n".join([*text, *footnotes] if text_columns else text)
 
     def _has_words(self, column: str) -> bool:
-        return any(isinstance(item, str) and len(item) > WORDS_MAX for item in self.column(column))
+        return any(
+            isinstance(item, str) and len(item) > CELL_CHARS_MAX for item in self.column(column)
+        )
 
     def _cells(self, row: str, columns: list[str]) -> list[str]:
-        return [as_text(self.rows[row][item]) if item in self.rows[row] else "" for item in columns]
+        return [
+            format_cell(self.rows[row][item]) if item in self.rows[row] else "" for item in columns
+        ]
 
     def _html(self) -> str:
         """Render the table as HTML. It sets no colors, so it works with any theme."""
         head = "".join(
-            f"<th scope='col' style='{CLOSE}'>{escape(item)}</th>" for item in ("", *self.columns)
+            f"<th scope='col' style='{CELL_STYLE}'>{escape(item)}</th>"
+            for item in ("", *self.columns)
         )
         body = "".join(f"<tr>{self._row(name)}</tr>" for name in self.rows)
         # Allow scrolling, or a narrow notebook would cut off the last columns.
@@ -109,10 +114,10 @@ class Table:
         return f"<div style='overflow-x:auto'>{table}</div>"
 
     def _row(self, name: str) -> str:
-        cells = [f"<th scope='row' style='{CLOSE}'>{escape(name)}</th>"]
+        cells = [f"<th scope='row' style='{CELL_STYLE}'>{escape(name)}</th>"]
         for column, text in zip(self.columns, self._cells(name, list(self.columns)), strict=True):
             alignment = "left;min-width:18em" if self._has_words(column) else "right"
-            cells.append(f"<td style='{CLOSE};text-align:{alignment}'>{escape(text)}</td>")
+            cells.append(f"<td style='{CELL_STYLE};text-align:{alignment}'>{escape(text)}</td>")
         return "".join(cells)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
@@ -122,19 +127,19 @@ class Table:
 # --- diagrams -------------------------------------------------------------------------------------
 
 
-Painter: TypeAlias = "Callable[[Any], str | None]"
+Renderer: TypeAlias = "Callable[[Any], str | None]"
 """A function that renders a value as SVG, or returns None for unsupported values."""
 
 _drawing_sources: list[Callable[[Any], dict[str, Any] | None]] = []
-_painters: list[Painter] = []
+_renderers: list[Renderer] = []
 
 
-def draw_with(painter: Painter) -> None:
+def set_renderer(painter: Renderer) -> None:
     """Set the function that draws values in notebooks."""
-    _painters[:] = [painter]
+    _renderers[:] = [painter]
 
 
-def store_drawings_with(compute: Callable[[Any], dict[str, Any] | None]) -> None:
+def set_drawing_source(compute: Callable[[Any], dict[str, Any] | None]) -> None:
     """Set the function that computes the nodes' figures (`Node.drawing`) for a trace file."""
     _drawing_sources[:] = [compute]
 
@@ -144,15 +149,15 @@ def drawings_of(trace: object) -> dict[str, Any] | None:
     return next((compute(trace) for compute in _drawing_sources), None)
 
 
-class Pictured:
+class HasDiagram:
     """The base class for values that display as a diagram in notebooks and as text elsewhere.
 
     Lower layers can't import the views, so the package registers a drawing function with
-    `draw_with`. The drawing code is loaded when the first diagram is shown.
+    `set_renderer`. The drawing code is loaded when the first diagram is shown.
     """
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         bundle = {"text/plain": str(self)}
-        svg = _painters[0](self) if _painters else None
+        svg = _renderers[0](self) if _renderers else None
         # As HTML, the SVG is inlined in the page and picks up the theme's colors.
         return bundle if svg is None else {**bundle, "text/html": svg, "image/svg+xml": svg}

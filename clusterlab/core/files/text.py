@@ -14,12 +14,12 @@ from typing import IO, Any, cast
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 
 _GZIP = b"\x1f\x8b"
-_MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+_UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _NOT_WESTERN = re.compile(
     r"[^\t\n\r -~À-ÖØ-öø-üœŒ€°§·«»¿¡\xa0\u2013\u2014\u2018-\u201e…•]|[À-ÿ]{3}|[ÂÃâ][^ -~]"
 )
 """Matches what other code pages, or damaged UTF-8, look like when read as Windows-1252."""
-MENDS = {
+OS_ERROR_FIXES = {
     **dict.fromkeys((errno.ENOSPC, errno.EDQUOT), "free some space"),
     **dict.fromkeys((errno.EMFILE, errno.ENFILE), "allow more open files, with `ulimit -n 4096`"),
     **dict.fromkeys(
@@ -33,7 +33,7 @@ MAX_FILE_MB = 250
 """The size limit of a text file, after decompression."""
 _CHUNK_BYTES = 1 << 20
 
-NAME_MOST = 60
+FILE_NAME_CHARS_MAX = 60
 """The maximum length of a name that `file_name` returns, in characters."""
 
 
@@ -51,13 +51,13 @@ def file_name(text: str) -> str:
     'eu%2Fn1'
     """
     name = re.sub(r'^\.|[][/\\:*?"<>|%\0-\x1f]', lambda found: f"%{ord(found[0]):02X}", text)
-    if len(name) <= NAME_MOST:
+    if len(name) <= FILE_NAME_CHARS_MAX:
         return name
-    return f"{name[: NAME_MOST - 9]}-{zlib.crc32(text.encode(errors='replace')):08x}"
+    return f"{name[: FILE_NAME_CHARS_MAX - 9]}-{zlib.crc32(text.encode(errors='replace')):08x}"
 
 
 @contextmanager
-def writing(
+def explain_write_errors(
     what: str,
     target: str | Path,
     error: type[ClusterlabError] = ScenarioError,
@@ -76,7 +76,7 @@ def writing(
     except OSError as os_error:
         fix = f"choose {better} that you can write to"
         if os_error.errno in (errno.ENOSPC, errno.EDQUOT):
-            fix = MENDS[os_error.errno]
+            fix = OS_ERROR_FIXES[os_error.errno]
         raise error(
             f"Cannot write {what} to {target}: {os_error.strerror}. To fix this, {fix}."
         ) from os_error
@@ -107,7 +107,7 @@ def save_text(
     target = Path(path)
     is_plain = not target.is_symlink() and (target.is_file() or not target.exists())
     part = target.with_name(f"{target.name}.part") if is_plain else target
-    with writing(what, target, error):
+    with explain_write_errors(what, target, error):
         try:
             with part.open("w", encoding=encoding, errors="backslashreplace", newline="") as file:
                 file.writelines(text)
@@ -138,7 +138,7 @@ def read_text(path: str | Path, errors: str = "strict") -> str:
             text = raw.decode("cp1252", "replace")
             if _NOT_WESTERN.search(text):
                 raise _NotUtf8Error(error.encoding, raw, error.start, error.end, "") from None
-            return text_of(text.encode())
+            return decode_text(text.encode())
 
 
 class _NotUtf8Error(UnicodeDecodeError):
@@ -166,7 +166,7 @@ def open_text(path: str | Path, errors: str = "strict") -> Iterator[IO[str]]:
                 # the size recorded in a gzip file can be wrong
                 for _ in _chunks_within_limit(file):
                     pass
-            encoding = "utf-16" if _first_bytes(file) in _MARKS else "utf-8-sig"
+            encoding = "utf-16" if _first_bytes(file) in _UTF16_BOMS else "utf-8-sig"
             yield stack.enter_context(io.TextIOWrapper(file, encoding, errors))
     except (EOFError, zlib.error) as error:
         raise OSError("the compressed data is truncated or damaged") from error
@@ -198,7 +198,7 @@ def paragraphs(path: Path) -> list[str]:
     return re.split(r"\n{2,}", lines.strip("\n"))
 
 
-def text_of(raw: bytes, errors: str = "strict") -> str:
+def decode_text(raw: bytes, errors: str = "strict") -> str:
     """Decode the bytes of a text file in the same way as `read_text`."""
-    text = raw.decode("utf-16" if raw.startswith(_MARKS) else "utf-8-sig", errors)
+    text = raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors)
     return text.replace("\r\n", "\n").replace("\r", "\n")

@@ -8,7 +8,7 @@ from clusterlab.core.errors import ScenarioError, UnknownName
 
 Named = TypeVar("Named")
 
-LISTED = 20
+LISTED_NAMES_MAX = 20
 """The maximum number of names that an error message lists in full."""
 
 
@@ -18,7 +18,7 @@ def check_name(name: str, known: Iterable[str], what: str = "node") -> None:
     if name not in known:
         matches = difflib.get_close_matches(str(name), known, n=1)
         hint = f" Did you mean {matches[0]}?" if matches else ""
-        listed = known if len(known) <= LISTED else [*known[:5], f"{len(known) - 5} more"]
+        listed = known if len(known) <= LISTED_NAMES_MAX else [*known[:5], f"{len(known) - 5} more"]
         raise UnknownName(f"There is no {what} {name!r}. Choose from: {', '.join(listed)}.{hint}")
 
 

@@ -16,11 +16,11 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache, partial, wraps
 from typing import Any, Literal, ParamSpec, TypeVar, cast
 
-from clusterlab.core.effects import Asked, CancelTimer, Send, SetTimer
+from clusterlab.core.effects import CancelTimer, RawEffect, Send, SetTimer
 from clusterlab.core.errors import BadValue, DeclarationError, UnhandledMessage
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, snake_case
 from clusterlab.core.naming.aliases import aliases_of, class_names
-from clusterlab.core.values.frozen import assigned
+from clusterlab.core.values.frozen import value_to_assign
 
 N = TypeVar("N")
 P = ParamSpec("P")
@@ -180,9 +180,9 @@ class Proxy:
         if name not in self._node_class._assignable:
             setattr(self._detached(), name, value)  # raises an error, unless the name is an alias
             name = aliases_of(self._node_class)[name]
-        self._fields[self._prefix + name] = assigned(self, name, value)
+        self._fields[self._prefix + name] = value_to_assign(self, name, value)
 
-    def _out(self, effect: Asked) -> None:
+    def _append_effect(self, effect: RawEffect) -> None:
         kind, container, name = effect[0], self._container, self._name
         if kind is Send and effect[1] == WORLD:
             if has_handler(type(container), type(effect[2])):
@@ -194,15 +194,15 @@ class Proxy:
             effect = (Send, effect[1], ToComponent(name, effect[2]))
         elif kind in (SetTimer, CancelTimer) and self._needs_address(effect[1]):
             effect = (kind, ComponentTimer(name, effect[1]), *effect[2:])
-        container._out(effect)
+        container._append_effect(effect)
 
     def _needs_address(self, m: Message) -> bool:
         if isinstance(m, ToComponent | ComponentTimer):
             return True
         return _is_ambiguous(type(self._container), self._name, type(m))
 
-    def _now(self) -> Any:
-        return self._container._now()
+    def _current_env(self) -> Any:
+        return self._container._current_env()
 
     def _detached(self) -> Any:
         """Return the component as a separate node that shares its values with the container."""
@@ -369,19 +369,20 @@ def _drawing(self: Any) -> list[Any]:
     return [figure for name in self._components for figure in getattr(self, name).drawing()]
 
 
-def _in_words(self: Any, name: str, before: Any) -> Any:
+def _describe_change(self: Any, name: str, before: Any) -> Any:
     part, _, field = name.partition(".")
-    return getattr(self, part).in_words(field, getattr(before, part)) if field else None
+    return getattr(self, part).describe_change(field, getattr(before, part)) if field else None
 
 
 def _show_components(cls: Any) -> None:
     """Let views and invariants see the components, unless the class overrides their methods."""
     classes = [part.node_class for part in cls._components.values()]
-    defaults: dict[str, Any] = {"marks": _marks, "in_words": _in_words}
+    defaults: dict[str, Any] = {"marks": _marks, "describe_change": _describe_change}
     defaults |= {"gauges": _from_first("gauges"), "replica_state": _from_first("replica_state")}
     if not _overrides(cls, "replica_state"):
         defaults |= {"status": _from_first("status"), "drawing": _drawing}
     for method, default in defaults.items():
         is_wanted = method == "drawing" or any(_overrides(one, method) for one in classes)
         if is_wanted and not _overrides(cls, method):
-            setattr(cls, method, default)
+            for name in (method, *(old for old, new in aliases_of(cls).items() if new == method)):
+                setattr(cls, name, default)

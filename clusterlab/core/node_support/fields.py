@@ -59,21 +59,26 @@ def _field(initial: T, kind: str) -> T:
     )
 
 
-_METHODS = (
+_RESERVED_NAMES = (
     *("send", "broadcast", "set_timer", "cancel_timer", "note", "choose", "now_ms", "status"),
-    *("state", "saved", "copy", "configuration", "frozen_key", "in_words", "gauges", "marks"),
+    *("state", "saved", "copy", "configuration", "frozen_key", "gauges", "marks"),
+    *("describe_change", "in_words"),
 )
 
 
-_LATE = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
+_ASYNC_OR_GENERATOR_TESTS = (
+    inspect.iscoroutinefunction,
+    inspect.isgeneratorfunction,
+    inspect.isasyncgenfunction,
+)
 
 
-def is_late(function: Callable[..., Any]) -> bool:
+def is_async_or_generator(function: Callable[..., Any]) -> bool:
     """Whether a function is async or a generator, in which case a call doesn't run its body."""
-    return any(test(function) for test in _LATE)
+    return any(test(function) for test in _ASYNC_OR_GENERATOR_TESTS)
 
 
-NOT_RUN = (
+NEVER_RUNS_ERROR = (
     "is an `async def` or contains `yield`, so its body would never run. Write a plain `def` that "
     "sends messages with `self.send(...)`. To wait for a timeout or a reply, continue in the "
     "handler for that timer or message."
@@ -84,7 +89,7 @@ NOT_RUN = (
 @dataclass_transform(
     kw_only_default=True, field_specifiers=(durable, volatile, component, dataclasses.field)
 )
-class Declared:
+class NodeBase:
     """Turns the annotations of a Node class into fields, and checks its handlers."""
 
     _config: ClassVar[frozenset[str]] = frozenset()
@@ -100,7 +105,7 @@ class Declared:
         super().__init_subclass__(**options)
         if issubclass(cls, Proxy):
             return  # a proxy has the fields and handlers of its base class
-        support_autoreload(Declared)
+        support_autoreload(NodeBase)
         try:
             dataclasses.dataclass(eq=False, repr=False, kw_only=True)(cls)
         except (TypeError, ValueError) as error:
@@ -116,7 +121,7 @@ class Declared:
             for f in dataclasses.fields(cls)  # type: ignore[arg-type]
         }
         for name in kinds:
-            if name in _METHODS:
+            if name in _RESERVED_NAMES:
                 raise DeclarationError(
                     f"{cls.__name__} has a field named {name}, which would hide the method "
                     f"Node.{name}. Rename the field."
@@ -132,7 +137,7 @@ class Declared:
         declare_components(cls)
         _check_handlers(cls)
 
-    def _refuse_reply(self, answer: Any, handled: type, dst: str) -> None:
+    def _reject_return_value(self, answer: Any, handled: type, dst: str) -> None:
         """Raise BadValue if a handler returned its reply instead of sending it (rule 1).
 
         Return values that don't look like a reply are ignored.
@@ -140,7 +145,7 @@ class Declared:
         name = f"{self}: on_{snake_case(handled.__name__)}"
         if hasattr(answer, "close"):  # a plain function returned a coroutine or generator
             answer.close()
-            raise BadValue(f"{name} {NOT_RUN}")
+            raise BadValue(f"{name} {NEVER_RUNS_ERROR}")
         if isinstance(answer, Message | dict | tuple | list | str):
             raise BadValue(
                 f"{name} returned {repr(answer)[:80]}, but a handler's return value is never sent. "
@@ -148,7 +153,7 @@ class Declared:
             )
 
 
-def instead(value: Any, kind: type) -> str:
+def wrong_type_hint(value: Any, kind: type) -> str:
     """Return the end of an error message about a value that should be a message or timer."""
     if isinstance(value, type):
         return f"which is a class. Pass an instance instead: `{value.__name__}(...)`."
@@ -206,8 +211,8 @@ def _check_handlers(cls: type) -> None:
             allowed = [("t",) if issubclass(m, Timer) else ("src", "m") for m in messages]
         takes = allowed[-1]
         given = inspect.signature(function).parameters
-        if is_late(function):
-            raise DeclarationError(f"{cls.__name__}.{name} {NOT_RUN}")
+        if is_async_or_generator(function):
+            raise DeclarationError(f"{cls.__name__}.{name} {NEVER_RUNS_ERROR}")
         if len(given) - 1 not in map(len, allowed):
             raise DeclarationError(
                 f"{cls.__name__}.{name} has the wrong parameters ({', '.join(given)}). Write `def "

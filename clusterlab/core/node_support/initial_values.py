@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.core.errors import BadValue, DeclarationError
-from clusterlab.core.values import MUTABLE, copy_value, is_record
+from clusterlab.core.values import MUTABLE_TYPES, copy_value, is_record
 from clusterlab.core.values.shapes import SHAPES
 
 
@@ -48,7 +48,7 @@ def check_default(cls: type, name: str, default: Any) -> None:
     if SHAPES[kind].name not in ("record", "other") or dataclasses.is_dataclass(kind):
         return
     contents = map(type, getattr(default, "__dict__", {}).values())
-    if any(inner in MUTABLE or is_record(inner) for inner in contents):
+    if any(inner in MUTABLE_TYPES or is_record(inner) for inner in contents):
         raise DeclarationError(
             f"All {cls.__name__} nodes would share one {kind.__name__} as their `{name}`, and it "
             f"would survive a crash. If it is state, write `{name}: {kind.__name__} = "

@@ -14,9 +14,9 @@ in all of them.
 | `encoding`, `classes` | the JSON form of values, and the classes that it names |
 """
 
-from clusterlab.core.values.comparing import equal, equal_fields, freeze, show, sort_key
+from clusterlab.core.values.comparing import equal, equal_fields, freeze, repr_fields, sort_key
 from clusterlab.core.values.copying import copy_value
-from clusterlab.core.values.encoding import JSON, Vocabulary, decode, encode, stand_in
+from clusterlab.core.values.encoding import JSON, Vocabulary, decode, encode, placeholder_class
 from clusterlab.core.values.saving import (
     LOG_ITEMS,
     Edit,
@@ -24,25 +24,50 @@ from clusterlab.core.values.saving import (
     Splice,
     apply_change,
     apply_patch,
-    change,
-    changes,
-    remember,
+    changes_since,
+    diff,
+    snapshot_fields,
 )
 from clusterlab.core.values.shapes import (
-    FIXED,
-    MUTABLE,
-    PLAIN,
+    ATOMIC_TYPES,
+    MUTABLE_TYPES,
+    PLAIN_TYPES,
+    dict_like,
     is_immutable,
-    is_named,
+    is_named_tuple_or_enum,
     is_record,
-    like,
     parts,
     rebuild,
 )
 
 __all__ = [
-    "FIXED", "JSON", "LOG_ITEMS", "MUTABLE", "PLAIN", "Edit", "Patch", "Splice", "Vocabulary",
-    "apply_change", "apply_patch", "change", "changes", "copy_value", "decode", "encode", "equal",
-    "equal_fields", "freeze", "is_immutable", "is_named", "is_record", "like", "parts", "rebuild",
-    "remember", "show", "sort_key", "stand_in",
+    "ATOMIC_TYPES",
+    "JSON",
+    "LOG_ITEMS",
+    "MUTABLE_TYPES",
+    "PLAIN_TYPES",
+    "Edit",
+    "Patch",
+    "Splice",
+    "Vocabulary",
+    "apply_change",
+    "apply_patch",
+    "changes_since",
+    "copy_value",
+    "decode",
+    "dict_like",
+    "diff",
+    "encode",
+    "equal",
+    "equal_fields",
+    "freeze",
+    "is_immutable",
+    "is_named_tuple_or_enum",
+    "is_record",
+    "parts",
+    "placeholder_class",
+    "rebuild",
+    "repr_fields",
+    "snapshot_fields",
+    "sort_key",
 ]  # fmt: skip

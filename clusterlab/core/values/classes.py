@@ -15,14 +15,14 @@ from functools import cached_property, reduce
 from importlib import import_module
 from typing import Any
 
-from clusterlab.core.errors import is_own
+from clusterlab.core.errors import is_user_code
 from clusterlab.core.message import Message, Packed, message_classes
 from clusterlab.core.naming.aliases import OLD_CLASSES
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.values.objects import from_contents
 from clusterlab.core.values.saving import Edit, Patch, Splice
-from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named
+from clusterlab.core.values.shapes import LIBRARY_ATOMS, is_named_tuple_or_enum
 
 _OURS = re.compile(r"clusterlab\.(check|core|course|experiments|fuzz|hunts|project|protocols)\.")
 _LIBRARY = LIBRARY_ATOMS | {
@@ -50,9 +50,9 @@ def known_classes() -> dict[str, list[type]]:
         modules[cls.__module__] = None
     for name in modules:
         for value in list(vars(sys.modules.get(name, object)).values()):
-            if is_named(value):
+            if is_named_tuple_or_enum(value):
                 found.setdefault(value.__name__, []).append(value)
-    for old in filter(is_named, OLD_CLASSES.values()):
+    for old in filter(is_named_tuple_or_enum, OLD_CLASSES.values()):
         found.setdefault(old.__name__, []).append(old)
     return found
 
@@ -148,12 +148,12 @@ def _is_exception(cls: Any) -> bool:
 
 def _is_users(module: str) -> bool:
     file = getattr(sys.modules.get(module), "__dict__", {}).get("__file__")
-    return module == "__main__" or (isinstance(file, str) and is_own(file))
+    return module == "__main__" or (isinstance(file, str) and is_user_code(file))
 
 
 def _is_data_class(cls: Any) -> bool:
     """Whether a class is a message, a dataclass, a NamedTuple or an enum, and not a placeholder."""
-    is_data = isinstance(cls, type) and (is_dataclass(cls) or is_named(cls))
+    is_data = isinstance(cls, type) and (is_dataclass(cls) or is_named_tuple_or_enum(cls))
     package = str(getattr(cls, "__module__", "")).partition(".")[0]
     return is_data and "_origin" not in vars(cls) and package not in sys.stdlib_module_names
 

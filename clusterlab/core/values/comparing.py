@@ -10,8 +10,8 @@ from typing import Any, cast
 
 from clusterlab.core.values.shapes import (
     ATOM,
-    FIXED,
-    PLAIN,
+    ATOMIC_TYPES,
+    PLAIN_TYPES,
     SCALARS,
     SHAPES,
     all_immutable,
@@ -75,7 +75,7 @@ def _freeze(value: Any) -> Hashable:
         return (float, value) if value == value else _NaN  # noqa: PLR0124
     if kind is tuple:
         return tuple(map(_freeze, value))
-    kind, shape = PLAIN.get(kind, kind), SHAPES[kind]
+    kind, shape = PLAIN_TYPES.get(kind, kind), SHAPES[kind]
     if kind is dict:
         return (dict, frozenset((_freeze(k), _freeze(v)) for k, v in dict.items(value)))
     if kind is list:
@@ -107,7 +107,7 @@ def _freeze_items(value: Any) -> Hashable:
 
 def _label(value: Any) -> Hashable:
     """Return everything that distinguishes a value, apart from its parts."""
-    kind = PLAIN.get(type(value), type(value))
+    kind = PLAIN_TYPES.get(type(value), type(value))
     if kind is deque:
         return (deque, value.maxlen)
     if kind is FunctionType:
@@ -153,7 +153,7 @@ def equal(one: Any, other: Any) -> bool:
         return True
     kind = type(one)
     if kind is not type(other):  # a read-only or tracked container can equal an ordinary one
-        if kind in FIXED or _family(one) is not _family(other):
+        if kind in ATOMIC_TYPES or _family(one) is not _family(other):
             return False
     elif kind in _COMPARED_BY_PYTHON or hasattr(kind, "_field_values"):
         return cast(bool, one == other)  # for a message, this calls `equal_fields`
@@ -195,7 +195,7 @@ def _compare_dicts(one: Any, other: Any) -> bool | None:
 
 
 def _family(value: Any) -> type:
-    kind = PLAIN.get(type(value), type(value))
+    kind = PLAIN_TYPES.get(type(value), type(value))
     return set if kind is frozenset else kind
 
 
@@ -218,7 +218,7 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     if kind is saved_kind is dict:  # the most common case
         return _is_same_dict(value, saved)
     shape = SHAPES[kind]
-    if (PLAIN.get(kind, kind) if shape.is_mutable else kind) is not saved_kind:
+    if (PLAIN_TYPES.get(kind, kind) if shape.is_mutable else kind) is not saved_kind:
         return False
     if shape is ATOM:  # 0.0 equals -0.0, and Decimal("1.0") equals Decimal("1.00")
         return value == saved if kind is int or kind is str else _same_atom(value, saved)
@@ -258,7 +258,7 @@ def sort_key(value: Any) -> tuple[str, Any]:
     return (kind.__name__, repr(value))
 
 
-def show(value: Any) -> str:
+def repr_fields(value: Any) -> str:
     """Implement `repr` for messages and placeholders, as in `RequestVote(term=1)`."""
     inside = ", ".join(f"{f.name}={getattr(value, f.name)!r}" for f in fields(value))
     return f"{type(value).__name__}({inside})"

@@ -4,7 +4,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.core.values.objects import set_attributes, unsupported
 from clusterlab.core.values.shapes import (
-    FIXED,
+    ATOMIC_TYPES,
     KNOWN_IMMUTABLE,
     SHAPES,
     all_immutable,
@@ -27,7 +27,7 @@ def copy_value(value: Any) -> Any:
     Raises:
         BadValue: The value can't be copied.
     """
-    if type(value) in FIXED:
+    if type(value) in ATOMIC_TYPES:
         return value
     try:
         return _copy(value)
@@ -39,12 +39,12 @@ def _copy(value: Any) -> Any:
     kind = type(value)
     if kind is dict and all_immutable(value):
         return {
-            key: item if type(item) in FIXED or id(item) in KNOWN_IMMUTABLE else _copy(item)
+            key: item if type(item) in ATOMIC_TYPES or id(item) in KNOWN_IMMUTABLE else _copy(item)
             for key, item in value.items()
         }
     if kind is list:
         return [
-            item if type(item) in FIXED or id(item) in KNOWN_IMMUTABLE else _copy(item)
+            item if type(item) in ATOMIC_TYPES or id(item) in KNOWN_IMMUTABLE else _copy(item)
             for item in value
         ]
     if kind is set and all_immutable(value):
@@ -57,7 +57,7 @@ def _copy(value: Any) -> Any:
     ):
         raise unsupported("Except in a volatile field, a function that uses `self`")
     return shape.rebuild(
-        value, [part if type(part) in FIXED else _copy(part) for part in shape.parts(value)]
+        value, [part if type(part) in ATOMIC_TYPES else _copy(part) for part in shape.parts(value)]
     )
 
 
@@ -77,7 +77,7 @@ def copy_graph(value: Any, copies: Copies) -> Any:
     Raises:
         BadValue: The value can't be copied.
     """
-    if type(value) in FIXED or id(value) in KNOWN_IMMUTABLE:
+    if type(value) in ATOMIC_TYPES or id(value) in KNOWN_IMMUTABLE:
         return value
     if id(value) in copies:
         return copies[id(value)][1]
@@ -99,14 +99,19 @@ def copy_graph(value: Any, copies: Copies) -> Any:
         copies[id(value)] = value, new
         if shape.name == "dict":
             for key, item in dict.items(value):
-                new[key if type(key) in FIXED else copy_graph(key, copies)] = (
-                    item if type(item) in FIXED else copy_graph(item, copies)
+                new[key if type(key) in ATOMIC_TYPES else copy_graph(key, copies)] = (
+                    item if type(item) in ATOMIC_TYPES else copy_graph(item, copies)
                 )
         elif shape.name == "set" and all_immutable(shape.parts(value)):
             new.update(value)
         else:
             add = new.update if shape.name == "set" else new.extend
-            add([p if type(p) in FIXED else copy_graph(p, copies) for p in shape.parts(value)])
+            add(
+                [
+                    p if type(p) in ATOMIC_TYPES else copy_graph(p, copies)
+                    for p in shape.parts(value)
+                ]
+            )
         return new
     new = shape.rebuild(value, [copy_graph(part, copies) for part in shape.parts(value)])
     return copies.setdefault(id(value), (value, new))[1]

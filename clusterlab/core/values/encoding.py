@@ -16,18 +16,18 @@ from operator import or_
 from types import ModuleType
 from typing import Any, TypeAlias, cast
 
-from clusterlab.core.errors import TraceError, is_own
-from clusterlab.core.values.comparing import equal, equal_fields, show, sort_key
+from clusterlab.core.errors import TraceError, is_user_code
+from clusterlab.core.values.comparing import equal, equal_fields, repr_fields, sort_key
 from clusterlab.core.values.copying import copy_value
-from clusterlab.core.values.frozen import THAWED, freeze_fields, frozen, mark_objects
+from clusterlab.core.values.frozen import THAWED_TYPES, freeze_fields, frozen, mark_objects
 from clusterlab.core.values.objects import from_contents, reconstruct, reduced, set_attributes
 from clusterlab.core.values.shapes import (
-    PLAIN,
+    PLAIN_TYPES,
     SCALARS,
     SHAPES,
     attributes,
     constant_name,
-    is_named,
+    is_named_tuple_or_enum,
 )
 
 JSON: TypeAlias = bool | int | float | str | list["JSON"] | dict[str, "JSON"] | None
@@ -63,9 +63,9 @@ def encode(value: Any, origins: Origins | None = None) -> JSON:
     if kind is tuple:
         return [encode(item, origins) for item in value]
     shape = SHAPES[kind]
-    if kind is frozenset or kind in PLAIN or shape.name in ("list", "dict", "set"):
-        data = _encode_container(value, PLAIN.get(kind, kind), origins)
-        return data | {"frozen": True} if kind in THAWED else data
+    if kind is frozenset or kind in PLAIN_TYPES or shape.name in ("list", "dict", "set"):
+        data = _encode_container(value, PLAIN_TYPES.get(kind, kind), origins)
+        return data | {"frozen": True} if kind in THAWED_TYPES else data
     if kind is bytes:
         return {"$": "bytes", "hex": value.hex()}
     if isinstance(value, Enum):
@@ -74,7 +74,7 @@ def encode(value: Any, origins: Origins | None = None) -> JSON:
         tag = _name(found[1].rpartition(".")[2], ":".join(found), origins)
         return {**tag, "$": "global", "name": tag["$"]}
     named: Mapping[str, Any]
-    if is_named(kind):
+    if is_named_tuple_or_enum(kind):
         named = dict(zip(value._fields, value, strict=True))
     elif shape.name in ("frozen", "record"):
         named = attributes(value)
@@ -153,7 +153,7 @@ def _sentinel_name(value: object) -> tuple[str, str] | None:
     """Find an `object()` among the global variables of the user's modules."""
     for module in list(sys.modules.values()):
         variables = getattr(module, "__dict__", {})
-        if variables.get("__name__") == "__main__" or is_own(
+        if variables.get("__name__") == "__main__" or is_user_code(
             variables.get("__file__") or "<frozen"
         ):
             for name, variable in list(variables.items()):
@@ -195,9 +195,9 @@ def decode(data: JSON, vocabulary: Vocabulary, origins: Origins | None = None) -
         known = vocabulary.get(key, ()) if known is None else known
         candidates = (known,) if isinstance(known, type) else known
         if name == "global":
-            return candidates[0] if candidates else stand_in(name, tuple(named))(**named)
+            return candidates[0] if candidates else placeholder_class(name, tuple(named))(**named)
         fitting = next((kind for kind in candidates if _fits(kind, named)), None)
-        value = create(fitting or stand_in(name, tuple(named), origin), named)
+        value = create(fitting or placeholder_class(name, tuple(named), origin), named)
         constants: Any = vocabulary.get(str(data["$constant"]), ()) if "$constant" in data else ()
         return next((one for one in constants if equal(one, value)), value)
     except (LookupError, TypeError, ValueError, ArithmeticError, AttributeError) as error:
@@ -242,7 +242,7 @@ def _fits(kind: Any, named: dict[str, Any]) -> bool:
         return False
     if issubclass(kind, Enum):
         return named.keys() == {"member"}
-    if is_named(kind):
+    if is_named_tuple_or_enum(kind):
         return named.keys() == set(cast(Any, kind)._fields)
     if "_reduced" in named:  # never call anything but the class, or a function that creates objects
         make = named["_reduced"][0]
@@ -261,7 +261,7 @@ def create(kind: Any, named: dict[str, Any]) -> Any:
     """Create an instance of a class from its recorded fields."""
     if issubclass(kind, Enum):
         return _member(kind, **named)
-    if is_named(kind):
+    if is_named_tuple_or_enum(kind):
         return tuple.__new__(kind, (named[name] for name in kind._fields))
     if "_reduced" in named and "_origin" not in vars(kind):
         return reconstruct(*named["_reduced"])
@@ -287,7 +287,7 @@ def _member(kind: type[Enum], member: str | int) -> Any:
 
 
 @lru_cache(maxsize=1024)
-def stand_in(name: str, field_names: tuple[str, ...], origin: str | None = None) -> type:
+def placeholder_class(name: str, field_names: tuple[str, ...], origin: str | None = None) -> type:
     """Create a frozen placeholder class for a recorded value whose real class is unknown."""
-    namespace = {"__repr__": show, "__eq__": equal_fields, "_origin": origin}
+    namespace = {"__repr__": repr_fields, "__eq__": equal_fields, "_origin": origin}
     return make_dataclass(name, field_names, frozen=True, repr=False, namespace=namespace)

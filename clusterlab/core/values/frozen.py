@@ -13,21 +13,21 @@ from typing import Any, NoReturn
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.shapes import (
-    FIXED,
-    ORDINARY,
-    PLAIN,
+    ASSIGNABLE_TYPES,
+    ATOMIC_TYPES,
+    PLAIN_TYPES,
     SHAPES,
+    cache_items,
     field_error,
     has_immutable_parts,
     is_immutable,
     parts,
     rebuild,
-    remember_items,
 )
 
 
 def _refuse(self: Any, *_args: Any, **_options: Any) -> NoReturn:
-    kind = THAWED[type(self)].__name__
+    kind = THAWED_TYPES[type(self)].__name__
     raise TypeError(
         f"this {kind} is read-only, because it came from a message. Use `.copy()` to get a {kind} "
         "that you can change. If your node uses procedures, its fields are read-only there too, so "
@@ -46,7 +46,7 @@ def thawed(value: Any) -> Any:
 
 
 def _thawed_deeply(value: Any, memo: dict[int, Any]) -> Any:
-    return deepcopy(THAWED[type(value)](value), memo)
+    return deepcopy(THAWED_TYPES[type(value)](value), memo)
 
 
 class FrozenList(list[Any]):
@@ -99,10 +99,10 @@ class FrozenSet(frozenset[Any]):
         return repr(set(self))
 
 
-THAWED: dict[type, type] = {FrozenList: list, FrozenDict: dict, FrozenSet: set}
+THAWED_TYPES: dict[type, type] = {FrozenList: list, FrozenDict: dict, FrozenSet: set}
 """The ordinary type that each read-only type stands for."""
 
-PLAIN.update(THAWED)
+PLAIN_TYPES.update(THAWED_TYPES)
 SHAPES[FrozenList] = SHAPES[list]._replace(is_mutable=False, rebuild=lambda _, new: FrozenList(new))
 SHAPES[FrozenDict] = SHAPES[dict]._replace(is_mutable=False)
 
@@ -122,7 +122,7 @@ def frozen(value: Any) -> Any:
     ([1, {'x': [2]}], True, True)
     """
     kind = type(value)
-    if kind in FIXED:
+    if kind in ATOMIC_TYPES:
         return value
     if kind in FREEZERS:
         return FREEZERS[kind](value)
@@ -130,17 +130,17 @@ def frozen(value: Any) -> Any:
     return rebuild(value, frozen) if is_wrapper and not is_immutable(value) else value
 
 
-def assigned(node: Any, name: str, value: Any) -> Any:
+def value_to_assign(node: Any, name: str, value: Any) -> Any:
     """Return the value that a field holds after `value` is assigned to it.
 
     Raises:
         BadValue: The object is not a value.
     """
     kind = type(value)
-    if kind in THAWED:
+    if kind in THAWED_TYPES:
         return thawed(value)
     if SHAPES[kind].name != "other":
-        ORDINARY.add(kind)
+        ASSIGNABLE_TYPES.add(kind)
         return value
     try:
         parts(value)
@@ -175,12 +175,12 @@ def mark_objects(message: Any) -> Any:
     return message
 
 
-def remember_sealed(messages: list[Any]) -> None:
+def cache_sealed(messages: list[Any]) -> None:
     """Spare a later search the work of looking inside messages that another process has sealed."""
     for message in messages[:4]:  # a long batch consists of small messages, such as requests
         for value in () if message._has_objects else message._field_values(message):
             if type(value) is tuple and value:  # such as the entries of a log
-                remember_items(value)
+                cache_items(value)
 
 
 def is_hashable(value: Any) -> bool:
@@ -192,7 +192,7 @@ def is_hashable(value: Any) -> bool:
     return True
 
 
-def immutable(value: Any, context: str) -> Any:
+def frozen_hashable(value: Any, context: str) -> Any:
     """Like `frozen`, but raise BadValue if the result can't be used as a key.
 
     Args:

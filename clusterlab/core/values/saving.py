@@ -12,7 +12,7 @@ from clusterlab.core.values.copying import copy_value
 from clusterlab.core.values.objects import set_attributes
 from clusterlab.core.values.shapes import (
     KNOWN_IMMUTABLE,
-    MUTABLE,
+    MUTABLE_TYPES,
     SHAPES,
     all_immutable,
     attributes,
@@ -20,7 +20,7 @@ from clusterlab.core.values.shapes import (
 )
 
 LOG_ITEMS = 64
-"""A tuple that is longer than this and grows is assumed to be a log. See `change`."""
+"""A tuple that is longer than this and grows is assumed to be a log. See `diff`."""
 
 _new = tuple.__new__  # builds a NamedTuple faster than its own constructor does
 
@@ -53,7 +53,7 @@ class Patch(NamedTuple):
     edits: tuple[Edit, ...]
 
 
-def change(old: Any, new: Any) -> Any:
+def diff(old: Any, new: Any) -> Any:
     """Return the change from `old` to `new`.
 
     If both are tuples, the change is a Splice. Otherwise, it is the new value.
@@ -62,13 +62,13 @@ def change(old: Any, new: Any) -> Any:
     """
     if type(old) is not tuple or type(new) is not tuple:
         return copy_value(new)
-    if splice := appended(old, new):
+    if splice := append_only_splice(old, new):
         return splice
     keep = common_prefix(old, new)
     return Splice(keep, copy_value(new[keep:]))
 
 
-def appended(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | None:
+def append_only_splice(old: tuple[Any, ...], new: tuple[Any, ...]) -> Splice | None:
     """Return the change if `new` is a long, immutable log with more entries than `old`."""
     length = len(old)
     if not LOG_ITEMS < length < len(new) or new[length - 1] is not old[-1]:
@@ -91,8 +91,8 @@ def common_prefix(old: Any, new: Any) -> int:
     return next(changed, min(len(old), len(new)))
 
 
-def remember(fields: Mapping[str, Any], names: Iterable[str]) -> list[tuple[str, Any, Any]]:
-    """Take a snapshot of fields for a later call to `changes`.
+def snapshot_fields(fields: Mapping[str, Any], names: Iterable[str]) -> list[tuple[str, Any, Any]]:
+    """Take a snapshot of fields for a later call to `changes_since`.
 
     Each field is stored as (name, value, copy). Only mutable values are copied.
     """
@@ -102,8 +102,10 @@ def remember(fields: Mapping[str, Any], names: Iterable[str]) -> list[tuple[str,
     ]
 
 
-def changes(before: Iterable[tuple[str, Any, Any]], fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fields that changed since `remember`, each as its new value or a Splice."""
+def changes_since(
+    before: Iterable[tuple[str, Any, Any]], fields: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the fields that changed since `snapshot_fields`, each as its new value or a Splice."""
     changed: dict[str, Any] = {}
     for name, old, copied in before:
         add_change(changed, name, old if copied is None else copied, fields[name])
@@ -115,7 +117,7 @@ def add_change(changed: dict[str, Any], name: str, saved: Any, value: Any) -> No
     if value is saved:
         return
     if type(saved) is tuple and type(value) is tuple:
-        splice = change(saved, value)  # compare only once, because logs are long
+        splice = diff(saved, value)  # compare only once, because logs are long
         if splice.items or splice.keep < len(saved):
             changed[name] = splice
     elif not is_unchanged(value, saved):
@@ -139,7 +141,7 @@ def apply_patch(value: Any, patch: Patch, *, in_place: bool = True) -> Any:
     A value that is damaged or unknown, and therefore not a container, is returned unchanged.
     """
     has_attributes = SHAPES[type(value)].name in ("record", "frozen") and attributes(value)
-    if type(value) not in MUTABLE and not has_attributes:
+    if type(value) not in MUTABLE_TYPES and not has_attributes:
         return value
     value = value if in_place else copy(value)
     for path, action, new in patch.edits:

@@ -40,12 +40,12 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.values.objects import is_standard, reconstruct, reduced, set_attributes
 
 SCALARS = (int, str, float, bool, type(None))
-MUTABLE = (dict, list, set, Counter, defaultdict, deque)
-FIXED: set[type] = {*SCALARS, bytes}
+MUTABLE_TYPES = (dict, list, set, Counter, defaultdict, deque)
+ATOMIC_TYPES: set[type] = {*SCALARS, bytes}
 """The atomic types, whose values never need copying. Others are added as they are found."""
-ORDINARY: set[type] = set()
+ASSIGNABLE_TYPES: set[type] = set()
 """The types whose values a field takes as they are. They are added as they are found."""
-PLAIN: dict[type, type] = {}
+PLAIN_TYPES: dict[type, type] = {}
 """For each of clusterlab's own subclasses of list, dict and set, the type that it stands for."""
 
 LIBRARY_ATOMS = frozenset((
@@ -106,7 +106,7 @@ def is_record(kind: type) -> bool:
     return is_dataclass(kind) and not options.frozen and not hasattr(kind, "frozen_key")
 
 
-def is_named(kind: object) -> bool:
+def is_named_tuple_or_enum(kind: object) -> bool:
     """Whether `kind` is a NamedTuple or enum class, which `decode` looks up by name."""
     return isinstance(kind, type) and (
         issubclass(kind, Enum) or (issubclass(kind, tuple) and hasattr(kind, "_fields"))
@@ -130,7 +130,7 @@ def _consists_of_attributes(kind: Any) -> bool:
 
 def _shape_of(kind: Any) -> Shape:
     if kind is object or issubclass(kind, _ATOMS) or library_name(kind) in LIBRARY_ATOMS:
-        FIXED.add(kind)
+        ATOMIC_TYPES.add(kind)
         return ATOM
     if issubclass(kind, tuple):
         return SHAPES[tuple]
@@ -241,7 +241,7 @@ def _uppercase_name(value: Any) -> tuple[str, str] | None:
 # --- containers ---
 
 
-def like(value: dict[Any, Any], items: dict[Any, Any]) -> dict[Any, Any]:
+def dict_like(value: dict[Any, Any], items: dict[Any, Any]) -> dict[Any, Any]:
     """Return a dict that contains `items` and has the same type as `value`, such as Counter."""
     if isinstance(value, defaultdict):
         return defaultdict(value.default_factory, items)
@@ -256,7 +256,7 @@ def _keys_and_values(value: Any) -> Iterable[Any]:
 
 def _with_items(value: Any, new: Iterable[Any]) -> Any:
     pairs = iter(new)
-    return like(value, dict(zip(pairs, pairs, strict=True)))
+    return dict_like(value, dict(zip(pairs, pairs, strict=True)))
 
 
 # --- functions ---
@@ -348,7 +348,7 @@ SHAPES = _Shapes(
 
 def register_container(kind: type, plain: type) -> None:
     """Declare that a subclass of list, dict or set is to be treated as the ordinary type."""
-    PLAIN[kind], SHAPES[kind] = plain, SHAPES[plain]
+    PLAIN_TYPES[kind], SHAPES[kind] = plain, SHAPES[plain]
 
 
 # --- immutability ---
@@ -369,21 +369,21 @@ def is_immutable(value: Any) -> bool:
     >>> is_immutable((1, ("a", None))), is_immutable((1, {"done": False}))
     (True, False)
     """
-    if type(value) in FIXED or id(value) in KNOWN_IMMUTABLE:
+    if type(value) in ATOMIC_TYPES or id(value) in KNOWN_IMMUTABLE:
         return True
     if not _inspect(value):
         return False
-    remember_immutable(value)
+    cache_immutable(value)
     return True
 
 
 def all_immutable(values: Iterable[Any]) -> bool:
     """Whether every one of the values is immutable."""
     for value in values:  # this is three times as fast as `all` with a generator
-        if type(value) not in FIXED and id(value) not in KNOWN_IMMUTABLE:
+        if type(value) not in ATOMIC_TYPES and id(value) not in KNOWN_IMMUTABLE:
             if not _inspect(value):
                 return False
-            remember_immutable(value)
+            cache_immutable(value)
     return True
 
 
@@ -393,7 +393,7 @@ def _inspect(value: Any) -> bool:
         if not all_immutable(value):
             return False
         if len(value) > _LOG_ITEMS:
-            remember_immutable(value)
+            cache_immutable(value)
         return True
     shape = SHAPES[type(value)]
     if shape.is_mutable:
@@ -401,7 +401,11 @@ def _inspect(value: Any) -> bool:
             return not reduced(value)
         return shape is _RECORD and constant_name(value) is not None
     for part in shape.parts(value):
-        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not _inspect(part):
+        if (
+            type(part) not in ATOMIC_TYPES
+            and id(part) not in KNOWN_IMMUTABLE
+            and not _inspect(part)
+        ):
             return False
     return True
 
@@ -409,15 +413,19 @@ def _inspect(value: Any) -> bool:
 def has_immutable_parts(message: Any) -> bool:
     """Like `is_immutable`, but faster for a message that is unlikely to be asked about again."""
     for part in message._field_values(message):
-        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not _inspect(part):
+        if (
+            type(part) not in ATOMIC_TYPES
+            and id(part) not in KNOWN_IMMUTABLE
+            and not _inspect(part)
+        ):
             return False
     return True
 
 
-def remember_immutable(value: Any, replaces: Any = None) -> None:
+def cache_immutable(value: Any, replaces: Any = None) -> None:
     """Add a value to KNOWN_IMMUTABLE, and remove the earlier version of it, if there is one."""
     if len(KNOWN_IMMUTABLE) >= _KNOWN_MAX:
-        forget_immutable()
+        clear_immutable_cache()
     if replaces is not None and _logs.pop(id(replaces), None):
         KNOWN_IMMUTABLE.pop(id(replaces), None)
     KNOWN_IMMUTABLE[id(value)] = value
@@ -429,12 +437,12 @@ def remember_immutable(value: Any, replaces: Any = None) -> None:
             KNOWN_IMMUTABLE.pop(oldest, None)
 
 
-def remember_items(items: tuple[Any, ...]) -> None:
+def cache_items(items: tuple[Any, ...]) -> None:
     """Add the items of an immutable tuple to KNOWN_IMMUTABLE."""
     KNOWN_IMMUTABLE.update(zip(map(id, items), items, strict=False))
 
 
-def forget_immutable() -> None:
+def clear_immutable_cache() -> None:
     """Empty KNOWN_IMMUTABLE, except for the logs, which would take long to inspect again."""
     KNOWN_IMMUTABLE.clear()
     KNOWN_IMMUTABLE.update(_logs)
@@ -449,9 +457,11 @@ def mutable_parts(value: Any) -> list[Any]:
     return [
         part
         for group in groups
-        if not FIXED.issuperset(map(type, group))  # the common case needs no loop in Python
+        if not ATOMIC_TYPES.issuperset(map(type, group))  # the common case needs no loop in Python
         for part in group
-        if type(part) not in FIXED and id(part) not in KNOWN_IMMUTABLE and not is_immutable(part)
+        if type(part) not in ATOMIC_TYPES
+        and id(part) not in KNOWN_IMMUTABLE
+        and not is_immutable(part)
     ]
 
 

@@ -14,7 +14,12 @@ from typing import Any
 
 from clusterlab.core.values.frozen import FREEZERS
 from clusterlab.core.values.saving import set_part
-from clusterlab.core.values.shapes import FIXED, all_immutable, is_immutable, register_container
+from clusterlab.core.values.shapes import (
+    ATOMIC_TYPES,
+    all_immutable,
+    is_immutable,
+    register_container,
+)
 
 CHECKED_ITEMS = 2_048
 """A dict or set of up to this size is checked in full after every step. So is every list."""
@@ -26,7 +31,7 @@ Unlike a list, it can be bypassed only deliberately, with a call like `dict.upda
 
 
 def _all_immutable(values: Iterable[Any]) -> bool:
-    return FIXED.issuperset(map(type, values)) or all_immutable(values)
+    return ATOMIC_TYPES.issuperset(map(type, values)) or all_immutable(values)
 
 
 class Tracked:
@@ -97,7 +102,7 @@ class Tracked:
 class _TrackedMapping(Tracked, dict[Any, Any]):
     def __getitem__(self, key: Any) -> Any:
         value = dict.__getitem__(self, key)
-        if type(value) not in FIXED and not is_immutable(value):
+        if type(value) not in ATOMIC_TYPES and not is_immutable(value):
             self._touched.setdefault(key, False)
         return value
 
@@ -235,7 +240,7 @@ class TrackedList(Tracked, list[Any]):
         if type(index) is slice:
             if not _all_immutable(value):
                 self._touched.update(dict.fromkeys(range(len(self))[index], False))
-        elif type(value) not in FIXED and not is_immutable(value):
+        elif type(value) not in ATOMIC_TYPES and not is_immutable(value):
             self._touched[range(len(self))[index]] = False
         return value
 
@@ -251,7 +256,7 @@ class TrackedList(Tracked, list[Any]):
 
     def __iter__(self) -> Iterator[Any]:
         for index, value in enumerate(list.__iter__(self)):
-            if type(value) not in FIXED and not is_immutable(value):
+            if type(value) not in ATOMIC_TYPES and not is_immutable(value):
                 self._touched[index] = False
             yield value
 

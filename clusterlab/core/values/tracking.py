@@ -31,22 +31,22 @@ from clusterlab.core.values.saving import (
     Patch,
     Splice,
     add_change,
-    appended,
+    append_only_splice,
     apply_patch,
     get_part,
     set_part,
 )
 from clusterlab.core.values.shapes import (
-    FIXED,
-    PLAIN,
+    ATOMIC_TYPES,
+    PLAIN_TYPES,
     SHAPES,
     all_immutable,
     attributes,
+    cache_immutable,
     find_shared,
     is_immutable,
     mutable_parts,
     rebuild,
-    remember_immutable,
 )
 from clusterlab.core.values.tracked import TRACKED, Tracked, TrackedList, TrackedSet, tracked_copy
 
@@ -90,9 +90,13 @@ class Tracker:
             value = fields[name]
             if value is saved or name in large:
                 continue
-            if type(value) is tuple and type(saved) is tuple and (splice := appended(saved, value)):
+            if (
+                type(value) is tuple
+                and type(saved) is tuple
+                and (splice := append_only_splice(saved, value))
+            ):
                 changed[name], self.saved[name] = splice, value
-                remember_immutable(value, saved)
+                cache_immutable(value, saved)
             else:
                 add_change(changed, name, saved, value)
                 if name in changed:
@@ -112,7 +116,7 @@ class Tracker:
         if type(change) is not Splice:
             self.saved[name] = change  # it is never modified, so the effect can share it
         elif is_immutable(self.saved[name]) and all_immutable(change.items):
-            remember_immutable(value, self.saved[name])  # without looking at old entries again
+            cache_immutable(value, self.saved[name])  # without looking at old entries again
             self.saved[name] = value
         else:
             self.saved[name] = self.saved[name][: change.keep] + change.items
@@ -142,7 +146,7 @@ class Tracker:
         changed[name] = patch = Patch(tuple(edits))
         apply_patch(self.saved[name], patch)
         for edit in edits:
-            if edit.action == "set" and type(edit.value) not in FIXED:
+            if edit.action == "set" and type(edit.value) not in ATOMIC_TYPES:
                 self._wasted += _largest(edit.value) * SEARCH_ITEMS
         return False
 
@@ -253,7 +257,7 @@ def _restores_last_keys(edits: list[Edit], saved: Any, depth: int) -> bool:
 def _common_keys(value: Any, saved: Any) -> Iterable[Any] | None:
     """Return the keys of two small containers or records, if they have the same keys."""
     kind = type(value)
-    if kind is not type(saved) or kind in FIXED:
+    if kind is not type(saved) or kind in ATOMIC_TYPES:
         return None
     if kind is list:
         return range(len(value)) if len(value) == len(saved) <= LARGE_ITEMS else None
@@ -271,20 +275,20 @@ def _mutable_keys(value: Any) -> list[Any] | None:
 
     Return None if a patch can't address the value's parts, so that it is always saved in full.
     """
-    kind = PLAIN.get(type(value), type(value)) if isinstance(value, Tracked) else type(value)
+    kind = PLAIN_TYPES.get(type(value), type(value)) if isinstance(value, Tracked) else type(value)
     keys: Any
     if kind is list:
         keys, items = range(len(value)), list.copy(value)
     elif kind in TRACKED:
         keys, items = value, [] if kind is set else [*dict.values(value)]
-        if not FIXED.issuperset(map(type, keys)) and not all_immutable(keys):
+        if not ATOMIC_TYPES.issuperset(map(type, keys)) and not all_immutable(keys):
             return None
     elif SHAPES[kind].name == "record" and not is_immutable(value):
         keys = attributes(value)
         items = [*keys.values()]
     else:
         return None
-    if FIXED.issuperset(map(type, items)):
+    if ATOMIC_TYPES.issuperset(map(type, items)):
         return []  # the common case needs no loop in Python
     return [key for key, item in zip(keys, items, strict=True) if not is_immutable(item)]
 

@@ -22,7 +22,7 @@ from clusterlab.protocols.client import Client
 from clusterlab.protocols.convergent import ConvergentStore, Registers
 from clusterlab.protocols.dynamo import Version
 from clusterlab.protocols.dynamo.versions import descends, merged
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 
 
 def _version(value: str, client: NodeId, *vector: tuple[NodeId, int]) -> Version:
@@ -67,7 +67,7 @@ class Merged:
         )
         should, returned = _describe(expected), _describe(found)
         if should == returned:
-            returned = f"the same data in a different structure: {in_short(found, exact=True)}"
+            returned = f"the same data in a different structure: {abbreviate(found, exact=True)}"
         return f"{setup}, `merge` should return {should}, but it returns {returned}. {self.because}"
 
 
@@ -79,7 +79,7 @@ def _describe(registers: Any) -> str:
             for key, versions in registers
         }
     except (TypeError, ValueError, AttributeError):
-        return in_short(registers, exact=True)
+        return abbreviate(registers, exact=True)
     return " ".join(f"{key}=[{values}]" for key, values in held.items()) or "nothing"
 
 

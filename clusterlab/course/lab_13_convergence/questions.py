@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figure
+from clusterlab.core.display.tables import Metric
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
@@ -39,12 +39,12 @@ def sum(search: Outcome) -> str | None:
 
 def tombstones(sets: Outcome) -> str | None:
     """Report how many entries a set with tombstones stores after fifty remove operations."""
-    options: dict[Figure, str] = {1: "one", 2: "two", 51: "about-50", 101: "about-100"}
+    options: dict[Metric, str] = {1: "one", 2: "two", 51: "about-50", 101: "about-100"}
     return options.get(sets.table.rows["tombstones"]["entries kept"])
 
 
 def tickets(sale: Outcome) -> str | None:
     """Report whether ten tickets were oversold when twelve people each tried to buy one."""
     row = sale.table.rows["look at the sum"]
-    options: dict[tuple[Figure, Figure], str] = {(0, 2): "sold-out", (-2, 0): "oversold"}
+    options: dict[tuple[Metric, Metric], str] = {(0, 2): "sold-out", (-2, 0): "oversold"}
     return options.get((row["left"], row["sent away"]))

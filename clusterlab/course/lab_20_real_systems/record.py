@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from statistics import median_low
 from typing import Any
 
-from clusterlab.core.display.tables import Figure
+from clusterlab.core.display.tables import Metric
 from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.experiments.base import Experiment, Outcome
 from clusterlab.experiments.real.fifty_faults import FiftyFaults
@@ -54,7 +54,7 @@ def typical(runs: list[Outcome]) -> Outcome:
 
     outcome = sorted(runs, key=lambda run: metric(run, SERVED))[len(runs) // 2]
     [(name, row)] = outcome.figures.items()
-    medians: dict[str, Figure] = {figure: median(figure) for figure in LATENCIES}
+    medians: dict[str, Metric] = {figure: median(figure) for figure in LATENCIES}
     medians |= {figure: round(median(figure)) for figure in (SERVED, "lost updates")}
     if any(one["linearizable"] is False for run in runs for one in run.figures.values()):
         medians["linearizable"] = False

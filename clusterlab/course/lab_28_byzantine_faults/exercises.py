@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.check.invariants.byzantine import ONE_REQUEST_PER_NUMBER
-from clusterlab.core.errors import HandlerRaised, NodeError, where_raised
+from clusterlab.core.errors import HandlerRaised, NodeError, error_location
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId
 from clusterlab.core.spec import Get, Put
@@ -77,7 +77,7 @@ class QuorumFits:
         try:
             size = in_a_step(answer("n1", members=_names(n))).quorum_size(n, f)
         except Exception as error:
-            if isinstance(error, NodeError) or not (where := where_raised(error)):
+            if isinstance(error, NodeError) or not (where := error_location(error)):
                 raise
             cause = f"{type(error).__name__} ({error})"
             raise HandlerRaised(f"{call} raised {cause}{where}.") from error

@@ -8,7 +8,7 @@ from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.byzantine import GENERALS, ONE_REQUEST_PER_NUMBER
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.report import Report
-from clusterlab.core.display.tables import Figures, Table
+from clusterlab.core.display.tables import Metrics, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put
@@ -80,7 +80,7 @@ def compare_quorums(sizes: Iterable[tuple[int, int]]) -> Table:
     Args:
         sizes: Pairs of a number of replicas (3 or 4) and a quorum size.
     """
-    rows: dict[str, Figures] = {}
+    rows: dict[str, Metrics] = {}
     for replicas, quorum in sizes:
         report = check_pbft(replicas, quorum)
         rows[f"{replicas} replicas, quorum of {quorum}"] = {

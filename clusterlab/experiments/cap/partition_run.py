@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.history import Operation
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
@@ -142,7 +142,7 @@ class Measures:
     siblings: int
     """The number of keys left with concurrent values (siblings) for the reader to merge."""
 
-    def figures(self) -> Figures:
+    def figures(self) -> Metrics:
         return {
             "smaller side answered, %": 100 * self.minority,
             "larger side answered, %": 100 * self.majority,
@@ -218,7 +218,7 @@ class CapStore(Experiment):
         others = [node for node in cluster.servers if node != leader]
         return [leader, *others[: (len(others) - 1) // 2]]
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         return self.measures.figures()
 
     def client(

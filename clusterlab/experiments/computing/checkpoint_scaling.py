@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from math import sqrt
 
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.computing.failures import LongJob
@@ -55,7 +55,7 @@ class CheckpointsAtScale(Comparison):
                 jobs.append(job)
         return jobs
 
-    def rows(self, figures: dict[str, Figures]) -> dict[str, Figures]:
+    def rows(self, figures: dict[str, Metrics]) -> dict[str, Metrics]:
         shares = [round(100 * job.share) for job in self.runs]
         order = (1, 0, 2)
         columns = ("time that was of use, %", "5 times as often, %", "5 times as seldom, %")

@@ -6,7 +6,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Sometimes
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
@@ -62,7 +62,7 @@ class Rounds(Experiment):
 class Reduced(Rounds):
     """A run that measures the duration and network traffic of one all-reduce."""
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         numbers: Counter[str | None] = Counter()
         for event in cluster.trace.of("send", "deliver"):
             if isinstance(event.data["msg"], Part):
@@ -164,7 +164,7 @@ class Coupled(Rounds):
         each_ms = WORK_MS / size / sums
         super().__init__(name, Tree, size, numbers=1, rounds=sums, compute_ms=each_ms)
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         self.times = WORK_MS / self.took_ms
         return {"seconds": round(self.took_ms / 1000, 3), "times as fast": round(self.times, 2)}
 
@@ -204,7 +204,7 @@ class Step(Rounds):
 
     record = False  # a full trace of a thousand machines would be huge
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         self.each_ms = self.took_ms / self.rounds
         return {"ms a step": round(self.each_ms, 1)}
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figure
+from clusterlab.core.display.tables import Metric
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
@@ -188,7 +188,7 @@ class SpeedUp(Experiment):
 
     def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         pool, count = workers(self.processes, engine, say), self.processes
-        figures: dict[str, dict[str, Figure]] = {}
+        figures: dict[str, dict[str, Metric]] = {}
         same, gained = True, []
         try:
             for name, job in self.jobs().items():
@@ -277,7 +277,7 @@ class KilledProcess(Experiment):
             Check("each interrupted task is retried", retried, detail),
         ]
         end_ms = trace.events[-1].at_ms if len(trace) else 0.0
-        return Outcome(self.name, engine, seed, checks, trace.fired(), {}, end_ms, trace)
+        return Outcome(self.name, engine, seed, checks, trace.fault_counts(), {}, end_ms, trace)
 
     def script(self, cluster: BaseCluster, story: RunContext) -> None:
         """Do nothing, because this experiment has no cluster."""

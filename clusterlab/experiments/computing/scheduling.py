@@ -6,7 +6,7 @@ from statistics import fmean
 from typing import TypeAlias
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.computing.coupled_models import GOES_ON, gangs
 from clusterlab.experiments.load_balancing.service import NEAR
@@ -69,7 +69,7 @@ class Line(Experiment):
         self.wait_s = fmean(self.waits_s.values()) if done else 0.0
         story.say(f"{self.done} of {len(jobs)} jobs finished, at {self.busy:.0%} utilization")
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         return {
             "jobs done": self.done,
             "machines busy, %": round(100 * self.busy),
@@ -140,7 +140,7 @@ class SmallAndWide(Line):
             waits[is_wide].append(self.waits_s[op.call.number])  # type: ignore[attr-defined]
         self.small_s, self.wide_s = fmean(waits[False]), fmean(waits[True])
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         return {
             "machines busy, %": round(100 * self.busy),
             "small jobs waited, s": round(self.small_s, 2),

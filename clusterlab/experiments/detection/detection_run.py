@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
@@ -82,7 +82,7 @@ class DetectionRun(Experiment):
         deaths: int = 0,
         network: Network | None = None,
         record: bool = False,
-        labels: Figures | None = None,
+        labels: Metrics | None = None,
     ) -> None:
         self.name = name
         self.network = network or Network()
@@ -123,7 +123,7 @@ class DetectionRun(Experiment):
         """The number of false positives per minute."""
         return len(self.wrong) / self.minutes
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         after_ms = self.found_ms if self.found_ms < float("inf") else None
         found = {"a death is found after, ms": after_ms} if self._deaths else {}
         return {**self._labels, **found, "false accusations a minute": self.wrong_a_minute}

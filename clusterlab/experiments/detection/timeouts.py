@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 
 from clusterlab.core.delays import Exponential
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
@@ -94,7 +94,7 @@ class AdaptiveTimeout(Comparison):
             for when, network in (("at night", QUIET), ("by day", BUSY))
         ]
 
-    def rows(self, figures: dict[str, Figures]) -> dict[str, Figures]:
+    def rows(self, figures: dict[str, Metrics]) -> dict[str, Metrics]:
         """Return one row per detector, combining its daytime and nighttime results."""
         return {
             name: {

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.delays import Exponential
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison
@@ -28,7 +28,7 @@ class WithDeadBalancer(ServiceRun):
         "at the second attempt, %": "succeeded on retry (%)",
     }
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         all_, first_attempt = self.served(DIES_MS), self.served(DIES_MS, within_ms=PATIENCE_MS)
         return {
             "no answer, %": round(100 * (1 - all_.share)),

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
@@ -87,7 +87,7 @@ class ServiceRun(Experiment):
         """Inject the faults. Subclasses override this to do something else under load."""
         play(cluster, self._faults)
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         served = self.served()
         return {
             "requests": served.offered,

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault, Kill, Restart
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison
@@ -45,14 +45,14 @@ class Remembering(ServiceRun):
         "messages for each request": "messages per request",
     }
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         return {"users forgotten, %": round(100 * forgotten(self))}
 
 
 class Priced(Remembering):
     """A run that also measures messages per request, which requires a full trace."""
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         per_request = round(self.messages / len(self.history), 1)
         return {**super().figures(cluster), "messages for each request": per_request}
 

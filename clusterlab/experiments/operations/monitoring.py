@@ -5,7 +5,7 @@ from itertools import pairwise
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics as Row
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, Timer, volatile
 from clusterlab.core.trace import Trace
@@ -140,11 +140,11 @@ class AlertRules(Experiment):
         rings = [range(*pair) for pair in list(pairwise(changes))[::2]]
         return judged(rings, self.nights.outages)
 
-    def rows(self, figures: dict[str, Figures]) -> dict[str, Figures]:
+    def rows(self, figures: dict[str, Row]) -> dict[str, Row]:
         return {name: _row(rung) for name, rung in self.rung.items()}
 
 
-def _row(rung: Rung) -> Figures:
+def _row(rung: Rung) -> Row:
     noticed = [minutes for minutes in rung.noticed if minutes is not None]
     return {
         "false alarms": len(rung.false),

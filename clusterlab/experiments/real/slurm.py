@@ -3,7 +3,7 @@
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figures
+from clusterlab.core.display.tables import Metrics
 from clusterlab.experiments.base import Check, Results, RunContext
 from clusterlab.experiments.real.base import Served
 from clusterlab.real.slurm import CONTROLLER, SlurmCluster
@@ -30,7 +30,7 @@ class _Jobs(Served):
         self.machines = str(self.row(cluster)["machines"]).split()
         story.say(f"{self.job} is running on {' and '.join(self.machines)}")
 
-    def row(self, cluster: SlurmCluster) -> Figures:
+    def row(self, cluster: SlurmCluster) -> Metrics:
         return cluster.jobs().rows.get(self.job, {})
 
     def wait_for(self, cluster: SlurmCluster, state: str, times: int = 0) -> None:

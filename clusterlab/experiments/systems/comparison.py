@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.core.display.tables import Figure, Figures
+from clusterlab.core.display.tables import Metric, Metrics
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.experiments.base import Check, Comparison, Experiment, Outcome, Say
@@ -48,7 +48,7 @@ class OnTheDial(CapStore):
             cluster.link(name, name, delay_ms=(0, 0))
         return super().smaller_side(cluster)
 
-    def figures(self, cluster: BaseCluster) -> Figures:
+    def figures(self, cluster: BaseCluster) -> Metrics:
         m = self.measures
         return {
             "is": self.kind,
@@ -59,7 +59,7 @@ class OnTheDial(CapStore):
             "lost updates": m.lost,
         }
 
-    def is_linearizable(self, seen: bool | None) -> Figure:
+    def is_linearizable(self, seen: bool | None) -> Metric:
         """Return `seen`, except that a true result for a real system becomes `UNSEEN`.
 
         A single run can't prove that a system is linearizable.

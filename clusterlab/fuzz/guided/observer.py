@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from clusterlab.core.cluster import LEADING
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import TraceEvent
 from clusterlab.sim import Simulation
@@ -90,7 +90,7 @@ class Observer:
 
     def _read_status(self, step: Step, event: TraceEvent) -> None:
         epoch = event.data.get("epoch", 0)
-        if event.data.get("role") not in LEADING:
+        if event.data.get("role") not in LEADER_ROLES:
             if self._has_roles:
                 self._steps_down(step.node)
         elif self._leading.get(step.node) != epoch:

@@ -10,7 +10,7 @@ from random import Random
 from typing import Any
 
 from clusterlab.check.replica_notes import replica_of
-from clusterlab.core.cluster import LEADING
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
@@ -72,7 +72,7 @@ class GuidedRun:
         own = measures.pop(step.node)
         others = {
             (
-                sim.status(name).get("role") in LEADING,
+                sim.status(name).get("role") in LEADER_ROLES,
                 *((a > b) - (a < b) for a, b in zip(theirs, own, strict=False)),
             )
             for name, theirs in measures.items()

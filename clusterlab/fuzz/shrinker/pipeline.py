@@ -36,7 +36,7 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
-from clusterlab.core.files.text import writing
+from clusterlab.core.files.text import explain_write_errors
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
@@ -47,7 +47,7 @@ from clusterlab.fuzz.shrinker.passes import Reduction, Say
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
 from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
 from clusterlab.replay.replay import replay
-from clusterlab.replay.story import Story, tell
+from clusterlab.replay.story import Story, explain_run
 
 
 @dataclass
@@ -92,7 +92,9 @@ class Counterexample(Result):
 
     def story(self) -> Story:
         """Return a step-by-step explanation of the counterexample."""
-        return tell(self.trace, self.nodes, property=self.property, explanation=self.explanation)
+        return explain_run(
+            self.trace, self.nodes, property=self.property, explanation=self.explanation
+        )
 
     def scenario(self) -> str:
         """Return the counterexample as the text of a scenario file (see `scenario.py`)."""
@@ -160,7 +162,7 @@ class FewestFaults(Result):
 
 def _saved(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path]:
     target = folder / f"{name}.txt"
-    with writing("the scenario", folder, better="a folder"):
+    with explain_write_errors("the scenario", folder, better="a folder"):
         folder.mkdir(parents=True, exist_ok=True)
         target.write_text(text, encoding="utf-8")
     return target, trace.save(folder / f"{name}.jsonl")

@@ -24,7 +24,7 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS, Clock
-from clusterlab.core.effects import TRUE_CLOCK
+from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.naming.aliases import as_current, class_names
@@ -35,7 +35,7 @@ from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
-from clusterlab.sim.host import Host, Line
+from clusterlab.sim.host import Channel, Host
 
 T = TypeVar("T")
 
@@ -162,7 +162,7 @@ class _Reader:
                 self._step(event, Move("corrupt", node, bit=(data["field"], data["item"])))
 
     def _clock(self, event: TraceEvent) -> int:
-        return clock_at(event, self.clocks.get(event.node or "", TRUE_CLOCK))
+        return clock_at(event, self.clocks.get(event.node or "", ACCURATE_CLOCK))
 
     def _step(self, event: TraceEvent, move: Move, letter: Letter | None = None) -> None:
         seq = event.seq
@@ -278,7 +278,7 @@ class StepReplayer(MonitoredSimulation):
         assert move.msg is not None
         if not move.copy:
             self.discard(step.letter)
-        self._arrive(host, self._line(move.src, host.id), move.msg, None)
+        self._arrive(host, self._channel(move.src, host.id), move.msg, None)
 
     def _letter(self, step: Step) -> Letter | None:
         """Return the step's message.
@@ -324,16 +324,16 @@ class StepReplayer(MonitoredSimulation):
         self._count += 1
         return self._count
 
-    def _plan(self, host: Host, line: Line | None, msg: Message, *_: Any) -> int:
+    def _schedule(self, host: Host, channel: Channel | None, msg: Message, *_: Any) -> int:
         """Hold a message until a step delivers it."""
-        if line is None:  # a timer, which its host keeps
+        if channel is None:  # a timer, which its host keeps
             return self._push()
         name, dst = type(msg).__name__, host.id
         key = (dst, name)
         letter = Letter(self._source, *key, self._sent[key])
         self._sent[key] += 1
-        self.flying[letter] = (line.src, msg)
-        self.on_link[line.src, dst, name][letter] = None
+        self.flying[letter] = (channel.src, msg)
+        self.on_link[channel.src, dst, name][letter] = None
         return self._push()
 
 

@@ -11,7 +11,7 @@ from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import differ_at, last_index
 from clusterlab.check.properties import Answer, eventually, sometimes
 from clusterlab.core.faults import Pause
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
@@ -217,10 +217,10 @@ def MEMBERS_CONVERGE(world: GlobalState) -> Answer:
     return _all_follow(leader, (world[name] for name in leader.config.servers))
 
 
-Wishes: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[Administration]]
+Wishes: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[AdminOperation]]
 
 
-def _membership_changes(names: tuple[NodeId, ...]) -> Iterator[Administration]:
+def _membership_changes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
     first, last = names[0], names[-1]
     half = len(names) // 2 + 1
     yield from (AddServer(last), RemoveServer(first), AddLearner(names[-2]))
@@ -259,7 +259,7 @@ def with_damage(trial: Trial, voters_min: int) -> Trial:
     The servers with corrupted disks are a minority of every possible configuration.
     """
 
-    def wishes(names: tuple[NodeId, ...]) -> Iterator[Administration]:
+    def wishes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
         if len(names) > voters_min:
             yield from (AddServer(names[-1]), ChangeMembers(names[1:]))
             yield from (ChangeMembers(names[-voters_min:]), ChangeMembers(names[:voters_min]))

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from clusterlab.core.cluster import LEADING
+from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Node, NodeId
@@ -113,7 +113,7 @@ def lost(now: Scene) -> list[Operation]:
     epochs = {
         name: now.cluster.status(name).get("epoch", 0)
         for name in logs
-        if now.cluster.status(name).get("role") in LEADING
+        if now.cluster.status(name).get("role") in LEADER_ROLES
     }
     leader = max(epochs, key=lambda name: epochs[name], default=None)
     return [] if leader is None else missing_from_log(logs[leader], now.history)

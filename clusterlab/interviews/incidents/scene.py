@@ -4,14 +4,14 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import History
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.snapshot import Situation
+from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.trace import FAULT_KINDS, Trace
-from clusterlab.sim.resume import go_on
+from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation
 
 NEAR = Network(delay_ms=(0.5, 1.5))
@@ -117,15 +117,17 @@ class Scene:
         other._resume(self._situation())
         return other
 
-    def _situation(self) -> Situation:
+    def _situation(self) -> ClusterSnapshot:
         self.cluster.advance_to(self.now_ms)  # deliver any request that was just submitted
-        now = self.cluster.situation()
+        now = self.cluster.snapshot()
         assert now is not None, "scheduled crashes happen between a node's steps, never during one"
         return now
 
-    def _resume(self, now: Situation, *, record: bool = False) -> None:
+    def _resume(self, now: ClusterSnapshot, *, record: bool = False) -> None:
         seed = self.cluster.seed + 1  # avoid repeating the same random numbers
-        self.cluster = go_on(now, seed=seed, network=self.cluster.network, record=record)
+        self.cluster = resume_simulation(
+            now, seed=seed, network=self.cluster.network, record=record
+        )
 
     # ---- Monitoring ------------------------------------------------------------------------------
 
@@ -153,7 +155,7 @@ class Scene:
 
     def measured(self) -> Table:
         """Return a table of the status that each reachable machine reports."""
-        rows: dict[str, dict[str, Figure]] = {}
+        rows: dict[str, dict[str, Metric]] = {}
         for node in self._situation().servers:
             if self.cluster.health(node.id) == "up":
                 status = {**node.status(), **node.gauges()}

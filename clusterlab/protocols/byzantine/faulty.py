@@ -26,7 +26,7 @@ from clusterlab.core.node import (
     SetTimer,
     Timer,
     durable,
-    react,
+    handle_event,
     volatile,
 )
 from clusterlab.core.values import copy_value
@@ -75,7 +75,7 @@ class Disguised(Node):
         """Let a copy take one step, and carry out its effects."""
         node = self.inside(copy)
         try:
-            effects = react(node, src, m, self._now())
+            effects = handle_event(node, src, m, self._current_env())
         except NodeError:
             # Honest code may fail an assertion when it sees the consequences of its host's lies.
             # A faulty node is free to ignore that, unless it can't even start.
@@ -92,7 +92,7 @@ class Disguised(Node):
             elif kind is CancelTimer:
                 self.cancel_timer(self.own_timer(copy, details[0]))
 
-    def in_words(self, name: str, before: Any) -> str:
+    def describe_change(self, name: str, before: Any) -> str:
         return ""
 
 

@@ -120,7 +120,7 @@ class General(Node):
         label = f"{self.decision}s" if self.decision else "undecided"
         return {"role": "loyal general", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "decision" and self.decision != before.decision:
             return f"decides to {self.decision}"
         return ""
@@ -181,12 +181,12 @@ class OralGeneral(General):
         paths = [(self.commander,), *((self.commander, n) for n in self.others((self.commander,)))]
         return [draw.Value(f"{path[-1]} says", self.heard.get(path)) for path in paths]
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name != "decision":  # describe both fields at once, to put the cause first
             return ""
         new = sorted(self.heard.keys() - before.heard.keys())
         votes = [f"counts “{self.heard[path]}” from {path[-1]}" for path in new]
-        return " and ".join(filter(None, (*votes, super().in_words(name, before))))
+        return " and ".join(filter(None, (*votes, super().describe_change(name, before))))
 
 
 class SignedGeneral(General):
@@ -232,7 +232,7 @@ class SignedGeneral(General):
         orders = " + ".join(sorted(self.orders)) or None
         return [draw.Value("signed orders", orders, compare=False)]
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "orders" and (new := self.orders - before.orders):
             return f"accepts the signed order to {' and to '.join(sorted(new))}"
-        return super().in_words(name, before)
+        return super().describe_change(name, before)

@@ -498,7 +498,7 @@ class PBFT(Node):
     def drawing(self) -> list[draw.Figure]:
         return display.figures(self)
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         return display.describe_change(name, before, self)
 
 

@@ -116,7 +116,7 @@ class ClockStore(Node):
         held = (f"{key} = {self._held(key)}" for key in sorted(self.kept))
         return {"role": "replica", "epoch": 0, "label": ", ".join(held)}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "kept" and self.kept != before.kept:
             return f"now holds {', '.join(f'{key}={self._held(key)}' for key in sorted(self.kept))}"
         if name in ("time", "counts") and getattr(self, name) != getattr(before, name):
@@ -144,5 +144,5 @@ class WallClockStore(ClockStore):
         """Format the timestamp with its unit, to match the diagram's time axis."""
         return f"{self.reading():,} ms"
 
-    def in_words(self, name: str, before: Self) -> str | None:
-        return "" if name == "last" else super().in_words(name, before)
+    def describe_change(self, name: str, before: Self) -> str | None:
+        return "" if name == "last" else super().describe_change(name, before)

@@ -231,7 +231,7 @@ class JobLeader(Node):
         self.doing.pop(worker, None)
         self.kept = {piece: keeper for piece, keeper in self.kept.items() if keeper != worker}
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "silent" and (dead := self.silent - before.silent):
             return f"declares {' and '.join(sorted(dead))} dead"
         if name == "kept" and (lost := self.missing & before.kept.keys() - self.kept.keys()):

@@ -70,7 +70,7 @@ class Worker(Server):
         """Send a piece's counts, or None if this worker doesn't have them."""
         self.send(src, Fetched(m.piece, self.results.get(m.piece)))
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "results" and (new := self.results.keys() - before.results.keys()):
             return f"has finished piece {' and '.join(map(str, sorted(new)))}"
         return ""

@@ -176,10 +176,12 @@ class Replica(Node):
         label = ", ".join(self.shown) or "empty" if type(self.shown) is tuple else str(self.shown)
         return {"role": "replica", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "shown" and self.shown != before.shown:
             return f"now shows {self.status()['label']}"
-        return "" if name in ("shown", "seen", "sessions") else super().in_words(name, before)
+        return (
+            "" if name in ("shown", "seen", "sessions") else super().describe_change(name, before)
+        )
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Value("value", self.shown)]

@@ -25,7 +25,7 @@ class Bank(Node):
     def status(self) -> dict[str, Any]:
         return {"role": "bank", "epoch": 0, "label": f"took {sum(self.taken.values())}"}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name != "taken":
             return None
         charged = {shop: total - before.taken.get(shop, 0) for shop, total in self.taken.items()}

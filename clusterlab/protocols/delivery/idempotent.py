@@ -25,9 +25,9 @@ class IdempotentBank(Bank):
     oldest: dict[NodeId, int] = durable({})
     """The lowest number that each shop might still retry."""
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name != "made" or not isinstance(self.made, set):  # a learner might not use a set
-            return super().in_words(name, before)
+            return super().describe_change(name, before)
         words = [f"remembers {key}" for key in sorted(map(str, self.made - before.made))]
         words += [f"forgets {key}" for key in sorted(map(str, before.made - self.made))]
         return " and ".join(words)

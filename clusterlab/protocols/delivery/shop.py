@@ -158,7 +158,7 @@ class Shop(Node):
     def status(self) -> dict[str, Any]:
         return {"role": "client", "epoch": 0}
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name != "waiting":
             return ""
         new = [number for number in self.waiting if number not in before.waiting]

@@ -121,10 +121,10 @@ class Shopper(Client):
             self.found = m.result
             self.ask()
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "found" and self.found is not None and before.found is None:
             return f"reads {' and '.join(map(str, self.found.values)) or 'an empty cart'}"
-        return super().in_words(name, before)
+        return super().describe_change(name, before)
 
 
 def together(carts: Iterable[tuple[str, ...]]) -> tuple[str, ...]:

@@ -83,7 +83,7 @@ class Replica(Node):
         if self.hints.get((src, m.key)) == m.versions:
             del self.hints[src, m.key]
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "versions":
             held = (
                 f"{key}={' | '.join(repr(version.value) for version in versions)}"

@@ -308,9 +308,9 @@ class QuorumStore(Replica):
             label += f", {_count(len(self.hints), 'hint')}"
         return {"role": "replica", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         bookkeeping = ("written", "taken", "life", "begun", "jobs", "done")
-        return "" if name in bookkeeping else super().in_words(name, before)
+        return "" if name in bookkeeping else super().describe_change(name, before)
 
     def drawing(self) -> list[draw.Figure]:
         figures: list[draw.Figure] = []

@@ -90,7 +90,7 @@ class LeaseStore(Bystander):
         """Return whether the record is unchanged since the sender read it."""
         return m.version == self.version
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "version":
             return ""
         return f"gives the lease to {self.record.name}" if name == "record" else None
@@ -197,7 +197,7 @@ class LeaseCandidate(Node):
         self.role = FOLLOWER
         self.cancel_timer(DeadlineOver())
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         """Describe a change of role or holder. Fields added by subclasses get the default text."""
         if name == "role" and self.role != before.role:
             return "becomes leader" if self.role == LEADER else "steps down"

@@ -24,7 +24,7 @@ from __future__ import annotations
 from inspect import signature
 from typing import Any
 
-from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.power_fencing import DiskManager
@@ -34,7 +34,7 @@ STARTING = 10
 """The factor by which the failure timeout is extended while the servers are starting up."""
 
 
-class SwitchOver(Administration):
+class SwitchOver(AdminOperation):
     """An administrator's request to make `to` the leader without losing any writes."""
 
     to: NodeId

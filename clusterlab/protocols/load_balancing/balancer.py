@@ -24,7 +24,7 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.errors import BadValue
-from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
@@ -33,13 +33,13 @@ WELL = {"role": "balancer"}
 """The load balancer's status while all servers are in rotation."""
 
 
-class Drain(Administration):
+class Drain(AdminOperation):
     """An operator's command to stop sending new requests to `server`."""
 
     server: NodeId
 
 
-class Admit(Administration):
+class Admit(AdminOperation):
     """An operator's command to put a drained server back into rotation."""
 
     server: NodeId

@@ -14,7 +14,7 @@ deployments", Amazon Builders' Library).
 
 from typing import Any
 
-from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, durable, volatile
 from clusterlab.protocols.load_balancing.messages import Rejected, Work
 from clusterlab.protocols.load_balancing.server import Server
@@ -33,7 +33,7 @@ class Version(Message):
     """Whether this version fails every request while still passing health checks."""
 
 
-class Install(Administration):
+class Install(AdminOperation):
     """An operator's command to install a version, which takes effect at the next restart."""
 
     version: Version

@@ -251,7 +251,7 @@ class Swim(Node):
         for update in news:
             self.hear(MemberUpdate(*update))
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "known":
             return " and ".join(
                 f"believes that {member} is {news.state} in incarnation {news.incarnation}"

@@ -90,7 +90,7 @@ class MultiPaxos(Leadership):
     def marks(self) -> dict[str, dict[str, int]]:
         return {"log": {"executed": self.executed, "start": self.snapshot.slot}}
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "promised" and self.promised != before.promised:
             verb = "starts" if self.promised.proposer == self.id else "promises"
             return f"{verb} ballot {self.promised}"

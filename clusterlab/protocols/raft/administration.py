@@ -6,7 +6,7 @@ like any other message. These requests aren't client operations, so histories le
 
 from typing import Any
 
-from clusterlab.core.history import Administration, Invoke, Invoked, Outcome, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Outcome, Returned
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.protocols.raft.server import Raft
 
@@ -24,7 +24,7 @@ class Administered(Raft):
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Pass an administrative request to its handler, and reject any other operation."""
         self.send(WORLD, Invoked(m.operation))
-        if isinstance(m.operation, Administration):
+        if isinstance(m.operation, AdminOperation):
             self.on_message(src, m.operation)
         else:
             self.tell_administrator("fail", f"{m.operation!r} must be sent through a client")

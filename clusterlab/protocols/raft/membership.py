@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
 from clusterlab.protocols.raft.configuration import Configurable, Configuration
@@ -23,25 +23,25 @@ ROUNDS_MAX = 10
 """The number of election timeouts that new servers get to catch up (§4.2.1)."""
 
 
-class AddServer(Administration):
+class AddServer(AdminOperation):
     """Asks the leader to add a voter. Returns the resulting voters."""
 
     server: NodeId
 
 
-class RemoveServer(Administration):
+class RemoveServer(AdminOperation):
     """Asks the leader to remove a voter or a learner. Returns the resulting voters."""
 
     server: NodeId
 
 
-class AddLearner(Administration):
+class AddLearner(AdminOperation):
     """Asks the leader to add a non-voting member. Returns the voters."""
 
     server: NodeId
 
 
-class ChangeMembers(Administration):
+class ChangeMembers(AdminOperation):
     """Asks the leader to replace the set of voters. Returns the resulting voters."""
 
     voters: tuple[NodeId, ...]

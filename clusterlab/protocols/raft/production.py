@@ -50,7 +50,7 @@ class CompleteRaft(AsyncDisk, Recovery, LeasedRaft):
     | `forget_leadership` | LeaseReads > Membership > ReadIndex > CheckQuorum > Snapshots > Raft |
     | `has_entry` | Snapshots > Raft |
     | `held_by_quorum` | AsyncDisk > Configurable |
-    | `in_words` | Snapshots > Raft |
+    | `describe_change` | Snapshots > Raft |
     | `is_majority_free` | Configurable |
     | `is_quorum` | Configurable |
     | `is_up_to_date` | Recovery > Raft |

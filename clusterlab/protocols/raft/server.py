@@ -602,7 +602,7 @@ class Raft(Node):
     def marks(self) -> dict[str, dict[str, int]]:
         return display.log_marks(self)
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         return display.describe_change(name, before, self)
 
     def drawing(self) -> list[draw.Figure]:

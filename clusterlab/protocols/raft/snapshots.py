@@ -270,12 +270,12 @@ class Snapshots(Raft):
 
     # --- Display ----------------------------------------------------------------------------------
 
-    def in_words(self, name: str, before: Self) -> str:
+    def describe_change(self, name: str, before: Self) -> str:
         if name == "snapshot" and self.offset > before.offset:
             return f"saves entries {before.offset + 1} to {self.offset} in a snapshot"
         if name == "commit_index" and before.commit_index < self.offset:
             return f"marks the entries through {self.commit_index} as committed"
-        return super().in_words(name, before)
+        return super().describe_change(name, before)
 
 
 def pieces(fields: dict[str, Any]) -> tuple[Piece, ...]:

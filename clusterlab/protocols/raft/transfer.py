@@ -3,7 +3,7 @@
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", 2014, §3.10.
 """
 
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
@@ -11,7 +11,7 @@ from clusterlab.protocols.raft.leader_contact import CalledElection, Contact
 from clusterlab.protocols.raft.messages import LEADER
 
 
-class TransferLeadership(Administration):
+class TransferLeadership(AdminOperation):
     """Asks the leader to transfer leadership to `target`. Returns the ID of the new leader."""
 
     target: NodeId

@@ -105,7 +105,7 @@ class Mover(Node):
             label = f"moving slot {self.plan[self.done].slot}"
         return {"role": "mover", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "done" and self.done > before.done:
             number, slot, _, dst = self.plan[before.done]
             return f"has moved slot {slot} to {dst} (configuration {number})"

@@ -126,7 +126,7 @@ class SlotServer(Node):
         label = f"slots {slots}" if " " in slots else f"slot {slots}" if slots else "no slot"
         return {"role": "server", "epoch": 0, "label": label}
 
-    def in_words(self, name: str, before: Self) -> str | None:
+    def describe_change(self, name: str, before: Self) -> str | None:
         if name == "serving":
             lost, gained = before.serving - self.serving, self.serving - before.serving
             phrases = [f"stops serving slot {slot}" for slot in sorted(lost)]

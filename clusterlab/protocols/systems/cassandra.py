@@ -25,7 +25,7 @@ from __future__ import annotations
 from typing import Any, Self
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get, Put
@@ -47,7 +47,7 @@ HOUR_MS = 3_600_000
 LEVELS = ("ANY", "ONE", "TWO", "THREE", "QUORUM", "ALL")
 
 
-class Repair(Administration):
+class Repair(AdminOperation):
     """The equivalent of `nodetool repair`: one node sends all its data to all replicas."""
 
 

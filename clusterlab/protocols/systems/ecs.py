@@ -17,12 +17,12 @@ has been silent for `gone_ms`, whose default is our own choice.
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
-from clusterlab.core.history import Administration
+from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, Unit, as_item
 
 
-class UpdateService(Administration):
+class UpdateService(AdminOperation):
     """Run `desired` tasks of `version`. Both percentages are relative to the desired count."""
 
     name: str

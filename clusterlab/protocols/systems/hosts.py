@@ -9,7 +9,7 @@ Not modeled: resources, images, networking, and containers that crash on their o
 from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
-from clusterlab.core.history import Administration, Invoke, Invoked, Returned
+from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
@@ -215,7 +215,7 @@ class Manager(Node):
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Dispatch an operator's command to its handler, and then reconcile."""
         self.send(WORLD, Invoked(m.operation))
-        if isinstance(m.operation, Administration):
+        if isinstance(m.operation, AdminOperation):
             self.on_message(src, m.operation)
             self.send(WORLD, Returned("ok"))
             self.reconcile()

@@ -156,7 +156,7 @@ class CassandraCluster(ServerCluster):
             self._check_up(name)
 
         def agrees(group: set[NodeId]) -> bool:
-            states = [self._shown.get(name, {}) for name in group]
+            states = [self._statuses.get(name, {}) for name in group]
             # A node that lost its disk can't serve requests until it has the schema again.
             same_schema = len({state.get("schema") for state in states}) == 1
             return same_schema and all(set(state.get("up", ())) == group for state in states)

@@ -5,7 +5,7 @@ from itertools import takewhile
 from math import log10
 from typing import NamedTuple
 
-from clusterlab.core.display.tables import Table, as_text
+from clusterlab.core.display.tables import Table, format_cell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.views.charts.parts import DECADES, Chart, figure_of, plain
@@ -61,7 +61,9 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
                 legend=f"legend{suffix}",
                 offsetgroup=str(number),
                 # Without labels, a value of 0 would look like missing data.
-                text=["" if value is None else as_text(value) for value in table.column(column)],
+                text=[
+                    "" if value is None else format_cell(value) for value in table.column(column)
+                ],
                 textposition="outside",
                 textfont={"size": 11},
                 constraintext="none",
@@ -144,7 +146,7 @@ def _is_number(table: Table, column: str) -> bool:
 
 def _summary(title: str, table: Table, columns: Sequence[str]) -> str:
     entries = (
-        f"{name}: {', '.join(f'{key} {as_text(row.get(key))}' for key in columns)}"
+        f"{name}: {', '.join(f'{key} {format_cell(row.get(key))}' for key in columns)}"
         for name, row in table.rows.items()
     )
     return f"{title}: {'; '.join(entries)}."
@@ -181,7 +183,7 @@ def places(
     for name, row in table.rows.items():
         across, up = row.get(x), row.get(y)
         if isinstance(across, int | float) and isinstance(up, int | float):
-            word = as_text(row.get(kind)) if kind else ""
+            word = format_cell(row.get(kind)) if kind else ""
             series = points.setdefault(word, [])
             mark = marks[[*points].index(word) % len(marks)] if kind else ""
             series.append(_Point(name, across, up, mark))
@@ -190,7 +192,7 @@ def places(
         raise ScenarioError(
             f"No row has numbers for both {x!r} and {y!r}. Choose two numeric columns."
         )
-    entries = (f"{p.name} at ({as_text(p.x)}, {as_text(p.y)})" for p in all_points)
+    entries = (f"{p.name} at ({format_cell(p.x)}, {format_cell(p.y)})" for p in all_points)
     figure = figure_of(title, "", plain(y))
     figure.update_layout(meta={"says": f"{title} (x: {x}; y: {y}): {'; '.join(entries)}."})
     for number, (word, series) in enumerate(points.items()):
