@@ -7,7 +7,7 @@ import types
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from clusterlab.core.errors import NodeError, is_own, where_raised
+from clusterlab.core.errors import NodeError, error_location, is_user_code
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import declaration_of
 from clusterlab.replay.changes import in_short
@@ -85,9 +85,11 @@ def _wrap_handler(
         except Exception as error:
             cause = f"{type(error).__name__} ({error})"
             if isinstance(error, WRONG_TYPE_ERRORS) and (changed := describe_wrong_type(node)):
-                raise NodeError(f"{changed}. This caused {cause}{where_raised(error)}.") from error
+                raise NodeError(
+                    f"{changed}. This caused {cause}{error_location(error)}."
+                ) from error
             frames = traceback.extract_tb(error.__traceback__)
-            if not returned or any(is_own(frame.filename) for frame in frames):
+            if not returned or any(is_user_code(frame.filename) for frame in frames):
                 raise
             name, value = next(reversed(returned.items()))
             raise NodeError(

@@ -11,7 +11,7 @@ from typing import Any
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.purity import watched
 from clusterlab.check.search.node_steps import HANDLERS
-from clusterlab.core.errors import ClusterlabError, NodeError, where_raised
+from clusterlab.core.errors import ClusterlabError, NodeError, error_location
 from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
@@ -212,7 +212,7 @@ def failed(sentence: str) -> dict[str, Any]:
 
 def describe_error(error: BaseException, last: str, changed: str = "") -> str:
     """Describe an exception that was raised outside a handler, for example in `status`."""
-    cause = f"{type(error).__name__} ({error}){where_raised(error)}"
+    cause = f"{type(error).__name__} ({error}){error_location(error)}"
     if changed and isinstance(error, WRONG_TYPE_ERRORS):
         return f"{changed}. This caused {cause}."
     if error_location(error):

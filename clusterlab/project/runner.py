@@ -16,6 +16,7 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import SandboxFailed, ScenarioError
+from clusterlab.core.files.text import explain_write_errors
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest

@@ -21,7 +21,7 @@ from types import FrameType
 from typing import Protocol
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.errors import ClusterlabError, SandboxFailed
+from clusterlab.core.errors import ClusterlabError, SandboxFailed, error_location, is_user_code
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.project.code import Code, ContractError
 from clusterlab.project.inspection import borrowed_code, nondeterminism

@@ -13,7 +13,7 @@ from types import CodeType, FrameType
 from typing import Any, TypeAlias, TypeVar
 
 from clusterlab._runtime.background import IN_BROWSER
-from clusterlab.core.errors import is_own
+from clusterlab.core.errors import is_user_code
 from clusterlab.core.node import react
 
 TICK_S = 0.25
@@ -62,7 +62,7 @@ def start_watchdog(*, cpu_time_only: bool = False) -> None:
         last_call = call
         if ticks >= TICKS_MAX:
             last_call, ticks = None, 0
-            stuck = next((one for one in stack if is_own(one.f_code.co_filename)), stack[0])
+            stuck = next((one for one in stack if is_user_code(one.f_code.co_filename)), stack[0])
             raise HandlerTimeout(describe_line(stuck.f_code, stuck.f_lineno))
 
     if IN_BROWSER:
@@ -95,7 +95,7 @@ def _tick_by_loops(on_tick: _OnTick) -> None:
 
     def on_jump(code: CodeType, *_: int) -> Any:
         nonlocal iterations
-        if not is_own(code.co_filename):
+        if not is_user_code(code.co_filename):
             return monitoring.DISABLE
         iterations += 1
         if iterations % LOOPS_PER_TICK == 0:
