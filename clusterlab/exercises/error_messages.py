@@ -10,7 +10,7 @@ from typing import Any
 from clusterlab.core.errors import NodeError, error_location, is_user_code
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import declaration_of
-from clusterlab.replay.changes import in_short
+from clusterlab.replay.changes import abbreviate
 from clusterlab.runner.limits import MEMORY_MIB
 from clusterlab.runner.timeouts import must_terminate
 
@@ -39,7 +39,7 @@ def describe_wrong_type(node: Node) -> str:
             continue
         return (
             f"`self.{name}` on {node.id} should have the type `{expected}`, but your code set it "
-            f"to {in_short(value, exact=True)}"
+            f"to {abbreviate(value, exact=True)}"
         )
     return ""
 

@@ -14,7 +14,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import is_user_code
-from clusterlab.core.node import react
+from clusterlab.core.node import handle_event
 
 TICK_S = 0.25
 TICKS_MAX = 6
@@ -26,7 +26,7 @@ MONITORING_TOOL_ID = 4
 
 F = TypeVar("F", bound=Callable[..., Any])
 _OnTick: TypeAlias = Callable[[FrameType | None], None]
-_WATCHED = {react.__code__}
+_WATCHED = {handle_event.__code__}
 
 
 class HandlerTimeout(BaseException):

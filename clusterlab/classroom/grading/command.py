@@ -27,9 +27,9 @@ from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.tasks.task import Task
-from clusterlab.core.display.tables import Figure, Table
+from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import save_text, writing
+from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.exercise import Quiz
@@ -147,7 +147,7 @@ def run(options: argparse.Namespace) -> int:
         stderr=options.json, highlight=False, markup=False, emoji=False, soft_wrap=True
     )
     class_, tasks, roster = _prepare(options)
-    with writing("the reports", options.out, better="a folder"):
+    with explain_write_errors("the reports", options.out, better="a folder"):
         (options.out / VERDICTS).mkdir(parents=True, exist_ok=True)
     if options.together:
         for warning in landlock.warnings():
@@ -236,7 +236,7 @@ def _save(
 def _save_moodle_feedback(grades: Sequence[Grade], folder: Path) -> str:
     """Write the reports in Moodle's layout, if they are for Moodle, and say how to return them."""
     path = folder / moodle.FEEDBACK_ZIP
-    with writing("the feedback", path):
+    with explain_write_errors("the feedback", path):
         path.unlink(missing_ok=True)
     if not any(grade.work.moodle_upload for grade in grades):
         return ""
@@ -282,7 +282,7 @@ def _together(works: Iterable[StudentWork], options: argparse.Namespace, console
 
 def _summary_table(grades: Iterable[Grade]) -> Table:
     """A table with one row per student."""
-    rows: dict[str, dict[str, Figure]] = {}
+    rows: dict[str, dict[str, Metric]] = {}
     for result in grades:
         total = f"{result.total:g} of {result.points_max:g}" if result.has_total else "not graded"
         rows[result.work.learner] = {name: result.shown(name) for name in result.points}

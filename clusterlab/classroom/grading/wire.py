@@ -10,7 +10,7 @@ from typing import Any
 from clusterlab.core import spec
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node
-from clusterlab.core.values import JSON, Vocabulary, decode, encode, is_named
+from clusterlab.core.values import JSON, Vocabulary, decode, encode, is_named_tuple_or_enum
 from clusterlab.exercises.courses import is_protocol_module
 from clusterlab.histories import models
 
@@ -36,7 +36,11 @@ def vocabulary(own: dict[str, Any], node: type[Any] = object) -> dict[str, list[
         for value in list(names.values()):
             if not isinstance(value, type) or value in found.get(value.__name__, ()):
                 continue
-            if issubclass(value, Message) or is_named(value) or (names is own and is_record(value)):
+            if (
+                issubclass(value, Message)
+                or is_named_tuple_or_enum(value)
+                or (names is own and is_record(value))
+            ):
                 found.setdefault(value.__name__, []).append(value)
     return found
 

@@ -30,7 +30,7 @@ from clusterlab.classroom.grading.tasks.hunt import HuntTask
 from clusterlab.classroom.grading.tasks.task import Task
 from clusterlab.classroom.grading.time_budget import grade_until
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import save_text, writing
+from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.courses import MANIFEST
 from clusterlab.workspace.my_labs import labs_folder
 
@@ -99,7 +99,7 @@ def write_autograder(
         files[f"course/{MANIFEST}"] = course.location / MANIFEST
         files |= _files_in(course.code, f"course/{course.package}")
     with (
-        writing("the autograder", target),
+        explain_write_errors("the autograder", target),
         zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
     ):
         for name, text in texts.items():
@@ -143,7 +143,7 @@ def grade_submission(
     sys.stdout.writelines(f"Warning: {note}\n" for note in notes)
     sys.stdout.flush()
     cache = folder / "results" / archives.VERDICTS
-    with writing("the results", cache, better="a folder"):
+    with explain_write_errors("the results", cache, better="a folder"):
         cache.mkdir(parents=True, exist_ok=True)
     # The container reports the host's CPU count, but gets only a share of one or two CPUs, so the
     # checks run one at a time.

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from clusterlab.classroom.grading.grades import Grade
 from clusterlab.classroom.grading.reports.pages import student_page
 from clusterlab.classroom.grading.rosters.class_lists import ClassList
-from clusterlab.core.files.text import writing
+from clusterlab.core.files.text import explain_write_errors
 
 FEEDBACK_ZIP = "moodle-feedback.zip"
 UPLOAD = 'choose "Upload multiple feedback files in a zip" in Moodle'
@@ -69,7 +69,10 @@ def save_feedback(grades: Sequence[Grade], path: Path) -> None:
         if grade.work.moodle_upload is not None:
             name, number, _ = grade.work.moodle_upload
             folders.setdefault(feedback_folder(name, number), []).append(grade)
-    with writing("the feedback", path), zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+    with (
+        explain_write_errors("the feedback", path),
+        zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive,
+    ):
         for folder, (grade, *partners) in folders.items():
             # All members of a group get the same file, although an extension is personal.
             work = grade.work._replace(

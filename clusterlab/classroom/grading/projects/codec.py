@@ -27,17 +27,17 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import BadValue
 from clusterlab.core.message import Message, Timer
 from clusterlab.core.values import (
-    PLAIN,
+    PLAIN_TYPES,
     copy_value,
     decode,
     encode,
     is_immutable,
-    is_named,
+    is_named_tuple_or_enum,
     is_record,
 )
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.encoding import Encoded, Origins, create
-from clusterlab.core.values.frozen import THAWED, FrozenDict, FrozenList, FrozenSet
+from clusterlab.core.values.frozen import THAWED_TYPES, FrozenDict, FrozenList, FrozenSet
 from clusterlab.core.values.shapes import SHAPES, attributes, constant_name
 
 SCALARS = frozenset((type(None), bool, int, float, str))
@@ -50,7 +50,7 @@ _COLLECTIONS = {
 _MAPPINGS: dict[str, Any] = {
     kind.__name__: kind for kind in (dict, Counter, OrderedDict, FrozenDict)
 }
-_IMMUTABLE = frozenset((tuple, frozenset, *THAWED))
+_IMMUTABLE = frozenset((tuple, frozenset, *THAWED_TYPES))
 _ENUM_BASES: dict[str, tuple[Any, Any]] = {
     "enum": (Enum, None),
     "int enum": (Enum, int),
@@ -89,7 +89,7 @@ def describe(cls: Any) -> ClassInfo:
         members = {name: one.value for name, one in cls.__members__.items() if one.name == name}
         values = range(len(members)) if kind == "enum" else members.values()
         return ClassInfo(*names, kind, tuple(members), tuple(values))
-    if is_named(cls):
+    if is_named_tuple_or_enum(cls):
         return ClassInfo(*names, "tuple", cls._fields)
     kind = "record" if is_record(cls) else "frozen"
     if issubclass(cls, Message):
@@ -98,7 +98,7 @@ def describe(cls: Any) -> ClassInfo:
 
 
 def _can_describe(cls: type) -> bool:
-    return is_named(cls) or hasattr(cls, "__dataclass_fields__")
+    return is_named_tuple_or_enum(cls) or hasattr(cls, "__dataclass_fields__")
 
 
 def _has_only_fields(value: Any) -> bool:
@@ -232,7 +232,7 @@ class Codec:
         if kind is defaultdict and not is_own_factory:
             missing = [value.default_factory()] if value.default_factory else []
             return ["defaultdict", *self._encode_all((missing, dict(value)))]
-        if kind in PLAIN:
+        if kind in PLAIN_TYPES:
             return self.encode(copy_value(value))
         if kind is Encoded:
             return ["encoded", value.text]

@@ -36,7 +36,7 @@ from clusterlab.classroom.grading.cage import (
 from clusterlab.classroom.grading.source_importer import importable
 from clusterlab.classroom.grading.wire import is_record, read, vocabulary
 from clusterlab.core.effects import Env
-from clusterlab.core.errors import ClusterlabError, is_own
+from clusterlab.core.errors import ClusterlabError, is_user_code
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node
 from clusterlab.core.values import encode
@@ -270,7 +270,7 @@ def _raised(error: BaseException) -> dict[str, Any]:
     frames = [
         (frame.f_code.co_name, frame.f_code.co_filename, number)
         for frame, number in traceback.walk_tb(error.__traceback__)
-        if is_own(frame.f_code.co_filename)
+        if is_user_code(frame.f_code.co_filename)
     ]
     if isinstance(error, SyntaxError) and error.filename:
         frames = [("", error.filename, error.lineno or 0)]

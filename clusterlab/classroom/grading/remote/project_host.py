@@ -30,10 +30,10 @@ from clusterlab.classroom.grading.cage import (
 from clusterlab.classroom.grading.projects.codec import SCALARS, Codec, ProposeCall, loaded_class
 from clusterlab.classroom.grading.remote import project_imports
 from clusterlab.core.effects import Env, Note, Save
-from clusterlab.core.errors import BadValue, ClusterlabError, where_raised
-from clusterlab.core.node import Message, Node, NodeId, react
+from clusterlab.core.errors import BadValue, ClusterlabError, error_location
+from clusterlab.core.node import Message, Node, NodeId, handle_event
 from clusterlab.core.node_support.components import classes_in
-from clusterlab.core.trace import showing
+from clusterlab.core.trace import status_reader
 from clusterlab.core.values import change
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.copying import copy_graph
@@ -97,7 +97,7 @@ class _Running:
             names = (*self._names, *(CLIENT_FIELDS if isinstance(node, ProjectClient) else ()))
             vars(node).update(zip(names, values, strict=True))
         self.values = [self._copy(vars(node)[name]) for name in self._names]
-        self._shows = showing(type(node), record=True)
+        self._shows = status_reader(type(node), record=True)
         self._status: Mapping[str, Any] | None = None
         self._replica: Replica | None = None
 
@@ -174,7 +174,7 @@ class Nodes:
         self._shared[name] = SharedState(cls)
         self._classes[name] = _probed(cls) if "propose" in methods else cls
         is_provided = any(one.__module__ == project_imports.PROVIDED for one in classes_in(cls))
-        has_status = showing(cls, record=True) is not None
+        has_status = status_reader(cls, record=True) is not None
         return [*map(len, _state_fields(cls)), has_status, is_provided]
 
     def create(self, name: str, settings: dict[str, Any]) -> list[Any]:
@@ -196,7 +196,7 @@ class Nodes:
             self._running[name] = _Running(self._classes[load[0]](**load[1]), load[2])
         running = self._running[name]
         node = running.node
-        outbox = react(node, src, m, _JudgeEnv(now_ms, self._ask))
+        outbox = handle_event(node, src, m, _JudgeEnv(now_ms, self._ask))
         saved = outbox.pop(0)[1] if outbox and outbox[0][0] is Save else {}
         effects = [["Note"] if one[0] is Note else [one[0].__name__, *one[1:]] for one in outbox]
         replica = running.replica() if has_replica_state(node) else None
@@ -216,7 +216,7 @@ def _error(error: BaseException) -> dict[str, Any]:
     elif isinstance(error, timeouts.HandlerTimeout):
         text = f"A handler never returns. Look for an infinite loop in {text}"
     elif not isinstance(error, ClusterlabError):
-        text = f"Your code raised {type(error).__name__} ({error}){where_raised(error)}."
+        text = f"Your code raised {type(error).__name__} ({error}){error_location(error)}."
     return {"error": text[:TEXT_MAX]}
 
 

@@ -23,7 +23,7 @@ from pkgutil import resolve_name
 from types import FunctionType, ModuleType
 from typing import Any, NoReturn
 
-from clusterlab.core.errors import PROTOCOLS, NodeError
+from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_imports import STANDARD_MODULES
 
@@ -182,7 +182,7 @@ def _disable_protocols(*, allows_provided: bool) -> None:
 
 
 def _is_protocol_code(function: FunctionType) -> bool:
-    return function.__code__.co_filename.startswith(PROTOCOLS)
+    return function.__code__.co_filename.startswith(PROTOCOLS_DIR)
 
 
 def _guard(function: FunctionType, original: FunctionType | None, provided: Any) -> Any:

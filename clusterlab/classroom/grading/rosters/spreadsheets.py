@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import text_of
+from clusterlab.core.files.text import decode_text
 
 SAVE_AS_UTF8 = 'save the file as "CSV UTF-8"'
 
@@ -107,14 +107,14 @@ def _decode(raw: bytes, path: Path) -> tuple[str, list[str]]:
     if raw.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         raw = raw.decode("utf-32", "replace").encode()
     elif raw.startswith(_UTF16_MARKS):
-        raw = text_of(raw, "replace").encode()
+        raw = decode_text(raw, "replace").encode()
     elif 10 * abs(even - odd) > len(raw):  # in UTF-16, one byte of each ASCII character is zero
         raw = raw.decode("utf-16-le" if odd > even else "utf-16-be", "replace").encode()
     raw = raw.replace(b"\0", b"")  # some exports pad their fields with it
     if re.search(b"[\x01-\x08]", raw):
         raise ScenarioError(f"{path} is not a text file: {SAVE_AS_UTF8}.")
     if _is_utf8(raw):
-        return text_of(raw), []
+        return decode_text(raw), []
     return _guess(raw.removeprefix(codecs.BOM_UTF8).splitlines(), path)
 
 

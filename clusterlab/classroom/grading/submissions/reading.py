@@ -30,7 +30,7 @@ from clusterlab.classroom.grading.submissions.notebooks import (
     misplaced_answers,
 )
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import text_of
+from clusterlab.core.files.text import decode_text
 from clusterlab.exercises.answer_code import Attempt, Shapes
 from clusterlab.exercises.catalog import exercises
 from clusterlab.exercises.exercise import Exercise
@@ -280,7 +280,7 @@ def _texts(
         else:
             size, count = size + entry.size, count + 1
             try:
-                text = text_of(entry.read(), "replace")
+                text = decode_text(entry.read(), "replace")
             except Exception as error:  # noqa: BLE001 - zipfile raises many kinds of errors
                 problems.append(printable(f"{entry.path} can't be read ({error})."))
                 continue

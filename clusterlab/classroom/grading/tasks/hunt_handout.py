@@ -9,7 +9,7 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.hunt import HuntTask
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import has_files, save_text, writing
+from clusterlab.core.files.text import explain_write_errors, has_files, save_text
 
 FOR_MOODLE = f"Zip the folders, and {moodle.UPLOAD}."
 
@@ -52,7 +52,7 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
             for task, folder, hunt, _ in dealt
         )
         save_text("the key", key, entries)
-    with writing("the hunts", target, better="a folder"):
+    with explain_write_errors("the hunts", target, better="a folder"):
         for task, folder, hunt, hunt_id in dealt:
             (target / folder).mkdir(parents=True, exist_ok=True)
             (target / folder / task.file_name).write_text(hunt.handout(hunt_id), "utf-8")
