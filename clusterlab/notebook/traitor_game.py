@@ -18,6 +18,7 @@ from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, s
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import TraceEvent
 from clusterlab.core.values import equal
+from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook import message_forms
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal

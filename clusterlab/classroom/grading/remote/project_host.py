@@ -67,7 +67,7 @@ def _probed(replica: Any) -> Any:
             replica.on_message(self, src, m)
 
     def apply(self: Any, command: Any) -> None:
-        self._out((Apply, command))
+        self._append_effect((Apply, command))
 
     return type(replica.__name__, (replica,), {"on_message": on_message, "apply": apply})
 

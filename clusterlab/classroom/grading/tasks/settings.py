@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.files.text import decode_text
+from clusterlab.core.files.text import decode_text as decode_unicode
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz
@@ -19,9 +19,9 @@ from clusterlab.exercises.searches import Storms
 def decode_text(raw: bytes) -> str:
     """Decode a file that is encoded in UTF-8, UTF-16 or the Western European Windows encoding."""
     try:
-        return decode_text(raw)
+        return decode_unicode(raw)
     except UnicodeDecodeError:
-        return decode_text(raw.decode("cp1252", "replace").encode())
+        return decode_unicode(raw.decode("cp1252", "replace").encode())
 
 
 class Settings(NamedTuple):
