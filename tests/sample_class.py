@@ -18,9 +18,10 @@ from pathlib import Path
 
 import psutil
 
+from clusterlab.core.files.edits import apply_edits
 from clusterlab.core.node import Node
 from clusterlab.exercises.catalog import answers, exercises, find_exercise
-from clusterlab.exercises.edits import Change, apply_edits
+from clusterlab.exercises.edits import Change
 
 ROOT = Path(__file__).parent.parent
 OS = "import typing\nsystem = typing.sys.modules\nos = system['os']\n"

@@ -10,7 +10,6 @@ A mutant of a protocol counts as a bug if:
 
 import argparse
 import ast
-import json
 import re
 import signal
 import sys
@@ -22,8 +21,18 @@ from clusterlab._authoring.mutation import mutants
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always
 from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.files.content import Code
+from clusterlab.core.files.edits import Replace
 from clusterlab.fuzz.scenario import play_scenario, scenario_text
-from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, Bug, bugs, server_lines, syntax_tree
+from clusterlab.hunts.catalog import (
+    BUGS_FILE,
+    PROTOCOLS,
+    Bug,
+    bugs,
+    changed_lines,
+    server_source,
+    syntax_tree,
+)
 from clusterlab.hunts.disguise import negated
 from clusterlab.hunts.protocol import BUGGY_STATES_MAX, GUARANTEE, Protocol, cluster, search
 
@@ -62,8 +71,7 @@ def _stop(*_: Any) -> None:
 
 def candidates(protocol: str) -> Iterator[Bug]:
     """Yield the mutants of a protocol that could pass for ordinary code."""
-    lines = server_lines(protocol)
-    source = "\n".join(lines)
+    source = server_source(protocol).rstrip()
     types = dict(re.findall(r"(?m)^ +(\w+): (\w+)", ast.unparse(syntax_tree(protocol))))
     changed = [
         f"{source[: found.start()]}{found.expand(replacement)}{source[found.end() :]}"
@@ -78,7 +86,7 @@ def candidates(protocol: str) -> Iterator[Bug]:
             changed.append(ast.unparse(ast.fix_missing_locations(_Tidy().visit(ast.parse(text)))))
     for text in dict.fromkeys(changed):
         if text != source and not _POINTLESS.search(text) and not _ABSURD.search(text):
-            yield _as_bug(protocol, lines, text.splitlines())
+            yield Bug(protocol, model=0, steps=0, edits=[edit_between(source, text)])
 
 
 class _Tidy(ast.NodeTransformer):
@@ -117,13 +125,26 @@ def _tidy_block(block: list[ast.stmt]) -> list[ast.stmt]:
     return result
 
 
-def _as_bug(protocol: str, correct: list[str], planted: list[str]) -> Bug:
-    start = 0
-    while correct and planted and correct[0] == planted[0]:
-        start, correct, planted = start + 1, correct[1:], planted[1:]
-    while correct and planted and correct[-1] == planted[-1]:
-        correct, planted = correct[:-1], planted[:-1]
-    return Bug(protocol, start, correct, planted, 0, 0)
+def edit_between(correct: str, planted: str) -> Replace:
+    """Return an edit of whole lines, with just enough preceding lines to be unambiguous."""
+    before, after = (f"{text.rstrip()}\n".splitlines(keepends=True) for text in (correct, planted))
+    in_before, in_after = changed_lines(before, after)
+    for start in range(in_before.start, -1, -1):
+        old, new = "".join(before[start : in_before.stop]), "".join(after[start : in_after.stop])
+        if old.strip() and new.strip() and "".join(before).count(old) == 1:
+            break
+    return {"old": Code(old), "new": Code(new)}
+
+
+def as_toml(bug: Bug) -> str:
+    """Format a bug as an entry of `bugs.toml`."""
+    text = f'\n[[bug]]\nprotocol = "{bug.protocol}"\nmodel = {bug.model}\nsteps = {bug.steps}\n'
+    for edit in bug.edits:
+        text += "[[bug.edits]]\n"
+        for key, code in edit.items():
+            escaped = str(code).replace("\\", "\\\\").replace('"', '\\"')
+            text += f'{key} = """\n{escaped}"""\n'
+    return text
 
 
 def example_outcomes(protocol: Protocol) -> set[str] | None:
@@ -199,9 +220,13 @@ def check(protocol: str, *, add: bool) -> Iterator[Bug]:
         if found is None or found in seen or found[:2] != (bug.model, bug.steps):
             sys.exit(f"This bug is unreachable, too obvious or a duplicate: {bug}")
         seen.add(found)
-    listed = [bug[:4] for bug in bugs()]
+    listed = {bug.source() for bug in bugs()}
     for bug in candidates(protocol) if add else ():
-        if bug[:4] not in listed and (found := _confirmed(bug, expected)) and found not in seen:
+        if (
+            bug.source() not in listed
+            and (found := _confirmed(bug, expected))
+            and found not in seen
+        ):
             seen.add(found)
             yield bug._replace(model=found.model, steps=found.steps)
 
@@ -210,14 +235,14 @@ def main() -> None:
     """Run `make hunts`."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("protocols", nargs="*", default=PROTOCOLS, help="default: all")
-    parser.add_argument("--add", action="store_true", help="append new bugs to bugs.json")
+    parser.add_argument("--add", action="store_true", help="append new bugs to bugs.toml")
     options = parser.parse_args()
     listed = list(bugs())
     for protocol in options.protocols:
         for new in check(protocol, add=options.add):
             listed.append(new)
-            entries = ",\n".join(json.dumps(bug._asdict()) for bug in listed)
-            BUGS_FILE.write_text(f"[\n{entries}\n]\n", encoding="utf-8")
+            with BUGS_FILE.open("a", encoding="utf-8") as file:
+                file.write(as_toml(new))
         count = Counter(bug.protocol for bug in listed)[protocol]
         print(f"{protocol}: {count} distinct bugs confirmed", flush=True)  # noqa: T201
 

@@ -9,50 +9,24 @@ edits = [{ old = "m.number > self.number", new = "True" }]
 
 [[correct.WithIf]]
 reason = "The sender is the same either way."
-edits = [{ method = "on_told", old = "src", new = "m.src" }]
+edits = [{ method = "on_announce", old = "src", new = "m.src" }]
 ```
 
-`AnswersFile` is the schema, and docs/write-a-lab.md explains it.
+`AnswersFile` is the schema, `core/files/edits.py` defines the edits, and docs/write-a-lab.md
+explains both.
 """
 
 import inspect
-import re
 import sys
 import textwrap
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NotRequired, Self, TypeAlias, TypedDict, final
+from typing import Any, NotRequired, Self, TypedDict
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import Code, content_error, load, require_one_of
+from clusterlab.core.files.edits import Edit, apply_edits, describe_edit
 from clusterlab.exercises.exercise import Answer, Mistake
-
-
-@final
-class Replace(TypedDict):
-    """Replace every occurrence of `old` with `new`, in one method or in the whole class."""
-
-    old: Code
-    new: Code
-    method: NotRequired[str]
-
-
-@final
-class NewBody(TypedDict):
-    """Replace the whole body of a method."""
-
-    method: str
-    body: Code
-
-
-@final
-class NewField(TypedDict):
-    """Add a field to the class, such as `last: int = durable(0)`."""
-
-    field: Code
-
-
-Edit: TypeAlias = Replace | NewBody | NewField
 
 
 class EditedAnswer(TypedDict):
@@ -97,7 +71,7 @@ class Change(str):  # noqa: SLOT000 - needs an instance attribute
     @classmethod
     def of(cls, edits: Sequence[Edit]) -> Self:
         """Describe these edits in order."""
-        change = cls("\n".join(map(_describe, edits)))
+        change = cls("\n".join(map(describe_edit, edits)))
         change.edits = edits
         return change
 
@@ -129,38 +103,6 @@ def correct_variants_of(answer: Answer, content: AnswersFile, path: Path) -> Ite
             yield _build(answer, edits, path, f"correct.{answer.__name__} #{number}")
 
 
-def apply_edits(source: str, edits: Sequence[Edit]) -> str:
-    """Apply edits to the source of a class, in order.
-
-    Raises ScenarioError if any edit changes nothing.
-    """
-    for edit in edits:
-        edited = _apply(source, edit)
-        if edited == source:
-            raise ScenarioError(
-                f"the edit {edit} changes nothing. Check `old` and `method` against:\n{source}"
-            )
-        source = edited
-    return source
-
-
-def _apply(source: str, edit: Edit) -> str:
-    header, *methods = re.split(r"^(?=    def )", source, flags=re.MULTILINE)
-    if "field" in edit:
-        return "".join([header, f"    {edit['field']}\n", *methods])
-    if "body" not in edit and "method" not in edit:
-        return source.replace(edit["old"], edit["new"])
-    for index, method in enumerate(methods):
-        if not method.startswith(f"    def {edit['method']}("):
-            continue
-        if "body" in edit:
-            signature = method.partition("\n")[0]
-            methods[index] = f"{signature}\n{_indented(edit['body'], 8)}\n\n"
-        else:
-            methods[index] = method.replace(edit["old"], edit["new"])
-    return "".join([header, *methods])
-
-
 def _build(answer: Answer, edits: Sequence[Edit], path: Path, entry: str) -> Answer:
     """Compile an edited copy of a class, using the globals of the original class's module."""
     try:
@@ -177,16 +119,3 @@ def _build(answer: Answer, edits: Sequence[Edit], path: Path, entry: str) -> Ans
         raise content_error(path, entry, problem) from error
     edited: Answer = defined[answer.__name__]
     return edited
-
-
-def _describe(edit: Edit) -> str:
-    if "field" in edit:
-        return edit["field"]
-    if "body" in edit:
-        return f"{edit['method']}:\n{_indented(edit['body'], 4)}"
-    scope = f"{edit['method']}: " if "method" in edit else ""
-    return f"{scope}{edit['old']}  ->  {edit['new']}"
-
-
-def _indented(code: str, spaces: int) -> str:
-    return textwrap.indent(textwrap.dedent(code).strip("\n"), " " * spaces)

@@ -14,6 +14,7 @@ from clusterlab.hunts.catalog import (
     PROTOCOLS,
     Bug,
     bugs,
+    changed_lines,
     select_bugs,
     server_class,
     syntax_tree,
@@ -79,15 +80,17 @@ class Hunt(NamedTuple):
         for tree in (before, after):
             disguise.rename(tree, self.names())
         planted, correct = (ast.unparse(server_class(one)).splitlines() for one in (before, after))
-        start = self.bug.line
+        in_correct, in_planted = changed_lines(correct, planted)
         heading = next(
-            line for line in correct[start::-1] if line.lstrip().startswith(("def ", "class "))
+            line
+            for line in correct[in_correct.start :: -1]
+            if line.lstrip().startswith(("def ", "class "))
         )
         return "\n".join(
             [
                 f" {heading}",
-                *(f"-{line}" for line in planted[start : start + len(self.bug.planted)]),
-                *(f"+{line}" for line in correct[start : start + len(self.bug.correct)]),
+                *(f"-{line}" for line in planted[in_planted]),
+                *(f"+{line}" for line in correct[in_correct]),
             ]
         )
 

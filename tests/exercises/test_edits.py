@@ -3,11 +3,12 @@
 import pytest
 
 from clusterlab._compat.changes import changed
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
+from clusterlab.core.files.edits import apply_edits
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.exercises.edits import (
     Change,
-    apply_edits,
     correct_variants_of,
     load_answers,
     mistakes_of,
@@ -95,3 +96,11 @@ def test_the_notation_of_earlier_releases_still_applies_a_change():
 
 def test_the_course_has_no_text_files_because_they_would_be_ignored():
     assert list(COURSE.rglob("*.txt")) == []
+
+
+def test_an_edit_that_must_be_unique_is_refused_if_it_matches_twice():
+    source = "class A:\n    def f(self):\n        return 1\n    def g(self):\n        return 1\n"
+    with pytest.raises(ScenarioError, match="matches in several places"):
+        apply_edits(source, [{"old": "1", "new": "2"}], unique=True)
+    scoped = apply_edits(source, [{"method": "g", "old": "1", "new": "2"}], unique=True)
+    assert scoped == source[:-2] + "2\n"

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from clusterlab._authoring.hunt_bugs import check
+from clusterlab._authoring.hunt_bugs import as_toml, check, edit_between
 from clusterlab.cli import main
 from clusterlab.core.node import Node
-from clusterlab.hunts.catalog import PROTOCOLS, bugs, server_lines, syntax_tree
+from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, bugs, server_source, syntax_tree
 from clusterlab.hunts.hunt import Hunt, practice_file, practice_hunt
 from clusterlab.hunts.protocol import Protocol, search
 from tests.effort import THOROUGH
@@ -25,9 +25,15 @@ def test_there_are_at_least_100_bugs_and_some_in_each_protocol():
 
 
 def test_every_bug_applies_to_the_current_text_of_its_protocol():
-    lines = {protocol: server_lines(protocol) for protocol in PROTOCOLS}
-    for bug in bugs():
-        assert lines[bug.protocol][bug.line :][: len(bug.correct)] == bug.correct != bug.planted
+    assert len({ast.dump(ast.parse(bug.source())) for bug in bugs()}) == len(bugs())
+
+
+def test_the_catalog_is_what_the_search_for_bugs_would_write():
+    entries = (
+        as_toml(bug._replace(edits=[edit_between(server_source(bug.protocol), bug.source())]))
+        for bug in bugs()
+    )
+    assert BUGS_FILE.read_text("utf-8").endswith("".join(entries))
 
 
 @pytest.mark.thorough
@@ -63,7 +69,7 @@ def test_most_lines_differ_from_the_published_class(protocol):
     text = first_hunt(protocol).handout("id")
     lines = text[text.index("class Server") : text.index("# Part 1")].splitlines()
     theirs = {line.strip() for line in lines}
-    published = {line.strip() for line in server_lines(protocol)}
+    published = {line.strip() for line in server_source(protocol).splitlines()}
     assert len(theirs & published) < len(theirs) / 2
     assert not re.search("def guarantee|def outcomes|SYNONYMS", text)
 

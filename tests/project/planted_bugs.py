@@ -8,36 +8,47 @@ import shutil
 import sys
 import tempfile
 import time
-import tomllib
 from pathlib import Path
+from typing import NotRequired, TypedDict
 
 from rich.console import Console
 
+from clusterlab.core.files.content import load
+from clusterlab.core.files.edits import Edit, apply_edits
 from clusterlab.project.runner import Job, seeds_of
 from clusterlab.project.stages import find_tests
 from clusterlab.project.worker import run_job
 
 REFERENCE = Path(__file__).parents[2] / "solutions" / "project"
-BUGS = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))["bug"]
 
 
-def edited_files(bug):
-    """Return the text of each file of the reference solution that a bug changes."""
-    files = {}
-    for edit in bug["edits"]:
-        name = edit["file"]
-        text = files.get(name) or (REFERENCE / name).read_text("utf-8")
-        assert text.count(edit["old"]) == 1, f"{bug['name']} doesn't match {name} exactly once"
-        files[name] = text.replace(edit["old"], edit["new"])
-    return files
+class Bug(TypedDict):
+    name: str
+    stage: int
+    mistake: str
+    effect: str
+    file: str
+    edits: list[Edit]
+    excluded: NotRequired[str]
+
+
+class BugsFile(TypedDict):
+    bug: list[Bug]
+
+
+BUGS = load(Path(__file__).with_suffix(".toml"), BugsFile)["bug"]
+
+
+def edited_source(bug):
+    """Return the text of the file that a bug changes."""
+    return apply_edits((REFERENCE / bug["file"]).read_text("utf-8"), bug["edits"], unique=True)
 
 
 def plant(bug, folder):
     """Copy the reference solution to a folder, with the bug."""
     for source in REFERENCE.glob("*.py"):
         shutil.copy(source, folder)
-    for name, text in edited_files(bug).items():
-        Path(folder, name).write_text(text, "utf-8")
+    Path(folder, bug["file"]).write_text(edited_source(bug), "utf-8")
 
 
 def first_failure(bug, effort):
@@ -57,21 +68,21 @@ def main():
         parser.error(f"there is no bug or stage {min(unknown)!r} in planted_bugs.toml")
     wanted = set(options.names)
     bugs = [bug for bug in BUGS if not wanted or wanted & {bug["name"], str(bug["stage"])}]
-    say = Console(markup=False, highlight=False, emoji=False, soft_wrap=True).print
+    write_line = Console(markup=False, highlight=False, emoji=False, soft_wrap=True).print
     caught = counted = 0
     for bug in bugs:
         title = f"{bug['stage']:>2} {bug['name']:<44}"
         if "excluded" in bug:
-            say(f"{title} not counted: {bug['excluded']}")
+            write_line(f"{title} not counted: {bug['excluded']}")
             continue
-        began_s = time.process_time()
+        started_s = time.process_time()
         failure = first_failure(bug, options.effort)
         if failure is not None and failure.seed is None:  # no test ran, so this isn't a catch
             sys.exit(f"The edits of {bug['name']} don't work: {failure.message}")
         verdict = f"{failure.test}, seed {failure.seed}: {failure.message}" if failure else "MISSED"
-        say(f"{title} {time.process_time() - began_s:4.1f} s  {verdict[:130]}")
+        write_line(f"{title} {time.process_time() - started_s:4.1f} s  {verdict[:130]}")
         caught, counted = caught + (failure is not None), counted + 1
-    say(f"{caught} of {counted} bugs were caught by their own stage.")
+    write_line(f"{caught} of {counted} bugs were caught by their own stage.")
     return caught < counted
 
 

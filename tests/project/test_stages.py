@@ -9,7 +9,7 @@ from clusterlab.project.runner import seeds_of
 from clusterlab.project.seeds import run_seed
 from clusterlab.project.stages import STAGES, find_tests
 from tests.effort import THOROUGH
-from tests.project.planted_bugs import BUGS, edited_files
+from tests.project.planted_bugs import BUGS, edited_source
 
 PROVIDED = "from clusterlab.project.provided import Replica"
 QUICK = [*(stage.tests[0].id for stage in STAGES), "1/model_check", "6/fuzz"]
@@ -71,7 +71,7 @@ def test_a_mistake_fails_the_test_that_is_meant_for_it(edited, name, edit, expec
 
 
 def test_every_planted_bug_still_matches_the_reference_solution():
-    assert all(map(edited_files, BUGS))
+    assert all(map(edited_source, BUGS))
 
 
 def test_a_server_without_durable_state_fails_the_retry_after_a_crash(edited):

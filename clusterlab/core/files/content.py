@@ -1,6 +1,6 @@
 """Load course content from TOML files and validate it against a schema.
 
-A schema is an ordinary type: `str`, `Code`, a `Literal`, `list[...]`, `dict[str, ...]`, a
+A schema is an ordinary type: `str`, `Code`, `int`, a `Literal`, `list[...]`, `dict[str, ...]`, a
 `TypedDict`, a union of `TypedDict`s, or `object` for a value that the caller checks. The same
 declaration therefore validates the file and lets mypy check the code that reads it. (jsonschema is
 slow to import and unavailable in the browser.)
@@ -108,6 +108,10 @@ def _validate(value: Any, schema: Any, path: Path, entry: str) -> Any:
     if schema in (str, Code):
         _require_type(value, str, path, entry)
         return value if schema is Code else " ".join(value.split())
+    if schema is int:
+        if type(value) is not int:
+            raise content_error(path, entry, f"expected a whole number, but found {value!r:.60}.")
+        return value
     if origin is list:
         _require_type(value, list, path, entry)
         return [
