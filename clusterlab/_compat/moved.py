@@ -554,7 +554,7 @@ RENAMED = {
         "Missing": "MissingWrites",
     },
     "histories.verdict": {
-        "Breach": "Violation",
+        "Breach": "HistoryViolation",
         "verdict_on": "make_verdict",
         "count_of": "pluralize",
     },

@@ -14,7 +14,7 @@ from clusterlab.core.spec import Add, Read
 from clusterlab.core.values import freeze, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
+from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
 
 MAX_SUMS = 200_000
 """The check gives up if a counter has more than this many possible values."""
@@ -46,7 +46,7 @@ def check_final_reads(history: Iterable[Operation]) -> Verdict:
         )
         if problem := explain(read, certain, possible):
             message = f"the final read of {read.operation.client} {problem}."
-            violations.append(Violation("convergence", message, (read.operation,)))
+            violations.append(HistoryViolation("convergence", message, (read.operation,)))
     valid_message = (
         f"converged: {pluralize(len(reads), 'final read')} saw every acknowledged update."
     )

@@ -34,7 +34,7 @@ from clusterlab.histories.session_graph import (
     SessionGraph,
 )
 from clusterlab.histories.spans import as_history
-from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
+from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
 from clusterlab.histories.versions import Versions, describe_operations
 
 __all__ = [
@@ -112,9 +112,9 @@ def _violated_guarantees(
                 yield subset, cycle
 
 
-def _violation(names: tuple[str, ...], cycle: Cycle) -> Violation:
+def _violation(names: tuple[str, ...], cycle: Cycle) -> HistoryViolation:
     kind = " or ".join(names) if names else "one order of the versions"
     shown_by = [describe_operations(evidence) for _, evidence in cycle if len(evidence) > 1]
     operations = {id(op): op for _, evidence in cycle for op in evidence}.values()
     shown = sorted(operations, key=lambda op: (op.invoked_ms, op.invoke_seq))
-    return Violation(kind, f"{'; and '.join(dict.fromkeys(shown_by))}.", tuple(shown))
+    return HistoryViolation(kind, f"{'; and '.join(dict.fromkeys(shown_by))}.", tuple(shown))

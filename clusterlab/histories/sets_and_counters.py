@@ -16,7 +16,7 @@ from clusterlab.core.spec import Add, Read
 from clusterlab.core.values import freeze, sort_key
 from clusterlab.histories.models import AddElement, ReadSet, RemoveElement
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
+from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
 
 
 @dataclass
@@ -121,7 +121,7 @@ def check_set(history: Iterable[Operation], *, stale_allowed: bool = True) -> Ve
     )
 
 
-def _elements(history: History) -> tuple[list[Element], int, list[Violation]]:
+def _elements(history: History) -> tuple[list[Element], int, list[HistoryViolation]]:
     """Return all elements, the number of reads, and violations such as unexpected elements."""
     spans = spans_of([op for op in history if op.outcome != "fail"])
     removed = {freeze(s.operation.call.element) for s in spans
@@ -147,10 +147,10 @@ def _elements(history: History) -> tuple[list[Element], int, list[Violation]]:
         unknown_elements = [seen[key] for key in seen.keys() - elements.keys() - removed]
         for unknown in sorted(unknown_elements, key=sort_key)[:1]:
             message = f"{span.operation.client} read {unknown!r}, which was never added."
-            unexpected.append(Violation("unexpected elements", message, (span.operation,)))
+            unexpected.append(HistoryViolation("unexpected elements", message, (span.operation,)))
         if len(seen) < len(span.operation.value):
             message = f"{span.operation.client} read an element twice."
-            unexpected.append(Violation("duplicated elements", message, (span.operation,)))
+            unexpected.append(HistoryViolation("duplicated elements", message, (span.operation,)))
         for key in seen.keys() & elements.keys():
             _mark_known(elements[key], span)
             present.setdefault(key, []).append(number)
@@ -173,7 +173,7 @@ def _mark_known(element: Element, span: Span) -> None:
         element.known = (span.end, span.operation.returned_ms or 0.0, span)
 
 
-def _lost_violation(element: Element) -> Violation:
+def _lost_violation(element: Element) -> HistoryViolation:
     assert element.known is not None
     assert element.last_absent is not None
     _, known_ms, by = element.known
@@ -191,10 +191,10 @@ def _lost_violation(element: Element) -> Violation:
         f"{element.element!r} was {verb} by {by.operation.client} at {known_ms:.1f} ms{seen} and "
         f"is missing in all reads from {absent_ms:.1f} ms on."
     )
-    return Violation("lost elements", message, (*operations, element.last_absent.operation))
+    return HistoryViolation("lost elements", message, (*operations, element.last_absent.operation))
 
 
-def _stale_violation(element: Element) -> Violation:
+def _stale_violation(element: Element) -> HistoryViolation:
     assert element.known is not None
     assert element.last_absent is not None
     late = element.last_absent.operation
@@ -202,7 +202,7 @@ def _stale_violation(element: Element) -> Violation:
         f"{element.element!r} was known at {element.known[1]:.1f} ms, and {late.client} missed it "
         f"{element.stale_ms:.1f} ms later."
     )
-    return Violation("stale elements", message, (element.known[2].operation, late))
+    return HistoryViolation("stale elements", message, (element.known[2].operation, late))
 
 
 def check_ids(history: Iterable[Operation]) -> Verdict:
@@ -224,7 +224,7 @@ def check_ids(history: Iterable[Operation]) -> Verdict:
             operations.sort(key=lambda op: (op.returned_ms or 0.0, op.return_seq or 0))
             to = [f"to {op.client} at {op.returned_ms:.1f} ms" for op in operations]
             message = f"{operations[0].value!r} was given {', '.join(to[:-1])} and {to[-1]}."
-            violations.append(Violation("unique ids", message, tuple(operations)))
+            violations.append(HistoryViolation("unique ids", message, tuple(operations)))
     checked = sum(map(len, by_id.values()))
     valid_message = f"unique ids: {pluralize(checked, 'id')}, all different."
     if not checked:
@@ -271,7 +271,7 @@ def check_counter(history: Iterable[Operation]) -> Verdict:
                 f"{operation.client} read {operation.value!r} at {operation.invoked_ms:.1f} ms, "
                 f"when the counter was at least {low} and at most {high}."
             )
-            violations.append(Violation("counter bounds", message, (operation,)))
+            violations.append(HistoryViolation("counter bounds", message, (operation,)))
     valid_message = (
         f"counter: {pluralize(checked, 'read')}, all within bounds that are up to {widest} apart."
     )

@@ -20,7 +20,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.histories.spans import Span, as_history, spans_of
-from clusterlab.histories.verdict import Verdict, Violation, make_verdict, pluralize
+from clusterlab.histories.verdict import HistoryViolation, Verdict, make_verdict, pluralize
 from clusterlab.histories.versions import access
 
 _ACCESSES = (CompareAndSet, Get, Put, Read, Write)
@@ -77,7 +77,9 @@ def check_staleness(
             limits.append(f"{ms:g} ms")
         if limits:
             message = f"{_describe(stale)}, and the bound is {' and '.join(limits)}."
-            violations.append(Violation("bounded staleness", message, (*stale.newer, stale.read)))
+            violations.append(
+                HistoryViolation("bounded staleness", message, (*stale.newer, stale.read))
+            )
     worst = max(reads.stale, key=lambda stale: (stale.ms, stale.versions), default=None)
     metrics = {
         "reads": reads.checked,
@@ -233,7 +235,7 @@ class _Reads:
         self._writes = {key: _Writes(key_writes) for key, key_writes in writes.items()}
         self._max_newer = max_newer
         self.stale: list[StaleRead] = []
-        self.impossible: list[Violation] = []
+        self.impossible: list[HistoryViolation] = []
         self.checked = 0
         for span, accessed in sorted(accesses, key=lambda pair: pair[0].begin):
             if accessed is not None and accessed.saw is not None:
@@ -245,7 +247,7 @@ class _Reads:
         source = writes.source(saw, read)
         if source is None and saw is not None:
             message = f"{read.operation}, a value that no client had started to write."
-            self.impossible.append(Violation("read validity", message, (read.operation,)))
+            self.impossible.append(HistoryViolation("read validity", message, (read.operation,)))
             return
         count, newer_writes = writes.newer(source, read, self._max_newer)
         if newer_writes:

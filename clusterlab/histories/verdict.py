@@ -9,13 +9,13 @@ from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
 
 
-@aliases(what="kind", sentence="message")
-class Violation(NamedTuple):
+@aliases(what="property", sentence="explanation")
+class HistoryViolation(NamedTuple):
     """One violation in a history."""
 
-    kind: str
+    property: str
     """The guarantee that is violated, such as `monotonic reads`, or the kind of anomaly."""
-    message: str
+    explanation: str
     operations: tuple[Operation, ...]
     """The operations that demonstrate the violation. The last operation reveals it."""
 
@@ -56,7 +56,7 @@ class Verdict(HasDiagram):
     """The number of operations that were checked."""
     states: int = 0
     """The number of configurations that a search visited."""
-    violations: tuple[Violation, ...] = ()
+    violations: tuple[HistoryViolation, ...] = ()
     """All violations, if the checker continues after the first."""
     metrics: Mapping[str, Any] = field(default_factory=dict)
     """The checker's counts and measurements."""
@@ -90,7 +90,7 @@ class Verdict(HasDiagram):
 @aliases(breaches="violations", fine="valid_message", judged="checked", figures="metrics")
 def make_verdict(
     history: History,
-    violations: Sequence[Violation],
+    violations: Sequence[HistoryViolation],
     *,
     valid_message: str,
     checked: int,
@@ -105,8 +105,8 @@ def make_verdict(
         first = violations[0]
         others = len(violations) - 1
         more = f" There {'is' if others == 1 else 'are'} {others} more." if others else ""
-        is_anomaly = first.kind.endswith(" elements")  # "lost elements" is not a guarantee
-        message = f"{first.kind}{'' if is_anomaly else ' violated'}: {first.message}{more}"
+        is_anomaly = first.property.endswith(" elements")  # "lost elements" is not a guarantee
+        message = f"{first.property}{'' if is_anomaly else ' violated'}: {first.explanation}{more}"
         failing = first.operations[-1] if first.operations else None
         return Verdict(
             False, message, failing_operation=failing, violations=tuple(violations), **facts

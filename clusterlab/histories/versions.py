@@ -14,7 +14,7 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read, Write
 from clusterlab.core.values import freeze
 from clusterlab.histories.spans import Span, spans_of
-from clusterlab.histories.verdict import Violation
+from clusterlab.histories.verdict import HistoryViolation
 
 
 class Access(NamedTuple):
@@ -100,7 +100,7 @@ class Versions:
             ((s, a) for s, a in candidates if a is not None), key=lambda pair: pair[0].begin
         )
         self.sessions = list(dict.fromkeys(span.operation.client for span, _ in accesses))
-        self.impossible: list[Violation] = []
+        self.impossible: list[HistoryViolation] = []
         """Reads that returned something impossible."""
         self.ambiguous = 0
         """The number of reads that could have seen more than one write."""
@@ -151,5 +151,5 @@ class Versions:
             return None
         why = "before any client started to write it" if candidates else "which was never written"
         message = f"{describe_operations([span.operation])}, {why}."
-        self.impossible.append(Violation("read validity", message, (span.operation,)))
+        self.impossible.append(HistoryViolation("read validity", message, (span.operation,)))
         return None

@@ -35,7 +35,7 @@ def run(*steps: tuple[str, Any, Any]) -> list[Operation]:
 
 
 def broken(history: Iterable[Operation], **options: Any) -> list[str]:
-    return [breach.kind for breach in check_sessions(history, **options).violations]
+    return [breach.property for breach in check_sessions(history, **options).violations]
 
 
 # ---- the examples of Terry et al. 1994, section 3 ------------------------------------------------
@@ -76,7 +76,7 @@ def test_the_reply_without_its_article() -> None:
         ("c", Get("article"), None),
     )
     assert broken(history) == [f"{MONOTONIC_READS} or {WRITES_FOLLOW_READS}"]
-    sentence = check_sessions(history).violations[0].message
+    sentence = check_sessions(history).violations[0].explanation
     assert sentence == (
         "b read '?' at 'article', then wrote '!' to 'reply', then c read '!' at 'reply', "
         "then read None at 'article'."
@@ -105,7 +105,7 @@ def test_a_write_of_unknown_outcome_is_not_missed() -> None:
 def test_values_out_of_thin_air_and_out_of_the_future() -> None:
     history = run(("a", Get("x"), 7), ("b", Get("x"), 1), ("a", Put("x", 1), None))
     verdict = check_sessions(history)
-    assert [breach.message for breach in verdict.violations] == [
+    assert [breach.explanation for breach in verdict.violations] == [
         "a read 7 at 'x', which was never written.",
         "b read 1 at 'x', before any client started to write it.",
     ]
@@ -216,7 +216,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     def agree(history: list[Operation], real_time: bool) -> None:
         verdict = check_sessions(history, real_time=real_time)
         named = [
-            () if b.kind == "one order of the versions" else tuple(b.kind.split(" or "))
+            () if b.property == "one order of the versions" else tuple(b.property.split(" or "))
             for b in verdict.violations
         ]
         impossible = [s for s in subsets() if not possible(history, s, real_time)]

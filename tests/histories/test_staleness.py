@@ -84,7 +84,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order(history: list[Operation
     least = least_stale(read, writes)
     verdict = check_staleness(history, ms=0, versions=0)
     if least is None:
-        assert verdict.violations[0].kind == "read validity"
+        assert verdict.violations[0].property == "read validity"
         return
     assert (verdict.metrics["most_versions"], verdict.metrics["stalest_ms"]) == least
     if check_linearizability(history, Register()):

@@ -104,7 +104,7 @@ def test_written_flickering_one_stable_one_lost() -> None:
     assert verdict.metrics["lost"] == [(0, 5.0)]
     assert verdict.metrics["stale"] == [(1, 2.0)]
     assert verdict.metrics["stale_ms_max"] == 2.0
-    whats = [b.kind for b in check_set(history(*events), stale_allowed=False).violations]
+    whats = [b.property for b in check_set(history(*events), stale_allowed=False).violations]
     assert whats == ["lost elements", "stale elements"]
 
 
@@ -190,7 +190,7 @@ def test_the_examples_of_jepsen() -> None:
         (8, "ok", 15),
     )
     verdict = check_counter(interleaved)
-    assert [b.message for b in verdict.violations] == [
+    assert [b.explanation for b in verdict.violations] == [
         "6 read 100 at 6.0 ms, when the counter was at least 0 and at most 15."
     ]
     rolling = history(
@@ -198,7 +198,7 @@ def test_the_examples_of_jepsen() -> None:
         *((0, "ok", 3), (0, Read()), (1, "ok", None), (0, "ok", 5)),
     )
     verdict = check_counter(rolling)
-    assert [b.message for b in verdict.violations] == [
+    assert [b.explanation for b in verdict.violations] == [
         "0 read 5 at 7.0 ms, when the counter was at least 1 and at most 3."
     ]
 

@@ -134,7 +134,9 @@ def problems_in(verdict: Verdict, ops: Sequence[Op]) -> list[Problem]:
     """Convert the violations that a checker in `clusterlab.histories` found."""
     by_index: Mapping[int, Op] = {op.index: op for op in ops}
     return [
-        Problem(one.kind, one.message, tuple(by_index[op.invoke_seq] for op in one.operations))
+        Problem(
+            one.property, one.explanation, tuple(by_index[op.invoke_seq] for op in one.operations)
+        )
         for one in verdict.violations
     ]
 
