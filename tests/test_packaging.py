@@ -1,11 +1,13 @@
 """What is installed: the lock agrees with pyproject, Binder with the lock, the wheel has it all."""
 
+import ast
 import itertools
 import re
 import subprocess
 import sys
 import tomllib
 import zipfile
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -72,6 +74,78 @@ def pins(text: str, python: str, system: str) -> dict[str, str]:
     return found
 
 
+DISTRIBUTIONS = {
+    "bson": "pymongo",
+    "cassandra": "cassandra-driver",
+    "PIL": "pillow",
+    "xdist": "pytest-xdist",
+    "yaml": "pyyaml",
+}
+"""The distribution of each module whose name differs from its distribution's."""
+BUILT_IN = {*sys.stdlib_module_names, "annotationlib", "pyodide", "pyodide_kernel"}
+"""Modules that come with this Python, with Python 3.14, or with Python in the browser."""
+OURS = {"clusterlab", "tests", "website"}
+IMPORT = re.compile(r"^ *(?:from (\w+)[\w.]* import |import (\w+))", re.MULTILINE)
+
+
+def distribution(module: str) -> str:
+    return canonicalize_name(DISTRIBUTIONS.get(module, module))
+
+
+def imported_distributions(folder: str) -> list[tuple[str, Path]]:
+    """Each third-party distribution that a file in this folder imports, with that file."""
+    found = []
+    for path in (ROOT / folder).rglob("*.py"):
+        if re.match(r"tests/releases/\w+/", path.relative_to(ROOT).as_posix()):
+            continue  # programs that users of earlier releases wrote
+        names = {"".join(groups) for groups in IMPORT.findall(path.read_text(encoding="utf-8"))}
+        found += [
+            (distribution(name), path.relative_to(ROOT))
+            for name in names - BUILT_IN - OURS
+            if not path.with_name(f"{name}.py").exists()
+        ]
+    return found
+
+
+def really_imports(path: Path, name: str) -> bool:
+    """Whether an import is a statement and not part of a string. Too slow to ask of every file."""
+    modules = []
+    for node in ast.walk(ast.parse((ROOT / path).read_text(encoding="utf-8"))):
+        if isinstance(node, ast.Import):
+            modules += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom):
+            modules.append(node.module or "")
+    return name in {distribution(module.partition(".")[0]) for module in modules}
+
+
+@cache
+def declared(*extras: str) -> set[str]:
+    """The distributions that pyproject.toml lists as dependencies, or in these extras."""
+    lines = [line for extra in extras for line in PROJECT["optional-dependencies"][extra]]
+    return {canonicalize_name(Requirement(line).name) for line in PROJECT["dependencies"] + lines}
+
+
+def test_the_package_declares_what_it_imports_and_imports_what_it_declares() -> None:
+    imported = imported_distributions("clusterlab")
+    extras = {"real": ("real", "cassandra"), "interviews": ("deck",)}
+    undeclared = [
+        one for one in imported if one[0] not in declared(*extras.get(one[1].parts[1], ()))
+    ]
+    assert [(name, path) for name, path in undeclared if really_imports(path, name)] == []
+    started_as_programs = {"ipykernel", "jupyterlab", "pytest"}
+    only_an_upper_bound = {"jsonschema"}
+    assert declared() - dict(imported).keys() <= started_as_programs | only_an_upper_bound
+
+
+def test_the_tests_and_the_site_declare_what_they_import() -> None:
+    imported = imported_distributions("tests") + imported_distributions("website")
+    assert "hypothesis" in dict(imported)
+    written_by_tests = {"ds101"}
+    allowed = declared("test", "bench", "dev", "real", "cassandra") | written_by_tests
+    undeclared = [(name, path) for name, path in imported if name not in allowed]
+    assert [(name, path) for name, path in undeclared if really_imports(path, name)] == []
+
+
 @pytest.mark.parametrize(("python", "system"), MACHINES)
 def test_the_locks_have_what_pyproject_asks_for_and_agree(python: str, system: str) -> None:
     here = environment(python, system)
@@ -119,7 +193,8 @@ def test_binder_installs_the_runtime_part_of_the_lock() -> None:
     needed = [r for r in RUNTIME if r.marker is None or r.marker.evaluate(linux)]
     missing = {canonicalize_name(r.name) for r in needed} - here.keys()
     assert not missing, f"run 'make lock': {missing}"
-    only_for_developers = {canonicalize_name(r.name) for r in EXTRAS} - {"nbclient"}  # JupyterLab's
+    jupyters = {"comm", "jupyter-client", "nbclient", "nbformat", "packaging"}
+    only_for_developers = {canonicalize_name(r.name) for r in EXTRAS} - jupyters
     assert not only_for_developers & here.keys()
 
 

@@ -6,16 +6,19 @@ the things that cloudpickle loses or refuses, such as cached functions and senti
 
 import dataclasses
 import io
+import marshal
 import sys
 import threading
 import typing
 from collections.abc import Callable
 from enum import Enum
-from functools import cache, lru_cache, reduce
+from functools import lru_cache, reduce
 from importlib import import_module
-from types import MemberDescriptorType
+from types import CodeType, MemberDescriptorType
 from typing import Any
 from weakref import WeakKeyDictionary
+
+import cloudpickle
 
 from clusterlab.core.errors import BadValue
 from clusterlab.core.values.encoding import global_name
@@ -48,7 +51,7 @@ def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambd
     """
     enums = _Enums()
 
-    class Pickler(_cloudpickle().CloudPickler):  # type: ignore[misc]
+    class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         def reducer_override(self, obj: Any) -> Any:
             if (
                 isinstance(obj, type)
@@ -72,19 +75,9 @@ def dumps_by_value(value: Any, override: Callable[[Any], Reduced | None] = lambd
     return buffer.getvalue()
 
 
-@cache
-def _cloudpickle() -> Any:
-    """Import Ray's copy of cloudpickle when it is first needed, or the original on an Intel Mac."""
-    try:
-        import_module("ray")  # waits for a background thread that may be importing it
-        return import_module("ray.cloudpickle.cloudpickle")
-    except ImportError:
-        return import_module("cloudpickle.cloudpickle")
-
-
 def is_importable(module: str) -> bool:
     """Whether another process gets a module's contents by importing it."""
-    copied = _cloudpickle().list_registry_pickle_by_value()
+    copied = cloudpickle.list_registry_pickle_by_value()
     return module != "__main__" and module in sys.modules and module not in copied
 
 
@@ -103,6 +96,8 @@ def _reduce(obj: Any) -> Reduced | None:
     kind = type(obj)
     if id(obj) in _SENTINELS:
         return getattr, (dataclasses, _SENTINELS[id(obj)])
+    if kind is CodeType:  # cloudpickle drops the file name, which tracebacks and feedback need
+        return marshal.loads, (marshal.dumps(obj),)
     if kind in _LOCKS:
         return _new_lock, (kind is not type(threading.Lock()),)
     if needs_reduced(kind):

@@ -62,7 +62,6 @@ def get_ready(name: str) -> Examiner | None:
         return None  # a quiz is checked in this process
     if not any(examiner.process.poll() is None for examiner in _ready):
         _ready.append(_start(name))
-    dumps_by_value(exercise.base)  # imports cloudpickle in advance
     return next(iter(_ready), None)
 
 

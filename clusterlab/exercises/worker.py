@@ -13,10 +13,6 @@ import os
 import pickle
 import signal
 import sys
-import types
-from collections.abc import Iterator
-from contextlib import contextmanager
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -79,8 +75,7 @@ def main() -> None:
 def _judge(exercise: Exercise | None, folder: Path) -> dict[str, Any]:
     """Check the pickled answer. If `exercise` is None, the exercise was pickled with the answer."""
     try:
-        with _cloudpickle():
-            answer, own = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`
+        answer, own = pickle.loads((folder / "answer").read_bytes())  # noqa: S301 - see `subprocess_check`
     except BaseException as error:  # noqa: BLE001 - every error becomes feedback
         return failed(describe_error(error, ""))
     if exercise is None:
@@ -94,22 +89,6 @@ def leave(folder: Path, name: str, text: str) -> None:
     part = folder / f"{name}.part"
     part.write_text(text, encoding="utf-8")
     part.replace(folder / name)
-
-
-@contextmanager
-def _cloudpickle() -> Iterator[None]:
-    """Make Ray's cloudpickle importable without importing Ray itself, which takes a second."""
-    spec = find_spec("ray")
-    if spec is None or "ray" in sys.modules:
-        yield
-        return
-    stub = types.ModuleType("ray")
-    stub.__path__ = list(spec.submodule_search_locations or ())
-    sys.modules["ray"] = stub
-    try:
-        yield
-    finally:
-        del sys.modules["ray"]
 
 
 if __name__ == "__main__":

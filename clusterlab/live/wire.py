@@ -72,7 +72,9 @@ def _collect(value: Any, found: dict[int, Any]) -> None:
 
     def note(obj: Any) -> None:
         if isinstance(obj, type | FunctionType):
-            is_ours = str(obj.__module__).startswith(("ray.", "clusterlab._runtime."))
+            is_ours = str(obj.__module__).startswith(
+                ("ray.", "cloudpickle.", "clusterlab._runtime.")
+            )
             if not is_ours and (_is_value_class(obj) or not _is_library(obj)):
                 seen[id(obj)] = obj
         elif is_constant(obj):

@@ -1,8 +1,9 @@
 """Starts the learner's code as a running cluster."""
 
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
+
+import cloudpickle
 
 from clusterlab.cluster import Cluster
 from clusterlab.core.errors import ScenarioError
@@ -27,11 +28,9 @@ def project_cluster(stage: int, folder: str | Path = ".", **options: Any) -> Clu
     builder = find_stage(stage).system
     code = Code(folder)
     system = builder(code)
-    if options.get("engine") != "sim" and find_spec("ray") is not None:
-        from ray import cloudpickle  # noqa: PLC0415 - Ray loads when it is first needed
-
+    if options.get("engine") != "sim":
         for module in code.modules():  # actors can't import them, least of all on other machines
-            cloudpickle.register_pickle_by_value(module)  # type: ignore[no-untyped-call]
+            cloudpickle.register_pickle_by_value(module)
 
     def client(name: NodeId, _servers: tuple[NodeId, ...]) -> Node:
         if system.client is None:

@@ -6,8 +6,8 @@ import inspect
 import pickle
 from typing import NamedTuple, no_type_check
 
+import cloudpickle
 import pytest
-from ray import cloudpickle
 
 from clusterlab.check.explore import explore
 from clusterlab.check.properties import always, sometimes
