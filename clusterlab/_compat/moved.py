@@ -12,6 +12,9 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "real.callers": "real.clients",
+    "real.tcp_relays": "real.tcp_proxies",
+    "real.kubernetes.machine": "real.kubernetes.kubelet",
     "core.situation": "core.snapshot",
     "sim.going_on": "sim.resume",
     "sim.foresight": "sim.lookahead",
@@ -239,7 +242,7 @@ MOVED = {
     "protocols.raft.state": "protocols.raft.server",
     "protocols.raft.state:State": "protocols.raft.server:Raft",
     "protocols.raft.recovery": "protocols.raft.recovery protocols.raft.messages",
-    "real.cluster": "real.cluster real.engine",
+    "real.engine": "real.cluster",
     "real.sockets": "real.members",
     "replay.lives": "replay.follow",
     "replay.replay": "replay.replay replay.choices",

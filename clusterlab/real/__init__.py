@@ -4,8 +4,8 @@
 |---|---|
 | Faults, the trace and each member's status | `cluster` |
 | Server processes | `members` |
-| TCP proxies that partition and delay traffic without root | `tcp_relays` |
-| Clients | `callers` |
+| TCP proxies that partition and delay traffic without root | `tcp_proxies` |
+| Clients | `clients` |
 | Free ports and HTTP connections | `ports` |
 | The systems | `etcd`, `mongodb`, `cassandra`, `valkey`, `postgres`, `kubernetes` and others |
 | Finding and installing the executables | `programs`, `install` |

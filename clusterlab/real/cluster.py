@@ -1,4 +1,7 @@
-"""Clients and fault injection for a cluster of real servers.
+"""A cluster of real servers: startup, shutdown, status polling, clients and fault injection.
+
+The cluster runs in real time. Each member's status (role, epoch and label) comes from polling its
+server over an admin connection that network faults don't affect.
 
 | fault | implementation |
 |---|---|
@@ -8,11 +11,18 @@
 | partition, isolate, link, heal | TCP proxies block, delay or release the traffic. |
 """
 
+import secrets
+import threading
+import time
 import weakref
-from collections.abc import Callable
+from abc import abstractmethod
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
 from typing import Any, ClassVar
 
-from clusterlab.core.errors import BadFault, ScenarioError
+from clusterlab._runtime.waiting import Wait, bind
+from clusterlab.core.cluster import BaseCluster, Condition, Health
+from clusterlab.core.errors import BadFault, EngineUnavailable, ScenarioError
 from clusterlab.core.faults import (
     Fault,
     Heal,
@@ -26,12 +36,21 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.real.callers import Caller, Runner, Session
-from clusterlab.real.engine import ServerEngine
+from clusterlab.real.clients import Caller, Console, Runner, Session
+from clusterlab.real.members import Members
+from clusterlab.real.tcp_proxies import Doors
+
+LOOK_S = 0.1
+"""The interval at which each server's status is polled."""
 
 
-class ServerCluster(ServerEngine):
+class Member(Node):
+    """A placeholder node that represents an external server in a cluster."""
+
+
+class ServerCluster(BaseCluster):
     """The base class for all real systems. Each subclass knows how to run one system.
 
     Args:
@@ -46,6 +65,214 @@ class ServerCluster(ServerEngine):
 
     This is empty for systems that support them.
     """
+    engine: ClassVar[str] = "real"
+    system: ClassVar[str]
+    client_class: ClassVar[type[Caller]] = Caller
+    start_limit_s: ClassVar[float] = 60.0
+
+    def __init__(
+        self,
+        members: Iterable[NodeId],
+        *,
+        programs: str | Path | None = None,
+        progress: Callable[[str], None] = lambda _: None,
+        network: Network | None = None,
+    ) -> None:
+        network = network or Network(delay_ms=(0, 0))
+        super().__init__(
+            [Member(name) for name in members], network=network, client=self._make_client
+        )
+        self.trace.meta["classes"] = dict.fromkeys(self.servers, self.system)
+        self.trace.nodes = ()  # real servers have no fields to show
+        if tiers := self._tiers():
+            self.trace.meta["tiers"] = tiers
+        self.stopped = False
+        self.programs = programs
+        self._check_installed()
+        self._began = time.monotonic()
+        self._lock = threading.RLock()  # guards the trace and the members' statuses
+        self._control_lock = threading.RLock()
+        self._health: dict[NodeId, Health] = dict.fromkeys(self.servers, "up")
+        self._runners: dict[NodeId, Runner] = {}
+        self._consoles: dict[NodeId, Console] = {}
+        self.password = secrets.token_hex(16)
+        """The servers' password.
+
+        It is needed because any local user can connect to a loopback port.
+        """
+        self.members = Members(self.servers)
+        self.doors = Doors(Switch(network), self.members.caller)
+        # Also stop the servers on garbage collection, such as when a notebook cell is rerun.
+        self._end = weakref.finalize(
+            self, _end, self.members, self.doors, self._runners, self._consoles
+        )
+        try:
+            progress(f"starting {self.system}: {', '.join(self.servers)} ...")
+            self._start_all()
+            for name in self.servers:
+                threading.Thread(
+                    target=_poll, args=(weakref.ref(self), name), name=f"poll {name}",
+                    daemon=True,
+                ).start()  # fmt: skip
+            self._wait_for(self._ready)
+        except BaseException:
+            self.stop()
+            raise
+        self.startup_s = time.monotonic() - self._began
+
+    # --- hooks that each system implements ---
+
+    @abstractmethod
+    def _check_installed(self) -> None:
+        """Raise EngineUnavailable, with installation instructions, if a program is missing."""
+
+    @abstractmethod
+    def _start(self, name: NodeId) -> None:
+        """Start a member's server using the data in its directory."""
+
+    @abstractmethod
+    def _look(self, name: NodeId) -> dict[str, Any]:
+        """Query a server for its `role`, `epoch`, `label` and other status.
+
+        May raise an exception.
+        """
+
+    @abstractmethod
+    def _ready(self) -> bool:
+        """Return whether the cluster is ready to serve requests. May raise an exception."""
+
+    @abstractmethod
+    def _session(self, client: Caller) -> Session:
+        """Create a client's connections, each through its own proxy."""
+
+    def _tiers(self) -> list[list[NodeId]]:
+        """Return the servers' layout tiers from left to right, or [] if all servers are peers."""
+        return []
+
+    def _make_client(self, name: NodeId, _: tuple[NodeId, ...]) -> Caller:
+        return self.client_class(name)
+
+    def _start_all(self) -> None:
+        self._launch(self.servers)
+
+    def _launch(self, names: Iterable[NodeId]) -> None:
+        for name in names:
+            self._record(name, "start", {})
+            self._start(name)
+
+    def _rejoin(self, name: NodeId) -> None:
+        """Start a member that has lost its disk. Some systems need extra steps for this."""
+        self._start(name)
+
+    # --- start and stop ---
+
+    def _wait_for(self, condition: Callable[[], Any]) -> None:
+        """Wait for a startup step to finish. An exception from `condition` means "not yet"."""
+        end = time.monotonic() + self.start_limit_s
+        while not holds(condition):
+            for name in self.servers:
+                if self._health[name] == "up" and self.members.ended(name):
+                    raise EngineUnavailable(
+                        f"{self.system} exited while starting {name}. Its last log line was "
+                        f"{self.members.last_words(name)!r}. Check that {self.system} runs on "
+                        "this machine."
+                    )
+            if time.monotonic() > end:
+                raise EngineUnavailable(
+                    f"{self.system} was not ready after {self.start_limit_s:.0f} s. The last log "
+                    f"line from {self.servers[0]} was "
+                    f"{self.members.last_words(self.servers[0])!r}. Fix any problem that it "
+                    "reports, or close other programs if this machine is busy."
+                )
+            time.sleep(0.02)
+
+    def stop(self) -> None:
+        """Stop everything that this cluster started. It's safe to call this more than once."""
+        if not self.stopped:
+            self.stopped = True
+            self._end()
+            self._run_stop_callbacks()
+
+    # --- time ---
+
+    @property
+    def now_ms(self) -> float:
+        """The real time since startup, in ms."""
+        return (time.monotonic() - self._began) * 1000
+
+    def _run_to(self, until_ms: float) -> None:
+        with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
+            while (left_ms := until_ms - self.now_ms) > 0:
+                self._check_running()
+                time.sleep(min(left_ms / 1000, 0.2))
+                wait.look()
+
+    def run_until(
+        self,
+        condition: Condition,
+        limit_ms: float = 60_000,
+        what: str = "the condition",
+        *,
+        fail_fast: bool = False,
+    ) -> None:
+        """Wait until a condition is true; see `BaseCluster.run_until`."""
+        is_true = bind(condition, self)
+        end_ms = self.now_ms + limit_ms
+        with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
+            while not is_true():
+                self._check_running()
+                if self.now_ms > end_ms:
+                    raise wait.too_late(limit_ms)
+                time.sleep(0.01)
+                wait.look()
+
+    # --- inspection ---
+
+    def state(self, node: NodeId) -> dict[str, Any]:
+        """Return the server's current status.
+
+        If the server doesn't respond, return its last known status.
+        """
+        check_name(node, self.servers + self.clients)
+        if node in self.servers and self._health[node] == "up" and not self.stopped:
+            try:
+                return self._look(node)
+            except Exception:  # noqa: BLE001 - use the last known state
+                pass
+        return dict(self._statuses.get(node, {}))
+
+    def health(self, node: NodeId) -> Health:
+        """Return the node's health: `up`, `paused` or `dead`."""
+        check_name(node, self.servers + self.clients)
+        return self._runners[node].health if node in self._runners else self._health[node]
+
+    def memory_mib(self) -> dict[NodeId, float]:
+        """Return each member's memory use in MiB."""
+        return self.members.memory_mib()
+
+    def _record(self, node: NodeId | None, kind: str, data: Mapping[str, Any]) -> None:
+        with self._lock:
+            self.trace.append(self.now_ms, node, kind, data)
+
+    def _show(self, name: NodeId, seen: dict[str, Any]) -> None:
+        """Store a server's status. If the status has changed, also record it in the trace."""
+        with self._lock:
+            before = self._statuses.get(name, {})
+            self._statuses[name] = seen
+            shown = {key: seen.get(key) for key in ("role", "epoch", "label")}
+            if any(before.get(key) != value for key, value in shown.items()):
+                self._record(name, "state", shown)
+
+    def _record_exit(self, name: NodeId) -> None:
+        """Record that a server exited unexpectedly."""
+        with self._control_lock:
+            if self._health[name] == "up" and self.members.ended(name):
+                self._health[name] = "dead"
+                self._statuses.pop(name, None)
+                last_line = self.members.last_words(name)
+                self._record(
+                    name, "error", {"error": f"The server exited unexpectedly: {last_line}"}
+                )
 
     # --- clients ---
 
@@ -175,3 +402,44 @@ def _weak_callbacks(
             owner._record(name, kind, data)
 
     return connect, record
+
+
+def holds(condition: Callable[[], Any]) -> bool:
+    """Return whether the condition is true. An exception counts as false."""
+    try:
+        return bool(condition())
+    except Exception:  # noqa: BLE001 - any connection or parsing error means "not yet"
+        return False
+
+
+def _poll(reference: weakref.ref[ServerCluster], name: NodeId) -> None:
+    """Poll one server's status until the cluster is stopped or garbage-collected."""
+    while (cluster := reference()) is not None and not cluster.stopped:
+        if cluster._health[name] == "up":
+            if cluster.members.ended(name):
+                cluster._record_exit(name)
+            else:
+                _poll_once(cluster, name)
+        del cluster
+        time.sleep(LOOK_S)
+
+
+def _poll_once(cluster: ServerCluster, name: NodeId) -> None:
+    try:
+        seen = cluster._look(name)
+    except Exception:  # noqa: BLE001 - keep the last known status
+        return
+    with cluster._lock:
+        if cluster._health[name] == "up" and not cluster.stopped:
+            cluster._show(name, seen)
+
+
+def _end(
+    members: Members, proxies: Doors, runners: dict[NodeId, Runner], consoles: dict[NodeId, Console]
+) -> None:
+    for runner in runners.values():
+        runner.kill()
+    members.stop()
+    proxies.close()
+    for console in consoles.values():
+        console.close()

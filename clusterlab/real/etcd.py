@@ -24,7 +24,7 @@ from typing import Any, ClassVar
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.callers import Caller, Console, Refused, Session
+from clusterlab.real.clients import Caller, Console, Refused, Session
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.ports import HOST, NO_ANSWER, HttpLine, free_port
 from clusterlab.real.programs import program

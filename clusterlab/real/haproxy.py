@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Read
 from clusterlab.real import web
-from clusterlab.real.callers import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.ports import HOST, NO_ANSWER, free_port, get
 from clusterlab.real.programs import program

@@ -21,7 +21,7 @@ from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.callers import Caller, Console
+from clusterlab.real.clients import Caller, Console
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.mongodb_client import (
     DATABASE,

@@ -10,7 +10,7 @@ from typing import Any
 
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.callers import Refused, Session
+from clusterlab.real.clients import Refused, Session
 from clusterlab.real.ports import HOST
 
 Answer = dict[str, Any]

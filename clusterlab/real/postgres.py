@@ -22,7 +22,7 @@ from typing import Any, ClassVar
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.callers import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.etcd import EtcdCluster
 from clusterlab.real.ports import HOST, free_port, get
 from clusterlab.real.programs import INSTALL, program

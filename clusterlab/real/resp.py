@@ -8,7 +8,7 @@ import contextlib
 import socket
 from typing import Any, BinaryIO
 
-from clusterlab.real.callers import Refused
+from clusterlab.real.clients import Refused
 from clusterlab.real.ports import HOST, is_closed
 
 

@@ -28,7 +28,7 @@ from typing import Any, ClassVar
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.node import Message, NodeId
-from clusterlab.real.callers import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.members import ENVIRONMENT
 from clusterlab.real.ports import HOST, free_port

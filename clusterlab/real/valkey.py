@@ -16,9 +16,8 @@ from typing import Any, ClassVar
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.callers import Caller, Console, Refused, Session
-from clusterlab.real.cluster import ServerCluster
-from clusterlab.real.engine import holds
+from clusterlab.real.clients import Caller, Console, Refused, Session
+from clusterlab.real.cluster import ServerCluster, holds
 from clusterlab.real.ports import HOST, free_port
 from clusterlab.real.programs import program
 from clusterlab.real.resp import Line

@@ -9,10 +9,10 @@ import pytest
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.spec import Add, CompareAndSet, Get, Put
 from clusterlab.real import GetAt, PutAt, RealCluster
-from clusterlab.real.callers import Refused
 from clusterlab.real.cassandra import cluster, install, installation, settings
 from clusterlab.real.cassandra.client import LEVELS, CassandraSession, exception_for
 from clusterlab.real.cassandra.installation import Installation
+from clusterlab.real.clients import Refused
 
 CONFIGURATION = settings.configuration(
     position=0, storage_port=1, client_port=2, seeds=["127.0.0.1:3"], password="secret"

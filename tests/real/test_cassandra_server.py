@@ -7,9 +7,9 @@ from clusterlab.core.errors import BadFault, OperationFailed, OperationUnknown
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.experiments.real.fifty_faults import CassandraFiftyFaults
 from clusterlab.real import RealCluster
-from clusterlab.real.callers import Refused
 from clusterlab.real.cassandra.client import Line
 from clusterlab.real.cassandra.installation import HOME, Installation
+from clusterlab.real.clients import Refused
 
 pytestmark = [
     pytest.mark.real,

@@ -15,7 +15,7 @@ from clusterlab.real import KubernetesCluster, programs
 from clusterlab.real.kubernetes import Api, ApiError, manifests
 from clusterlab.real.kubernetes.cluster import phase_of, port_of, short
 from clusterlab.real.kubernetes.containers import Pod
-from clusterlab.real.kubernetes.machine import Machine
+from clusterlab.real.kubernetes.kubelet import Machine
 
 LIMIT_S = 60
 needs_servers = pytest.mark.skipif(

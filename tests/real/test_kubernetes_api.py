@@ -13,7 +13,7 @@ import pytest
 
 from clusterlab.core.spec import Read
 from clusterlab.real import programs
-from clusterlab.real.callers import Refused
+from clusterlab.real.clients import Refused
 from clusterlab.real.haproxy import WebSession
 from clusterlab.real.kubernetes import Api, ApiError
 from clusterlab.real.kubernetes.control_plane import make_certificate

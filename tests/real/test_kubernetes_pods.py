@@ -9,7 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.real import KubernetesCluster
 from clusterlab.real.kubernetes import containers, manifests
 from clusterlab.real.kubernetes.containers import UNSUPPORTED, Pod
-from clusterlab.real.kubernetes.machine import Machine
+from clusterlab.real.kubernetes.kubelet import Machine
 from clusterlab.real.kubernetes.pod_spec import unsupported_features
 
 LIMIT_S = 60

@@ -9,7 +9,7 @@ import pytest
 
 from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put
 from clusterlab.real import GetWith, PutWith, mongodb_client
-from clusterlab.real.callers import Refused
+from clusterlab.real.clients import Refused
 from clusterlab.real.mongodb_client import MongodbSession, checked
 
 pytest.importorskip("bson", reason="pymongo is not installed: run 'make setup EXTRAS=real'.")

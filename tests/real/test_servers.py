@@ -11,7 +11,7 @@ from clusterlab.core.spec import Put, Read
 from clusterlab.experiments.real.redis import RedisLostWrites
 from clusterlab.histories.staleness import missing_writes
 from clusterlab.real import HaproxyCluster, PostgresCluster, ValkeyCluster
-from clusterlab.real.callers import Caller, Refused
+from clusterlab.real.clients import Caller, Refused
 from clusterlab.real.postgres import PostgresSession
 from clusterlab.real.programs import missing
 from clusterlab.real.resp import Line

@@ -12,7 +12,7 @@ from clusterlab.experiments.real.base import Served
 from clusterlab.experiments.summary import summary
 from clusterlab.experiments.systems.mongodb import ORDERS, MongodbRollback
 from clusterlab.protocols.client import counting_writes
-from clusterlab.real.callers import Caller
+from clusterlab.real.clients import Caller
 from clusterlab.real.mongodb import MongodbCluster
 from clusterlab.real.mongodb_client import READ_CONCERNS, GetWith
 

@@ -16,7 +16,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.callers import Refused, Session
+from clusterlab.real.clients import Refused, Session
 from clusterlab.real.ports import HOST, is_closed
 
 Rows: TypeAlias = list[dict[str, Any]]

@@ -14,7 +14,6 @@ from clusterlab.core.faults import Fault, Kill, Skew
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.callers import Caller, Refused
 from clusterlab.real.cassandra import settings as node_settings
 from clusterlab.real.cassandra.client import (
     LEVELS,
@@ -29,6 +28,7 @@ from clusterlab.real.cassandra.client import (
     level_problem,
 )
 from clusterlab.real.cassandra.installation import HOME, Installation
+from clusterlab.real.clients import Caller, Refused
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.ports import HOST, free_port
 

@@ -6,7 +6,7 @@
 | Starting the components, with their keys and flags | `control_plane` |
 | HTTP access to the API server | `api` |
 | Clients of the API server and of pods | `clients` |
-| A node and its pods | `machine`, `containers`, `pod_spec`, `probes` |
+| A node and its pods | `kubelet`, `containers`, `pod_spec`, `probes` |
 | The default program for a pod | `../web.py` |
 | An operator with two replicas and leader election | `operators` |
 | Manifests for common objects | `manifests` |

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias, TypeVar
 from clusterlab.core.history import Apply, ForceDelete
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put, Read
-from clusterlab.real.callers import Caller, Refused, Session
+from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.haproxy import WebSession
 from clusterlab.real.kubernetes import manifests
 from clusterlab.real.kubernetes.api import Api, ApiError, Object

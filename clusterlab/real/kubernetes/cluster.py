@@ -15,7 +15,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Returned
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
-from clusterlab.real.callers import Caller, Session
+from clusterlab.real.clients import Caller, Session
 from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_well
 from clusterlab.real.kubernetes.clients import KubernetesClient, KubernetesSession, Pods
 from clusterlab.real.kubernetes.containers import UNSUPPORTED

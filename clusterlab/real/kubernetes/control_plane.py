@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.node import NodeId
-from clusterlab.real.callers import Console
+from clusterlab.real.clients import Console
 from clusterlab.real.etcd import EtcdCluster, Gateway
 from clusterlab.real.kubernetes.api import Api, ApiError, is_well
 from clusterlab.real.ports import HOST, NO_ANSWER, free_port
@@ -247,7 +247,7 @@ class ControlPlane(EtcdCluster):
             "environment": {},
         }
         (self.members.folder[name] / "settings.json").write_text(json.dumps(settings))
-        self.members.start(name, lean_python("machine", "settings.json"))
+        self.members.start(name, lean_python("kubelet", "settings.json"))
 
     def answers(self) -> bool:
         """Return whether the API server reports that it and its dependencies are ready."""

@@ -11,7 +11,7 @@ import pytest
 from clusterlab.core.faults import Heal, Isolate, Link, Partition
 from clusterlab.core.network import Network, Switch
 from clusterlab.real.ports import HOST
-from clusterlab.real.tcp_relays import Doors
+from clusterlab.real.tcp_proxies import Doors
 
 
 @pytest.fixture
