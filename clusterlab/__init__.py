@@ -15,6 +15,9 @@ from clusterlab.core.display.tables import set_drawing_source, set_renderer
 
 if TYPE_CHECKING:
     from clusterlab.check.explore import explore
+    from clusterlab.check.model.bounds import Bounds
+    from clusterlab.check.model.faults import Faults
+    from clusterlab.check.model.model import Model
     from clusterlab.check.properties import always, always_step, eventually, sometimes
     from clusterlab.classroom.sharing import share
     from clusterlab.cluster import Cluster
@@ -72,8 +75,8 @@ if TYPE_CHECKING:
     from clusterlab.exercises import check_exercise
     from clusterlab.exercises.courses import use_course
     from clusterlab.experiments import compare, run_experiment
-    from clusterlab.fuzz.combined import check_trial
-    from clusterlab.fuzz.fuzzer import fuzz_trial
+    from clusterlab.fuzz.combined import deep_search
+    from clusterlab.fuzz.fuzzer import fuzz_model
     from clusterlab.fuzz.trial import Trial
     from clusterlab.histories.durability import lost_writes
     from clusterlab.histories.linearizability import check_linearizability
@@ -117,9 +120,12 @@ _HOMES = {
     "core.trace": "Trace",
     "exercises": "check_exercise",
     "experiments": "compare run_experiment",
-    "fuzz.combined": "check_trial",
-    "fuzz.fuzzer": "fuzz_trial",
+    "fuzz.combined": "deep_search",
+    "fuzz.fuzzer": "fuzz_model",
     "fuzz.trial": "Trial",
+    "check.model.model": "Model",
+    "check.model.faults": "Faults",
+    "check.model.bounds": "Bounds",
     "histories.durability": "lost_writes",
     "histories.linearizability": "check_linearizability",
     "interviews": "interview",
@@ -149,6 +155,7 @@ __all__ = [
     "BadFault",
     "BadValue",
     "BaseClient",
+    "Bounds",
     "CallReply",
     "Caller",
     "Client",
@@ -159,6 +166,7 @@ __all__ = [
     "DeclarationError",
     "Deliver",
     "EngineUnavailable",
+    "Faults",
     "Get",
     "HandlerRaised",
     "Heal",
@@ -173,6 +181,7 @@ __all__ = [
     "Link",
     "Log",
     "Message",
+    "Model",
     "Network",
     "Node",
     "NodeError",
@@ -209,17 +218,17 @@ __all__ = [
     "charts",
     "check_exercise",
     "check_linearizability",
-    "check_trial",
     "compare",
     "component",
     "counting_writes",
+    "deep_search",
     "draw",
     "durable",
     "eventually",
     "explorable",
     "explore",
     "faults",
-    "fuzz_trial",
+    "fuzz_model",
     "interview",
     "load_balancing",
     "lost_writes",

@@ -29,7 +29,7 @@ What the model includes
 - Startup: all nodes start before the first move.
 
 >>> from clusterlab.check.properties import always
->>> from clusterlab.core.node import volatile
+>>> from clusterlab.core.node import Message, volatile
 >>> class Hello(Message):
 ...     pass
 >>> class Greeter(Node):
@@ -51,17 +51,21 @@ GreetedOnce 2
 """
 
 import inspect
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain, combinations
-from typing import Literal, TypeAlias
+from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.determinism import quick_determinism_check
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-from clusterlab.check.invariants import named
+from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.iteration_order import check_iteration_order
-from clusterlab.check.properties import Answer, Property, always, check_properties
+from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Invocation, Model, PropertyLike, check_cluster
+from clusterlab.check.properties import Property
 from clusterlab.check.search.breadth_first import Limits, Search
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.evaluator import PropertyEvaluator
@@ -79,39 +83,35 @@ from clusterlab.check.vacuity import (
     refuse_inapplicable,
     unchecked,
 )
-from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.aliases import aliases
-from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.node import WORLD, Message, Node, NodeId
+from clusterlab.core.node import WORLD, Node, NodeId
 
 STATES_MAX = 5_000_000
 PARTED_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
-Promise: TypeAlias = Property | str | Callable[[GlobalState], Answer]
-NetworkName: TypeAlias = Literal["set", "multiset", "fifo"]
-
 
 @skipping_breakpoints()
-@aliases(hygiene="check_determinism")
+@aliases(hygiene="check_determinism", crashing="crashable", bound="constraint")
 def explore(
-    nodes: Iterable[Node],
+    nodes: Model | Iterable[Node],
     *,
-    properties: Promise | Iterable[Promise] = (),
+    properties: PropertyLike | Iterable[PropertyLike] = (),
     network: NetworkName = "set",
-    invoke: Iterable[tuple[NodeId, Message]] = (),
+    invoke: Iterable[Invocation] = (),
     crashes: int = 0,
     restarts: Restarts = "keep",
-    crashing: Collection[NodeId] | None = None,
+    crashable: Collection[NodeId] | None = None,
     losses: int | None = 0,
     duplicates: int | None = 0,
     partitions: int = 0,
     timers: Timers = None,
     ticks: int | None = None,
     tick_ms: int = 50,
-    bound: Callable[[NodeView], bool] | None = None,
+    constraint: Callable[[NodeView], bool] | None = None,
     prune: Callable[[GlobalState], bool] | None = None,
     goal: Callable[[GlobalState], bool] | None = None,
     after: Report | Iterable[Move | str] = (),
@@ -127,57 +127,40 @@ def explore(
     keep_graph: bool = False,
     allow_vacuous: bool = False,
 ) -> Report:
-    """Model-check these nodes: visit every reachable state and check the properties there.
+    """Model-check a `Model`: visit every state within its bounds, and check the properties there.
 
     The search is breadth-first, so a violation comes with a shortest counterexample. A
     counterexample is a list of moves, such as delivering a message, firing a timer or crashing a
     node. Pressing Ctrl-C stops the search and returns a report of the progress so far.
 
+    For a quick check, you can pass a list of nodes instead of a model. The other arguments then
+    have the same meaning as in `Model`, `Faults` and `Bounds`, and any of the nodes may crash.
+
     Args:
-        nodes: The nodes to check, including any clients.
-        properties: The properties to check. Each is a `Property`, a function that takes a
-            `GlobalState`, or the name of a built-in invariant such as "ElectionSafety" (see
-            `check/invariants/`). An exception in a handler always counts as a violation. If the
-            nodes implement `replica_state`, the invariants of a replicated log are added.
-        network: The network model. With "set", a message can arrive any number of times or never.
-            With "multiset", it arrives at most once, in any order. With "fifo", each link delivers
-            its messages in order.
-        invoke: (node, operation) pairs. Each operation may be submitted once, at any time.
-        crashes: The maximum number of crashes in a run.
-        restarts: How a crashed node restarts: "keep" (with its disk), "lose" (with an empty disk),
-            "either" or "never".
-        crashing: The nodes that may crash. By default, any node may.
-        losses: The maximum number of lost messages in a run, or None for no limit.
-        duplicates: The maximum number of duplicated messages in a run, or None for no limit.
-        partitions: The maximum number of network partitions in a run. Each partition can split the
-            nodes into any two groups, and lasts until the network heals.
-        timers: The maximum number of timers that fire in a run, or a dict that maps timer class
-            names to limits. Timers without a limit can fire any number of times.
-        ticks: The maximum number of times that the clock behind `now_ms` advances. With 0, the
-            clock is frozen. With None, there is no clock and reading `now_ms` is an error.
-        tick_ms: The length of one tick, in milliseconds.
-        bound: A function that takes a node. If the function returns False for the node after a
-            step, the search skips that step. Use this to keep terms and ballots finite:
-            `lambda node: node.current_term <= 2`.
-        prune: A function that takes a `GlobalState`. If it returns True, the search checks that
-            state but doesn't explore its successors.
-        goal: A function that takes a `GlobalState`. If it returns True, the search stops and
-            reports the path to that state.
-        after: Moves to run before the search starts. They don't count against any budget. Pass an
-            earlier report, or a list of `Move` objects or their printed forms.
-        symmetry: A group of interchangeable nodes, such as ("a1", "a2", "a3"), or several groups.
-            States that differ only by a permutation of these nodes count as one. The search
-            verifies the symmetry as it goes, and raises an error if the nodes aren't
-            interchangeable.
-        partial_order: Whether to use partial-order reduction, which tries independent steps in only
-            one order. This lowers the state count without changing the verdict or the length of the
-            counterexample. It helps most when the properties declare `reads`.
+        nodes: The model to check, or the nodes of a new model, including any clients.
+        properties: See `Model`. With a list of nodes, a liveness property is an error.
+        network: See `Bounds`.
+        invoke: See `Model`.
+        crashes: See `Bounds`.
+        restarts: See `Faults`.
+        crashable: See `Faults`.
+        losses: See `Bounds`.
+        duplicates: See `Bounds`.
+        partitions: See `Bounds`.
+        timers: See `Bounds`.
+        ticks: See `Bounds`.
+        tick_ms: See `Bounds`.
+        constraint: See `Bounds`.
+        prune: See `Bounds`.
+        goal: See `Bounds`.
+        after: See `Bounds`. You can also pass an earlier report.
+        symmetry: See `Bounds`.
+        partial_order: See `Bounds`.
         workers: Ignored, because the search is fastest in a single process.
-        address: Ignored, like `workers`. Only `fuzz` runs in parallel.
-        states_max: Stop after this many states. A search that stops at a limit reports "not
-            finished", never "holds".
-        depth_max: Stop at a depth of this many moves.
-        seconds_max: Stop after this many seconds.
+        address: Ignored, like `workers`. Only the fuzzer runs in parallel.
+        states_max: See `Bounds`.
+        depth_max: See `Bounds`.
+        seconds_max: See `Bounds`.
         progress: A function to call with a `Progress` about once per second. True prints progress
             to stderr and False prints nothing. By default, progress is printed after 5 seconds.
         check_determinism: Whether to also check that the handlers are deterministic (see
@@ -196,31 +179,118 @@ def explore(
 
     Example:
         >>> from clusterlab.protocols.raft import Raft
-        >>> report = explore(Raft.group(2), properties="ElectionSafety", timers=1)
-        >>> report.verdict
+        >>> explore(Model(Raft.group(2), properties="ElectionSafety", bounds=Bounds(timers=1))).ok
+        True
+        >>> explore(Raft.group(2), properties="ElectionSafety", timers=1).verdict
         'holds'
     """
-    nodes = list(nodes)
-    check_nodes(nodes)
-    found = _check_kinds(check_properties(_resolve_properties(properties)))
-    found = with_replica_invariants(found, nodes)
-    must_apply = () if allow_vacuous or goal is not None else found
+    keywords: dict[str, Any] = {
+        "properties": properties,
+        "network": network,
+        "invoke": invoke,
+        "crashes": crashes,
+        "restarts": restarts,
+        "crashable": crashable,
+        "losses": losses,
+        "duplicates": duplicates,
+        "partitions": partitions,
+        "timers": timers,
+        "ticks": ticks,
+        "tick_ms": tick_ms,
+        "constraint": constraint,
+        "prune": prune,
+        "goal": goal,
+        "after": after,
+        "symmetry": symmetry,
+        "partial_order": partial_order,
+        "states_max": states_max,
+        "depth_max": depth_max,
+        "seconds_max": seconds_max,
+    }
+    if isinstance(nodes, Model):
+        _refuse_keywords(keywords)
+    report = _explore(
+        nodes if isinstance(nodes, Model) else model_from_keywords(nodes, **keywords),
+        progress=progress,
+        check_determinism=check_determinism,
+        keep_graph=keep_graph,
+        allow_vacuous=allow_vacuous,
+    )
+    report.was_to_be_shared = address is not None or (workers or 1) > 1
+    return report
+
+
+@aliases(crashing="crashable", bound="constraint")
+def model_from_keywords(
+    nodes: Iterable[Node],
+    *,
+    properties: PropertyLike | Iterable[PropertyLike] = (),
+    invoke: Iterable[Invocation] = (),
+    crashable: Collection[NodeId] | None = None,
+    restarts: Restarts = "keep",
+    network: NetworkName = "set",
+    after: Report | Iterable[Move | str] = (),
+    **limits: Any,
+) -> Model:
+    """Build the model that the keyword arguments of `explore` describe."""
+    moves = after.path if isinstance(after, Report) else tuple(after)
+    bounds = Bounds(network=network, after=moves, **limits)
+    if crashable is not None and not crashable:
+        bounds = replace(bounds, crashes=0)
+    faults = Faults(crashable=crashable, restarts=restarts)
+    model = Model(list(nodes), invoke=invoke, properties=properties, faults=faults, bounds=bounds)
+    for prop in model.properties:
+        if prop.kind == "eventually":
+            raise ScenarioError(
+                f"{prop.name} is a liveness property (`eventually`), but `explore` checks only "
+                "safety properties. Check it with `fuzz`, or restate it as an invariant with "
+                "`always`."
+            )
+    return model
+
+
+def _refuse_keywords(keywords: Mapping[str, Any]) -> None:
+    parameters = inspect.signature(explore).parameters
+    for name, value in keywords.items():
+        if value != parameters[name].default:
+            owner = next(cls for cls in (Bounds, Faults, Model) if name in cls.__dataclass_fields__)
+            raise ScenarioError(
+                f"`{name}` is part of the model, so you can't pass it next to a Model. Set it with "
+                f"{owner.__name__}({name}=...), and use `dataclasses.replace` to derive a variant."
+            )
+
+
+def _explore(
+    model: Model,
+    *,
+    progress: ProgressHook,
+    check_determinism: bool,
+    keep_graph: bool,
+    allow_vacuous: bool,
+) -> Report:
+    bounds = model.bounds
+    servers, nodes, invoke = _participants(model)
+    properties = with_replica_invariants(_safety_properties(model), nodes)
+    must_apply = () if allow_vacuous or bounds.goal is not None else properties
     refuse_if_none_applies(must_apply, nodes)
-    limits = {"crashes": crashes, **_network_budgets(network, losses, duplicates, partitions)}
-    cuts = _partitions(len(nodes)) if partitions else ()
-    budgets = Budgets({**limits, **timer_budgets(timers), "ticks": ticks or 0}, len(cuts))
-    crashable = _crashable_nodes([node.id for node in nodes], crashing, restarts)
-    rules = Rules(DISCIPLINES[network], timers, restarts, crashable, ticks or 0, crashes > 0, cuts)
-    clock = Clock(ticks, tick_ms)
-    locals_, ghosts = local_tables(nodes, rules, clock, bound, found, symmetry)
+    rules, budgets = _rules_and_budgets(model, servers, len(nodes))
+    clock = Clock(bounds.ticks, bounds.tick_ms)
+    locals_, ghosts = local_tables(
+        nodes, rules, clock, bounds.constraint, properties, bounds.symmetry
+    )
     tables = Tables(locals_, rules, budgets, ghosts)
-    judge = PropertyEvaluator(tables, found, prune, goal)
-    reductions = reductions_of(tables, judge, partial_order)
+    evaluator = PropertyEvaluator(tables, properties, _prune(model, servers), bounds.goal)
+    reductions = reductions_of(tables, evaluator, bounds.partial_order)
+    states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
     states_max = min(states_max, GRAPH_MAX) if keep_graph else states_max
-    limits_ = Limits(states_max, depth_max, seconds_max)
-    search = Search(nodes, tables, judge, limits_, ProgressTeller(progress), reductions)
-    invoke = list(invoke)
-    report = search.run(_client_requests(locals_, invoke), after)
+    limits = Limits(states_max, bounds.depth_max, bounds.seconds_max)
+    search = Search(nodes, tables, evaluator, limits, ProgressTeller(progress), reductions)
+    report = search.run(_client_requests(locals_, invoke), bounds.after)
+    report.not_covered += tuple(
+        f"the liveness property {prop.name}, which only the fuzzer checks"
+        for prop in model.properties
+        if prop.kind == "eventually"
+    )
     if report.verdict == "holds":
         unmet = _unmet_needs(must_apply, locals_)
         refuse_inapplicable(must_apply, nodes, unmet)
@@ -233,7 +303,6 @@ def explore(
         ) or check_iteration_order(locals_.taken())
     if keep_graph:
         report.graph = graph_of(search, report.path)
-    report.was_to_be_shared = address is not None or (workers or 1) > 1
     return report
 
 
@@ -247,60 +316,52 @@ def _unmet_needs(properties: Iterable[Property], steps: StepTable) -> set[str]:
     }
 
 
-def _resolve_properties(properties: Promise | Iterable[Promise]) -> Iterator[Property]:
-    """Look up properties that are given by name, and wrap plain functions in `always`."""
-    is_single = isinstance(properties, str | Property) or callable(properties)
-    for prop in (properties,) if is_single else properties:  # type: ignore[union-attr]
-        if isinstance(prop, str):
-            yield named(prop)
-        elif inspect.isroutine(prop):
-            yield always(prop.__name__, prop)
-        else:
-            yield prop  # type: ignore[misc]  # check_properties rejects anything else
+def _participants(model: Model) -> tuple[list[NodeId], list[Node], list[Invocation]]:
+    """Return the IDs of the servers, all nodes within the bounds, and their operations."""
+    servers, clients = model.cluster()
+    check_cluster(model, servers, clients)
+    nodes = [*servers, *clients[: model.bounds.clients]]
+    names = {node.id for node in nodes}
+    invoke = [pair for pair in model.invoke if pair[0] in names]
+    return [node.id for node in servers], nodes, invoke[: model.bounds.operations]
 
 
-def _check_kinds(properties: tuple[Property, ...]) -> tuple[Property, ...]:
-    for prop in properties:
-        if prop.kind == "eventually":
-            raise ScenarioError(
-                f"{prop.name} is a liveness property (`eventually`), but `explore` checks only "
-                "safety properties. Check it with `fuzz`, or restate it as an invariant with "
-                "`always`."
-            )
+def _safety_properties(model: Model) -> list[Property]:
+    properties = [prop for prop in model.properties if prop.kind != "eventually"]
+    if model.spec is not None and all(prop.name != LINEARIZABLE for prop in properties):
+        properties.append(linearizable(model.spec))
     return properties
 
 
-def _crashable_nodes(
-    names: Collection[NodeId], crashing: Collection[NodeId] | None, restarts: str
-) -> frozenset[NodeId]:
-    if restarts not in ("keep", "lose", "either", "never"):
-        raise ScenarioError(
-            f"restarts={restarts!r} is not valid. Use 'keep' (restart with the disk), 'lose' "
-            "(restart with an empty disk), 'either' or 'never'."
-        )
-    for name in crashing or ():
-        check_name(name, names)
-    return frozenset(names if crashing is None else crashing)
+def _rules_and_budgets(model: Model, servers: Sequence[NodeId], size: int) -> tuple[Rules, Budgets]:
+    faults, bounds = model.faults, model.bounds
+    discipline = DISCIPLINES[network_model(bounds, faults)]
+    limits: dict[str, int | None] = {"crashes": bounds.crashes}
+    if not discipline.keeps:
+        limits["losses"], limits["duplicates"] = bounds.losses, bounds.duplicates
+        limits["partitions"] = bounds.partitions or None
+    ticks = bounds.ticks or 0
+    limits |= {**timer_budgets(bounds.timers), "ticks": ticks}
+    cuts = _partitions(size) if bounds.partitions else ()
+    crashable = frozenset(faults.crashable if isinstance(faults.crashable, Collection) else servers)
+    restarts = faults.restarts if faults.allows(Restart) else "never"
+    if faults.lost_disks == 0:
+        restarts = "keep" if restarts == "either" else restarts
+    rules = Rules(discipline, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, cuts)
+    return rules, Budgets({kind: n for kind, n in limits.items() if n is not None}, len(cuts))
 
 
-def _network_budgets(
-    network: str, losses: int | None, duplicates: int | None, partitions: int
-) -> dict[str, int]:
-    if network not in DISCIPLINES:
-        raise ScenarioError(
-            f"network={network!r} is not a network model. Use one of "
-            f"{', '.join(map(repr, DISCIPLINES))}."
-        )
-    if DISCIPLINES[network].keeps:
-        if losses or duplicates or partitions:
-            raise ScenarioError(
-                "A set network already allows unlimited message loss and duplication, which also "
-                "covers partitions. Remove `losses`, `duplicates` and `partitions`, or use "
-                "network='multiset'."
-            )
-        return {}
-    limits = {"losses": losses, "duplicates": duplicates, "partitions": partitions or None}
-    return {kind: limit for kind, limit in limits.items() if limit is not None}
+def _prune(model: Model, servers: Sequence[NodeId]) -> Callable[[GlobalState], bool] | None:
+    """Extend the bounds' `prune`, so that no run goes on with more than `down_max` servers down."""
+    faults, prune = model.faults, model.bounds.prune
+    if (down_max := faults.down_max) is None:
+        return prune
+
+    def is_pruned(state: GlobalState) -> bool:
+        down = (name not in state.up or faults.is_recovering(state[name]._node) for name in servers)
+        return sum(down) > down_max or (prune is not None and prune(state))
+
+    return is_pruned
 
 
 def _partitions(nodes: int) -> tuple[frozenset[int], ...]:
@@ -317,19 +378,9 @@ def _partitions(nodes: int) -> tuple[frozenset[int], ...]:
     return tuple(frozenset(apart) for way in ways for apart in way)
 
 
-def _client_requests(
-    locals_: StepTable, invoke: Iterable[tuple[NodeId, Message]]
-) -> list[tuple[int, int]]:
+def _client_requests(locals_: StepTable, invoke: Iterable[Invocation]) -> list[tuple[int, int]]:
     requests = []
-    for pair in invoke:
-        try:
-            name, operation = pair
-        except (TypeError, ValueError):
-            raise ScenarioError(
-                f"`invoke` contains {pair!r}, which is not a (node, operation) pair. Use pairs "
-                "such as ('p1', Propose('red'))."
-            ) from None
-        check_name(name, locals_.ids)
+    for name, operation in invoke:
         message_id = locals_.letter(Envelope(WORLD, name, Invoke(operation)))
         requests.append((locals_.index[name], message_id))
     return sorted(requests)

@@ -139,7 +139,7 @@ def always(
             to list them.
 
     Returns:
-        A `Property` to pass to `explore`, `fuzz` or `Trial`.
+        A `Property` to list in a `Model`.
 
     Example:
         >>> @always("OneLeader", reads=("role",))

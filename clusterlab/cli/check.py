@@ -20,7 +20,8 @@ from clusterlab.core.files.text import explain_write_errors, file_name
 
 if TYPE_CHECKING:
     from clusterlab.fuzz.report import FuzzReport
-    from clusterlab.fuzz.trial import SeedRun, Trial
+    from clusterlab.fuzz.run import SeedRun
+    from clusterlab.fuzz.trial import Trial
 
 
 SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
@@ -142,7 +143,7 @@ def run(options: argparse.Namespace) -> int:
             saved = report.run.trace.save(options.save / f"{_file_name(options, report.run)}.jsonl")
             console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
         if options.shrink:
-            _shrink(options, parallel.trial_of(trials, report.run.seed), report.run, console)
+            _shrink(options, parallel.model_for_seed(trials, report.run.seed), report.run, console)
         else:
             words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
             console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
@@ -173,7 +174,7 @@ def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzRepor
     if options.runs is not None and options.seconds is not USUAL_S:
         raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
     if wants_deep or (not is_plain and targets.is_trial(options.what)):
-        return combined.check_trial(
+        return combined.deep_search(
             trials,
             options.runs,
             seconds=options.seconds if options.runs is None else None,
@@ -182,7 +183,7 @@ def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzRepor
             progress=True,
         )
     first, count = options.first_seed, options.seeds
-    return fuzzer.fuzz_trial(
+    return fuzzer.fuzz_model(
         trials,
         None if count is None else range(first, first + count),
         seconds=options.seconds,

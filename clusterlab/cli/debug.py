@@ -45,14 +45,17 @@ def run(options: argparse.Namespace) -> int:
     from clusterlab._runtime.debugging import skipped_breakpoints, skipping_breakpoints
     from clusterlab.fuzz import parallel, targets
     from clusterlab.fuzz.diagnosis import command_for, diagnose
+    from clusterlab.fuzz.fuzzer import run_seed
     from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
     from clusterlab.replay.breakpoints import stop_at_breakpoints
     from clusterlab.replay.story import describe_input
 
     require_positive("--step", options.step)
     require_positive("--shrink-steps", options.shrink_steps)
-    trial = parallel.trial_of(targets.find(options.what, options.like, options.nodes), options.seed)
-    rerun, skipped = partial(trial.run, options.seed), skipped_breakpoints()
+    trial = parallel.model_for_seed(
+        targets.find(options.what, options.like, options.nodes), options.seed
+    )
+    rerun, skipped = partial(run_seed, trial, seed=options.seed), skipped_breakpoints()
     with skipping_breakpoints():
         failure = rerun()
     has_breakpoint = skipped_breakpoints() > skipped

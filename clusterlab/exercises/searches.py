@@ -1,17 +1,16 @@
 """Checks that run an answer in a whole cluster: model checking and fuzzing."""
 
-import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any
 
 from clusterlab.check.explore import explore
+from clusterlab.check.search.moves import ImpossibleMoveError
 from clusterlab.check.search.report import Progress, Report
-from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, Finding, Look, Say
-from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.trial import Trial
 
@@ -74,14 +73,10 @@ class EverySchedule:
 
         try:
             report = explore(members, progress=report_progress, **{**limits, **world})
-        except ScenarioError as error:
-            impossible = re.match(r"Move (\d+) in `after` \((.*)\) is not possible", str(error))
-            if impossible is None:
-                raise
-            number, wanted = impossible.groups()
-            before = "; ".join(map(str, world["after"][: int(number) - 1])) or "none"
+        except ImpossibleMoveError as error:
+            wanted, before = error.move, "; ".join(map(str, error.earlier)) or "none"
             message = (
-                f"This check sets up a scenario whose next step is “{wanted}”, but that step "
+                f"This check sets up a scenario whose next step is “{wanted!s}”, but that step "
                 f"can't happen with your class. Steps so far: {before}"
             )
             return Finding("", UNREACHED, message)
@@ -111,7 +106,7 @@ class Storms:
     def __call__(self, answer: Answer, say: Say) -> Finding:
         """Run the seeds, stopping at the first failure, and return the result."""
         trial = self.trial(answer)
-        report = fuzz_trial(
+        report = fuzz_model(
             trial,
             self.seeds,
             until_violation=True,

@@ -1,7 +1,7 @@
 """Fuzzing: run a protocol under random faults, and shrink each failure to a counterexample.
 
-A `Trial` describes the servers, the clients, the allowed faults and the properties. `fuzz_trial`
-runs the trial with many seeds, and `shortest` shrinks a failing run. The result is a scenario, a
+A `Model` describes the servers, the clients, the allowed faults and the properties. `fuzz_model`
+runs the model with many seeds, and `shortest` shrinks a failing run. The result is a scenario, a
 short script that `play_scenario` replays. `diagnose` also points to the suspect lines of code.
 """
 
@@ -10,16 +10,18 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.fuzz.combined import check_trial
+    from clusterlab.fuzz.combined import deep_search
     from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
-    from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial, run_seed
+    from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
     from clusterlab.fuzz.report import FuzzReport
+    from clusterlab.fuzz.run import SeedRun, SeedVerdict
     from clusterlab.fuzz.scenario import Scenario, play_scenario
     from clusterlab.fuzz.shrinker.pipeline import Counterexample, shortest
-    from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
+    from clusterlab.fuzz.trial import Trial
 else:
     __getattr__ = lazy_exports(
         __name__,
+        "run",
         "trial",
         "report",
         "fuzzer",
@@ -37,10 +39,10 @@ __all__ = [
     "SeedRun",
     "SeedVerdict",
     "Trial",
-    "check_trial",
+    "deep_search",
     "diagnose",
     "fuzz",
-    "fuzz_trial",
+    "fuzz_model",
     "play_scenario",
     "run_seed",
     "shortest",

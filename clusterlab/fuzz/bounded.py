@@ -1,66 +1,59 @@
-"""Model-checks a `Trial`, choosing the bounds automatically.
+"""The model checking in a deep search, which chooses the bounds automatically.
 
-The models are tried in order of size. The first ones leave out the clients, because elections alone
-can be searched exhaustively. Each model gets an equal share of the states that are left, so the
+The bounds are tried in order of size. The first ones leave out the clients, because elections alone
+can be searched exhaustively. Each search gets an equal share of the states that are left, so the
 total effort is fixed and the result is the same on every machine.
 """
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
 from clusterlab.check.explore import explore
-from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
-from clusterlab.check.properties import Property
+from clusterlab.check.global_state import NodeView
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults, may_crash_at_all
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.faults import Kill
 from clusterlab.core.node import Node
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.run import runner_for
 from clusterlab.histories.verdict import pluralize
 
 CALLS_MIN = 5_000
 """A model may make this many handler calls, or one per state. A `choose` multiplies the calls."""
-INVOKED_MAX = 2
-
-
-class Bounds(NamedTuple):
-    """The limits of one model."""
-
-    clients: int
-    timers: int
-    crashes: int
-
-    def __str__(self) -> str:
-        parts = (self.clients, "client"), (self.timers, "timer"), (self.crashes, "restart")
-        return ", ".join(pluralize(*part) for part in parts)
-
-
-MODELS = (Bounds(0, 1, 1), Bounds(0, 2, 0), Bounds(0, 2, 1), Bounds(0, 3, 0), Bounds(1, 2, 0))
+BOUNDS = tuple(
+    Bounds(clients=clients, timers=timers, crashes=crashes, operations=2, ticks=0)
+    for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
+)
 
 
 class ModelChecks(NamedTuple):
-    """The results of model checking a trial."""
+    """The results of the model checks in a deep search."""
 
     lines: tuple[str, ...] = ()
     """A summary of each model, or the reason why there are none."""
     violation: Report | None = None
 
 
-def check_models(trials: Sequence[Trial], states_max: int) -> ModelChecks:
-    """Check the safety properties of the smallest trial, in about `states_max` states in total."""
-    trial = min(trials, key=lambda trial: len(trial.nodes()))
-    if restriction := _restriction(trial):
-        return ModelChecks((f"skipped, because a bounded model can't express `{restriction}`",))
-    servers, clients = trial.cluster(0)
-    models, lines = list(dict.fromkeys(_models(trial, len(clients)))), []
-    for position, bounds in enumerate(models):
-        share = max(1, states_max // (len(models) - position))
-        title = f"{pluralize(len(servers), 'server')}, {bounds}"
+def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
+    """Check the safety properties of the smallest model, in about `states_max` states in total."""
+    smallest = min(models, key=lambda model: len(model.servers()))
+    if assumption := _restricting_assumption(smallest.faults):
+        return ModelChecks(
+            (f"skipped, because the automatic bounds don't allow for `{assumption}`",)
+        )
+    servers, clients = runner_for(smallest).cluster(0)
+    model = _safety_model(smallest, servers, clients)
+    all_bounds, lines = _bounds_for(model.faults, len(clients)), []
+    for position, bounds in enumerate(all_bounds):
+        share = max(1, states_max // (len(all_bounds) - position))
+        title = _title(len(servers), bounds)
         try:
-            report = _explore(trial, [*servers, *clients[: bounds.clients]], bounds, share)
-            if report.verdict == "violated" and bounds.clients < len(clients):
-                report = _confirmed(trial, [*servers, *clients], bounds, report)
+            report = _explore(model, bounds, share)
+            if report.verdict == "violated" and bounds.clients != len(clients):
+                _confirm(model, bounds, report)
         except ScenarioError as error:
             lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
             states_max -= share
@@ -74,63 +67,69 @@ def check_models(trials: Sequence[Trial], states_max: int) -> ModelChecks:
     return ModelChecks(tuple(lines))
 
 
-def _restriction(trial: Trial) -> str | None:
-    """Name an assumption of the trial that arbitrary timing and message loss would break."""
-    restrictions = {
-        "reliable": trial.reliable,
-        "without": any(not issubclass(kind, Kill) for kind in trial.without),
-        "clock_ratio": trial.clock_ratio is not None,
-        "clock_error_ms": trial.clock_error_ms is not None,
+def _restricting_assumption(faults: Faults) -> str | None:
+    """Name an assumption that arbitrary timing and message loss would break."""
+    assumptions = {
+        "reliable": faults.reliable,
+        "without": any(not issubclass(kind, Kill) for kind in faults.without),
+        "clock_ratio": faults.clock_ratio is not None,
+        "clock_error_ms": faults.clock_error_ms is not None,
     }
-    return next((name for name, is_set in restrictions.items() if is_set), None)
+    return next((name for name, is_set in assumptions.items() if is_set), None)
 
 
-def _models(trial: Trial, clients: int) -> Iterator[Bounds]:
-    may_crash = trial.allows(Kill) and trial.crashable != 0 and trial.down_max != 0
-    for bounds in MODELS:
-        yield Bounds(min(bounds.clients, clients), bounds.timers, bounds.crashes * may_crash)
-
-
-def _explore(
-    trial: Trial, nodes: Sequence[Node], bounds: Bounds, states_max: int, **options: Any
-) -> Report:
-    servers = [node.id for node in trial.nodes()]
-    names = {node.id for node in nodes}
-    return explore(
-        nodes,
-        properties=_safety_properties(trial),
-        invoke=[pair for pair in trial.invoke if pair[0] in names][:INVOKED_MAX],
-        timers=bounds.timers,
-        crashes=bounds.crashes,
-        crashing=servers,
-        ticks=0,
-        bound=_call_limit(max(CALLS_MIN, states_max)),
-        prune=None if trial.down_max is None else _too_many_down(trial, servers),
-        states_max=states_max,
-        progress=False,
-        check_determinism=False,
-        allow_vacuous=True,
-        **options,
+def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> Model:
+    """Keep the invariants of a model. An optional disk loss is left to the fuzzer."""
+    faults = model.faults
+    return Model(
+        servers,
+        clients=clients,
+        invoke=model.invoke,
+        properties=[prop for prop in model.properties if prop.kind in ("always", "step")],
+        spec=model.spec,
+        faults=replace(faults, lost_disks=0) if faults.restarts == "either" else faults,
     )
 
 
-def _safety_properties(trial: Trial) -> list[Property]:
-    properties = [prop for prop in trial.properties if prop.kind in ("always", "step")]
-    if trial.spec is not None and all(prop.name != LINEARIZABLE for prop in properties):
-        properties.append(linearizable(trial.spec))
-    return properties
+def _bounds_for(faults: Faults, clients: int) -> list[Bounds]:
+    """Return the distinct bounds that fit the number of clients and the faults."""
+    fitted = (
+        replace(
+            bounds,
+            clients=min(bounds.clients or 0, clients),
+            crashes=bounds.crashes if may_crash_at_all(faults) else 0,
+        )
+        for bounds in BOUNDS
+    )
+    return list(dict.fromkeys(fitted))
 
 
-def _confirmed(trial: Trial, nodes: Sequence[Node], bounds: Bounds, found: Report) -> Report:
+def _title(servers: int, bounds: Bounds) -> str:
+    assert isinstance(bounds.timers, int)
+    counts = {
+        "server": servers,
+        "client": bounds.clients or 0,
+        "timer": bounds.timers,
+        "restart": bounds.crashes,
+    }
+    return ", ".join(pluralize(count, noun) for noun, count in counts.items())
+
+
+def _explore(model: Model, bounds: Bounds, states_max: int) -> Report:
+    limit = _call_limit(max(CALLS_MIN, states_max))
+    model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
+    return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
+
+
+def _confirm(model: Model, bounds: Bounds, found: Report) -> None:
     """Repeat a counterexample with all clients present, since their absence may have caused it."""
-    again = _explore(trial, nodes, bounds, 1, after=found, depth_max=0)
+    again = _explore(model, replace(bounds, clients=None, after=found.path, depth_max=0), 1)
     if again.verdict != "violated":
         raise ScenarioError("The servers or the properties need all of the clients.")
-    return found
 
 
 def _call_limit(calls: int) -> Callable[[NodeView], bool]:
-    """Return a `bound` that accepts every step, and ends the search after this many."""
+    """Return a constraint that accepts every step, and ends the search after this many."""
     left = iter(range(calls))
 
     def count(_: NodeView) -> bool:
@@ -139,14 +138,6 @@ def _call_limit(calls: int) -> Callable[[NodeView], bool]:
         return True
 
     return count
-
-
-def _too_many_down(trial: Trial, servers: Sequence[str]) -> Callable[[GlobalState], bool]:
-    def prune(world: GlobalState) -> bool:
-        down = [name not in world.up or trial.is_recovering(world[name]._node) for name in servers]
-        return sum(down) > (trial.down_max or 0)
-
-    return prune
 
 
 def _outcome(report: Report) -> str:

@@ -1,4 +1,4 @@
-"""`check_trial`, which looks for a bug with guided fuzzing and then with the model checker."""
+"""`deep_search`, which looks for a bug with guided fuzzing and then with the model checker."""
 
 from collections.abc import Sequence
 
@@ -10,7 +10,7 @@ from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
 from clusterlab.fuzz.parallel import AHEAD
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import ModelLike, as_model, one_or_many
 
 RUNS = 200
 STATES_PER_RUN = 300
@@ -23,9 +23,9 @@ WORKERS_MAX = (LAG - 1) // AHEAD
 
 
 @skipping_breakpoints()
-@aliases(hygiene="check_determinism")
-def check_trial(
-    trials: Trial | Sequence[Trial],
+@aliases(hygiene="check_determinism", trials="models")
+def deep_search(
+    models: ModelLike | Sequence[ModelLike],
     runs: int | None = None,
     *,
     seconds: float | None = None,
@@ -39,18 +39,18 @@ def check_trial(
 
     The fuzzer mixes runs with random faults and runs whose faults are triggered by protocol events,
     and it continues the runs that reach rare states. If it finds nothing, the model checker
-    explores a few small models of the same nodes.
+    explores the same nodes within a few small bounds. It chooses these bounds itself.
 
     Args:
-        trials: A trial, or several trials to run in rotation.
-        runs: The number of fuzz runs, which also determines the size of the models. With the same
+        models: A model, or several models to run in rotation.
+        runs: The number of fuzz runs, which also determines the size of the bounds. With the same
             number, the same code gives the same result on every machine. The default is 200.
         seconds: Search for about this long instead of for a number of runs.
         first_seed: The seed to start from. A different value gives a different search.
         model_check: Whether to run the model checker too.
         workers: The number of worker processes, of which at most 7 are used. It doesn't affect the
             result.
-        progress: See `fuzz`.
+        progress: See `fuzz_model`.
         check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
@@ -58,17 +58,18 @@ def check_trial(
 
     Raises:
         ScenarioError: If both `runs` and `seconds` are given, if either isn't positive, or in any
-            of the cases listed for `fuzz`.
+            of the cases listed for `fuzz_model`.
 
     Example:
         >>> from clusterlab.check.invariants import raft
         >>> from clusterlab.protocols.raft import Raft
-        >>> check_trial(Trial(Raft.group, properties=raft.SAFETY, fault_phase_ms=500), runs=4).ok
+        >>> from clusterlab import Faults, Model
+        >>> model = Model(Raft.group, properties=raft.SAFETY, faults=Faults(fault_phase_ms=500))
+        >>> deep_search(model, runs=4).ok
         True
     """
-    trials = (trials,) if isinstance(trials, Trial) else tuple(trials)
-    if not trials:
-        raise ScenarioError("There are no trials to check. Pass a Trial or a tuple of trials.")
+    given = one_or_many(models)
+    converted = tuple(map(as_model, given))
     if runs is not None and seconds is not None:
         raise ScenarioError("Limit the search by either `runs` or `seconds`, not both.")
     if runs is not None and (runs < 1 or type(runs) is not int):
@@ -77,11 +78,11 @@ def check_trial(
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
     runs = RUNS if runs is None and seconds is None else runs
     fuzzing_s = (seconds or 0.0) * (FUZZING_SHARE if model_check else 1.0)
-    seeds = GuidedSeeds(trials, runs, fuzzing_s, first_seed)
+    seeds = GuidedSeeds(converted, runs, fuzzing_s, first_seed)
     report = run_seeds(
-        trials,
+        converted,
         seeds,
-        ReportBuilder(runs, fuzzing_s, trials, progress),
+        ReportBuilder(runs, fuzzing_s, given, progress),
         learn=seeds.learn,
         until_violation=True,
         workers=min(workers, WORKERS_MAX),
@@ -90,7 +91,7 @@ def check_trial(
     if model_check and not (report.broken or report.interrupted):
         states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
         try:
-            report.models, report.counterexample = check_models(trials, states)
+            report.models, report.counterexample = check_models(converted, states)
         except KeyboardInterrupt:
             report.interrupted = True
     return report

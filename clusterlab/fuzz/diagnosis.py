@@ -6,20 +6,23 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from itertools import chain, groupby
+from itertools import groupby
 from math import inf
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import is_user_code
 from clusterlab.core.faults import MessageFault, Schedule
 from clusterlab.core.history import History
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
+from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import Say
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, FewestFaults, shortest
 from clusterlab.fuzz.shrinker.step_replay import retold
-from clusterlab.fuzz.trial import SeedRun, Trial
+from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.changes import abbreviate
@@ -32,8 +35,9 @@ MESSAGE_FAULTS_MAX = 10
 
 
 @skipping_breakpoints()
+@aliases(trial="model")
 def diagnose(
-    trial: Trial,
+    model: ModelLike,
     run: SeedRun,
     *,
     steps_max: float = STEPS_MAX,
@@ -46,8 +50,8 @@ def diagnose(
     Unless you set `shrink_s`, the result is the same on every machine.
 
     Args:
-        trial: The trial that was fuzzed.
-        run: The failing run, such as `report.run` or `trial.run(seed)`.
+        model: The model that was fuzzed.
+        run: The failing run, such as `report.run` or `run_seed(model, seed=7)`.
         steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
         shrink_s: An additional limit on shrinking, in seconds of CPU time.
         command: The shell command that prints this diagnosis again. The report shows it, followed
@@ -60,38 +64,40 @@ def diagnose(
     Raises:
         ScenarioError: If the run didn't fail.
     """
+    model = as_model(model)
     if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
-        nodes, (name, explanation, _) = list(chain(*trial.cluster(run.seed))), run.violations[0]
+        nodes, (name, explanation, _) = runner_for(model).nodes(run.seed), run.violations[0]
         return diagnose_trace(retold(nodes, []), nodes, summary_of(name, explanation))
-    small = shortest(trial, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
-    return diagnose_shrunk(trial, run, small, command)
+    small = shortest(model, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
+    return diagnose_shrunk(model, run, small, command)
 
 
 def diagnose_shrunk(
-    trial: Trial, run: SeedRun, small: Counterexample | FewestFaults, command: str = ""
+    model: Model, run: SeedRun, small: Counterexample | FewestFaults, command: str = ""
 ) -> Diagnosis:
     """Like `diagnose`, for a run that `shortest` has already shrunk."""
-    nodes = list(chain(*trial.cluster(run.seed)))
+    nodes = runner_for(model).nodes(run.seed)
     if isinstance(small, FewestFaults):
         name, _, explanation = small.explanation.partition(": ")
+        tolerated = model.faults.tolerated_failures
         faults = [
             f"Faults in seed {run.seed} (shrunk from {small.of} to {len(small.schedule)}):",
             *_fault_lines(small.schedule),
-            f"Then the network heals, and at most {pluralize(trial.spare, 'server')} may stay down."
-            if trial.spare
+            f"Then the network heals, and at most {pluralize(tolerated, 'server')} may stay down."
+            if tolerated
             else "Then the network heals, and all servers are up.",
         ]
         found = diagnose_stall(
             small.trace, nodes, summary_of(name, explanation), small.end_ms, faults
         )
         return replace(found, command=command)
-    return replace(diagnose_minimal(small, nodes, trial.spec, run.seed), command=command)
+    return replace(diagnose_minimal(small, nodes, model.spec, run.seed), command=command)
 
 
 def diagnose_minimal(
     small: Counterexample, nodes: Sequence[Node], spec: Spec | None, seed: int
 ) -> Diagnosis:
-    """Explain a shrunk safety violation, which need not come from a `Trial`."""
+    """Explain a shrunk safety violation, which need not come from a `Model`."""
     explanation, wrong_return = small.explanation, None
     if small.property == LINEARIZABLE and spec is not None:
         verdict = check_linearizability(History.of(small.trace), spec)
@@ -127,15 +133,15 @@ def _hits_message(fault: object) -> bool:
     return isinstance(fault, MessageFault)
 
 
-def debug_command(trials: Sequence[Trial], seed: int, steps_max: float = STEPS_MAX) -> str:
-    """Return the `clusterlab debug` command for a seed, or "" if no module names these trials."""
+def debug_command(models: Sequence[ModelLike], seed: int, steps_max: float = STEPS_MAX) -> str:
+    """Return the `clusterlab debug` command for a seed, or "" if no module names these models."""
     for name, module in sorted(sys.modules.copy().items()):
         file = getattr(module, "__dict__", {}).get("__file__")
         if name.startswith("__") or not isinstance(file, str) or not is_user_code(file):
             continue
         for variable, value in vars(module).items():
             found = value if type(value) is tuple else (value,)
-            if list(map(id, found)) == list(map(id, trials)):
+            if list(map(id, found)) == list(map(id, models)):
                 return command_for([f"{name}:{variable}"], seed, steps_max)
     return ""
 

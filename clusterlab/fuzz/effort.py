@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from clusterlab.fuzz.guided.seeds import branches_of
-from clusterlab.fuzz.trial import SeedVerdict
+from clusterlab.fuzz.run import SeedVerdict
 from clusterlab.histories.verdict import pluralize
 
 LEADER_CHANGES = (1, 2, 3, 4)

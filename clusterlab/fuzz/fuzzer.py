@@ -24,23 +24,25 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
-from itertools import chain
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.determinism import check_determinism
+from clusterlab.check.model.faults import FAULT_PHASE_MS
+from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import Property, check_properties
 from clusterlab.check.vacuity import refuse_if_none_applies
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
-from clusterlab.core.node import Message, NodeId
+from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.nemesis import fault_name
-from clusterlab.fuzz.parallel import by_processes, by_ray, one_by_one, trial_of
+from clusterlab.fuzz.parallel import by_processes, by_ray, model_for_seed, one_by_one
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
-from clusterlab.fuzz.trial import FAULT_PHASE_MS, Clients, Nodes, SeedRun, SeedVerdict, Trial
+from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
+from clusterlab.fuzz.trial import ModelLike, Trial, as_model, one_or_many
 
 DETERMINISM_STEPS = 100
 CANDIDATES = 4
@@ -49,7 +51,7 @@ CANDIDATES = 4
 
 @aliases(storm_ms="fault_phase_ms")
 def fuzz(
-    nodes: Nodes,
+    nodes: Callable[[], Sequence[Node]],
     *,
     seeds: Iterable[int],
     clients: Clients | None = None,
@@ -64,30 +66,22 @@ def fuzz(
     address: str | None = None,
     progress: ProgressHook = None,
 ) -> FuzzReport:
-    """Fuzz a cluster: for each seed, inject faults, wait for recovery, and check the result.
-
-    Pressing Ctrl-C stops the fuzzer and returns a report of the seeds that have finished.
+    """Fuzz a cluster without writing a `Model` first. This is a shortcut for `fuzz_model`.
 
     Args:
         nodes: A function that returns fresh servers. It is called for each seed.
         seeds: The integer seeds to run, such as `range(100)`.
-        clients: A function that takes the server IDs and the seed, and returns clients with
-            workloads. You can also pass a list of clients to use for every seed.
-        invoke: (node, operation) pairs. Each operation is submitted once at a random time during
-            the fault phase, and again after the faults stop.
-        properties: The properties to check. An exception in a handler always counts as a violation.
-        spec: The sequential specification, such as `KeyValue()`, against which the client history
-            must be linearizable. With None, the history is not checked.
-        fault_phase_ms: How long to inject faults, in simulated milliseconds.
-        spare: The number of server failures that the protocol tolerates. Up to this many stay down
-            during the recovery phase.
-        network: The network conditions in the absence of faults.
-        until_violation: Whether to stop at the first failing seed.
-        workers: The number of worker processes. It doesn't affect the results.
-        address: The address of a Ray cluster on which to run the seeds. "local" starts a Ray
-            cluster on this machine.
-        progress: A function to call with a `Progress` about once per second, or True to print
-            progress to stderr.
+        clients: See `Model`.
+        invoke: See `Model`.
+        properties: See `Model`.
+        spec: See `Model`.
+        fault_phase_ms: See `Faults`.
+        spare: See `Faults.tolerated_failures`.
+        network: See `Model`.
+        until_violation: See `fuzz_model`.
+        workers: See `fuzz_model`.
+        address: See `fuzz_model`.
+        progress: See `fuzz_model`.
 
     Returns:
         A `FuzzReport`, which is truthy if the check passed.
@@ -106,7 +100,7 @@ def fuzz(
         spare,
         network,
     )
-    return fuzz_trial(
+    return fuzz_model(
         trial,
         seeds,
         until_violation=until_violation,
@@ -116,20 +110,38 @@ def fuzz(
     )
 
 
-def run_seed(nodes: Nodes, *, seed: int, schedule: Schedule | None = None, **world: Any) -> SeedRun:
-    """Run a single seed, and return its result with the trace.
+def run_seed(
+    nodes: ModelLike | Callable[[], Sequence[Node]],
+    *,
+    seed: int,
+    schedule: Schedule | None = None,
+    **arguments: Any,
+) -> SeedRun:
+    """Run a single seed of a model, and return its result with the trace.
 
-    The other keyword arguments are those of `Trial`. If you pass a `schedule`, it replaces the
-    seed's random faults.
+    Args:
+        nodes: The model, or a function that creates the servers.
+        seed: The seed. A negative seed gives a run whose faults are triggered by protocol events.
+        schedule: The faults to inject instead of the seed's random faults.
+        **arguments: If `nodes` is a function, the other arguments of `Trial`.
+
+    Raises:
+        ScenarioError: If there are further arguments next to a model.
     """
-    world["invoke"] = tuple(world.get("invoke", ()))
-    world["properties"] = check_properties(world.get("properties", ()))
-    return Trial(nodes, **world).run(seed, schedule)
+    if not isinstance(nodes, Model | Trial):
+        arguments["invoke"] = tuple(arguments.get("invoke", ()))
+        arguments["properties"] = check_properties(arguments.get("properties", ()))
+        nodes = Trial(nodes, **arguments)
+    elif arguments:
+        raise ScenarioError(
+            f"You can't pass `{next(iter(arguments))}` next to a Model. Set it in the model."
+        )
+    return runner_for(as_model(nodes)).run(seed, schedule)
 
 
-@aliases(hygiene="check_determinism")
-def fuzz_trial(
-    trials: Trial | Sequence[Trial],
+@aliases(hygiene="check_determinism", trials="models")
+def fuzz_model(
+    models: ModelLike | Sequence[ModelLike],
     seeds: Iterable[int] | None = None,
     *,
     seconds: float = 60.0,
@@ -142,20 +154,25 @@ def fuzz_trial(
     say: Callable[[str], None] = lambda _: None,
     check_determinism: bool = True,
 ) -> FuzzReport:
-    """Fuzz one or more trials, either for the given seeds or for a fixed time.
+    """Fuzz one or more models, either for the given seeds or for a fixed time.
+
+    For each seed, the fuzzer injects faults, waits for recovery, and checks the result. Pressing
+    Ctrl-C stops the fuzzer and returns a report of the seeds that have finished.
 
     Args:
-        trials: A trial, or several trials to run in rotation. Seed s runs
-            `trials[s % len(trials)]`.
+        models: A model, or several models to run in rotation. Seed s runs
+            `models[s % len(models)]`.
         seeds: The seeds to run. With None, the fuzzer picks seeds that are likely to cover new
             pairs of faults and features.
         seconds: How long to run if `seeds` is None.
         least: The minimum number of seeds to run if `seeds` is None.
         first_seed: The lowest seed to pick if `seeds` is None.
-        until_violation: See `fuzz`.
-        workers: See `fuzz`.
-        address: See `fuzz`.
-        progress: See `fuzz`.
+        until_violation: Whether to stop at the first failing seed.
+        workers: The number of worker processes. It doesn't affect the results.
+        address: The address of a Ray cluster on which to run the seeds. "local" starts a Ray
+            cluster on this machine.
+        progress: A function to call with a `Progress` about once per second, or True to print
+            progress to stderr.
         say: A function that receives status messages about slow setup, such as starting Ray.
         check_determinism: Whether to check at the end that the handlers are deterministic.
 
@@ -163,20 +180,20 @@ def fuzz_trial(
         A `FuzzReport`, which is truthy if the check passed.
 
     Raises:
-        ScenarioError: If `seeds` is empty, if `workers` is below 1, or in any of the cases listed
-            for `fuzz`.
+        ScenarioError: If `seeds` is empty, `workers` is below 1, the cluster is invalid, a property
+            raises an exception, or a property looks for fields or notes that no node has.
     """
-    trials = (trials,) if isinstance(trials, Trial) else tuple(trials)
-    steered = SteeredSeeds(trials, first_seed, seconds, least) if seeds is None else None
+    given = one_or_many(models)
+    steered = SteeredSeeds(given, first_seed, seconds, least) if seeds is None else None
     wanted = steered if seeds is None else list(seeds)
     assert wanted is not None
     if not wanted:
         raise ScenarioError("There are no seeds to run. Pass some, such as range(100).")
     builder = ReportBuilder(
-        len(wanted) if isinstance(wanted, list) else None, seconds, trials, progress
+        len(wanted) if isinstance(wanted, list) else None, seconds, given, progress
     )
     return run_seeds(
-        trials,
+        tuple(map(as_model, given)),
         wanted,
         builder,
         learn=steered.learn if steered is not None else lambda _: None,
@@ -190,7 +207,7 @@ def fuzz_trial(
 
 @skipping_breakpoints()
 def run_seeds(
-    trials: Sequence[Trial],
+    models: Sequence[Model],
     wanted: Iterable[int],
     builder: ReportBuilder,
     *,
@@ -201,19 +218,19 @@ def run_seeds(
     say: Callable[[str], None] = lambda _: None,
     check_determinism: bool = True,
 ) -> FuzzReport:
-    """Run the seeds, pass each result to `learn`, and build the report. See `fuzz_trial`."""
+    """Run the seeds, pass each result to `learn`, and build the report. See `fuzz_model`."""
     if workers < 1:
         raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
-    for trial in trials:
-        if trial.spec is None:
-            refuse_if_none_applies(trial.properties, list(chain(*trial.cluster(0))))
+    for model in models:
+        if model.spec is None:
+            refuse_if_none_applies(model.properties, runner_for(model).nodes(0))
     begun = time.perf_counter()
     if address is not None:
-        verdicts = by_ray(trials, wanted, address, say)
+        verdicts = by_ray(models, wanted, address, say)
     elif workers > 1:
-        verdicts = by_processes(trials, wanted, workers)
+        verdicts = by_processes(models, wanted, workers)
     else:
-        verdicts = one_by_one(trials, wanted)
+        verdicts = one_by_one(models, wanted)
     try:
         with closing(verdicts):
             for verdict in verdicts:
@@ -223,40 +240,44 @@ def run_seeds(
                     break
     except KeyboardInterrupt:
         builder.interrupted = True
-    determinism_problems = _determinism_problems(trials[0]) if check_determinism else []
+    determinism_problems = _determinism_problems(models[0]) if check_determinism else []
     report = builder.report(time.perf_counter() - begun, determinism_problems)
     if report.seed is not None:
         with suppress(KeyboardInterrupt):
-            report.run = trial_of(trials, report.seed).run(report.seed)
+            report.run = runner_for(model_for_seed(models, report.seed)).run(report.seed)
     return report
 
 
-def _determinism_problems(trial: Trial) -> list[str]:
+def _determinism_problems(model: Model) -> list[str]:
     try:
         found = check_determinism(
-            chain(*trial.cluster(0)),
-            operations=trial.invoke,
+            runner_for(model).nodes(0),
+            operations=model.invoke,
             steps_max=DETERMINISM_STEPS,
-            ignore=trial.determinism_ignore,
+            ignore=model.determinism_ignore,
         )
     except NodeError:
         return []  # the runs themselves report a handler that raises
     return [str(finding) for finding in found]
 
 
+@aliases(trials="models")
 class SteeredSeeds:
     """Yields seeds that favor rarely tested pairs of faults and features.
 
     It stops once `seconds` have passed and at least `least` seeds have been yielded.
     """
 
-    def __init__(self, trials: Sequence[Trial], first: int, seconds: float, least: int = 0) -> None:
-        self._trials = trials
+    def __init__(
+        self, models: Sequence[ModelLike], first: int, seconds: float, least: int = 0
+    ) -> None:
+        self._runners = [runner_for(as_model(model)) for model in models]
         self._first = first
         self._end = time.monotonic() + seconds
         self._least = least
         self._names = [
-            [[node.id for node in nodes] for nodes in trial.cluster(first)] for trial in trials
+            [[node.id for node in nodes] for nodes in runner.cluster(first)]
+            for runner in self._runners
         ]
         self._met: Counter[tuple[str, str]] = Counter()
 
@@ -265,8 +286,8 @@ class SteeredSeeds:
         self._met.update(pairs_of(verdict.happened))
 
     def __iter__(self) -> Iterator[int]:
-        count, turn = len(self._trials), 0
-        # Round up to a multiple of `count`, so that the trials still rotate in order.
+        count, turn = len(self._runners), 0
+        # Round up to a multiple of `count`, so that the models still rotate in order.
         begin = -(-self._first // count) * count
         while time.monotonic() < self._end or turn < self._least:
             place = turn % count
@@ -277,9 +298,9 @@ class SteeredSeeds:
 
     def _score(self, seed: int) -> float:
         """Score a seed. Rarely tested pairs of faults and features score higher."""
-        place = seed % len(self._trials)
-        trial = self._trials[place]
-        _, schedule = trial.storm(seed, *self._names[place])
+        place = seed % len(self._runners)
+        runner = self._runners[place]
+        _, schedule = runner.fault_schedule(seed, *self._names[place])
         planned = {fault_name(fault.kind, fault.data()) for _, fault in schedule}
-        names = {*(name for name in planned if name), *trial.feature_names}
+        names = {*(name for name in planned if name), *runner.feature_names}
         return sum(1 / (1 + self._met[pair]) for pair in pairs_of(names))

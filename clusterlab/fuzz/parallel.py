@@ -22,46 +22,53 @@ from itertools import islice
 from multiprocessing import get_context, parent_process
 
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.fuzz.line_coverage import EVERY, WatchedLines
-from clusterlab.fuzz.trial import SeedVerdict, Trial
+from clusterlab.fuzz.run import SeedVerdict, runner_for
+from clusterlab.fuzz.trial import as_model
 
 AHEAD = 2
 """The number of tasks to queue per worker, so that workers are never idle."""
 
 
-def one_by_one(trials: Sequence[Trial], seeds: Iterable[int]) -> Generator[SeedVerdict]:
+@aliases(trials="models")
+def one_by_one(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedVerdict]:
     """Run the seeds in this process."""
     for seed in seeds:
-        yield verdict_of(trials, seed)
+        yield verdict_of(models, seed)
 
 
-def trial_of(trials: Sequence[Trial], seed: int) -> Trial:
-    """Return the trial for a seed. The trials are used in rotation."""
-    return trials[seed % len(trials)]
+@aliases(trials="models")
+def model_for_seed(models: Sequence[Model], seed: int) -> Model:
+    """Return the model for a seed. The models are used in rotation."""
+    return models[seed % len(models)]
 
 
 @skipping_breakpoints()
-def verdict_of(trials: Sequence[Trial], seed: int, place: str = "") -> SeedVerdict:
+@aliases(trials="models")
+def verdict_of(models: Sequence[Model], seed: int, place: str = "") -> SeedVerdict:
     """Run a seed.
 
     Line coverage is measured for every tenth seed, unless a debugger is already tracing.
     """
-    trial, begun_s = trial_of(trials, seed), time.process_time()
-    if (abs(seed) // len(trials) + 1) % EVERY or sys.gettrace() is not None:
-        verdict = trial.run(seed).verdict()
+    model, begun_s = as_model(model_for_seed(models, seed)), time.process_time()
+    if (abs(seed) // len(models) + 1) % EVERY or sys.gettrace() is not None:
+        verdict = runner_for(model).run(seed).verdict()
     else:
-        with WatchedLines(trial.nodes()) as lines:
-            verdict = trial.run(seed).verdict()
+        with WatchedLines(model.servers()) as lines:
+            verdict = runner_for(model).run(seed).verdict()
         verdict.lines = lines.ran()
     verdict.work_s, verdict.place = time.process_time() - begun_s, place
     return verdict
 
 
-def pack(trials: Sequence[Trial]) -> bytes:
-    """Serialize the trials for another process."""
+@aliases(trials="models")
+def pack(models: Sequence[Model]) -> bytes:
+    """Serialize the models for another process."""
     try:
-        packed = pickle.dumps(tuple(trials))
+        packed = pickle.dumps(tuple(models))
         if b"__main__" not in packed:
             return packed
     except (pickle.PicklingError, AttributeError, TypeError):
@@ -72,7 +79,7 @@ def pack(trials: Sequence[Trial]) -> bytes:
 
     load_ray()
     try:
-        return dumps_by_value(tuple(trials))
+        return dumps_by_value(tuple(models))
     except BadValue as error:
         raise ScenarioError(
             f"These nodes or properties can't be sent to another process ({error.__cause__}). Use "
@@ -81,9 +88,9 @@ def pack(trials: Sequence[Trial]) -> bytes:
 
 
 @lru_cache(maxsize=1)
-def unpack(packed: bytes) -> tuple[Trial, ...]:
+def unpack(packed: bytes) -> tuple[Model, ...]:
     """Deserialize the result of `pack`."""
-    found: tuple[Trial, ...] = pickle.loads(packed)  # noqa: S301 - our own bytes
+    found: tuple[Model, ...] = pickle.loads(packed)  # noqa: S301 - our own bytes
     return found
 
 
@@ -92,11 +99,12 @@ def _run_some(packed: bytes, seeds: Sequence[int], machine: str = "") -> list[Se
     return [verdict_of(unpack(packed), seed, place) for seed in seeds]
 
 
+@aliases(trials="models")
 def by_processes(
-    trials: Sequence[Trial], seeds: Iterable[int], workers: int
+    models: Sequence[Model], seeds: Iterable[int], workers: int
 ) -> Generator[SeedVerdict]:
     """Run the seeds in worker processes, which exit when this generator is closed."""
-    packed, left = pack(trials), iter(seeds)
+    packed, left = pack(models), iter(seeds)
     spawn = get_context("spawn")  # a fork would copy Ray's threads
     pool = ProcessPoolExecutor(workers, spawn, _end_with_parent)
     try:
@@ -152,15 +160,16 @@ TASK_SEEDS = 8
 """The number of seeds per Ray task. A task costs about 1 ms, and a seed takes tens of ms."""
 
 
+@aliases(trials="models")
 def by_ray(
-    trials: Sequence[Trial], seeds: Iterable[int], address: str, say: Callable[[str], None]
+    models: Sequence[Model], seeds: Iterable[int], address: str, say: Callable[[str], None]
 ) -> Generator[SeedVerdict]:
     """Run the seeds on a Ray cluster. A cluster started here shuts down when this process exits."""
     from clusterlab.live.replies import result_of  # noqa: PLC0415 - Ray loads when used
     from clusterlab.live.session import session  # noqa: PLC0415 - Ray loads when used
 
     with session.used(None if address == "local" else address, say) as ray:
-        packed, left = ray.put(pack(trials)), iter(seeds)
+        packed, left = ray.put(pack(models)), iter(seeds)
         task = ray.remote(num_cpus=1)(_run_on_machine)
         tasks_max = AHEAD * max(1, int(ray.cluster_resources().get("CPU", 1)))
         tasks = (

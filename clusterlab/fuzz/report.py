@@ -10,9 +10,10 @@ import builtins
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import chain, combinations
+from itertools import combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import ProgressTeller, Report
 from clusterlab.check.vacuity import refuse_inapplicable, unchecked
 from clusterlab.core.errors import ScenarioError
@@ -22,8 +23,9 @@ from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
 from clusterlab.fuzz.effort import Effort
 from clusterlab.fuzz.line_coverage import Line, told
+from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
-from clusterlab.fuzz.trial import SeedRun, SeedVerdict, Trial
+from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis
 
@@ -67,7 +69,7 @@ class Broken(NamedTuple):
     explanation: str
 
 
-@aliases(hygiene="determinism_problems")
+@aliases(hygiene="determinism_problems", trials="fuzzed")
 @dataclass
 class FuzzReport(Result):
     """The result of fuzzing. Print it for a summary. It is truthy if the check passed."""
@@ -110,13 +112,13 @@ class FuzzReport(Result):
 
     They also make the check vacuous.
     """
-    trials: tuple[Trial, ...] = field(default=(), repr=False, compare=False)
-    """The trials that were fuzzed."""
+    fuzzed: tuple[ModelLike, ...] = field(default=(), repr=False, compare=False)
+    """The models that were fuzzed."""
 
     effort: Effort = field(default_factory=Effort, kw_only=True)
     """How many elections, restarts and guided runs there were."""
     models: tuple[str, ...] = field(default=(), kw_only=True)
-    """A summary of each bounded model that `check_trial` explored."""
+    """A summary of each bounded model that `deep_search` explored."""
     counterexample: Report | None = field(default=None, repr=False, kw_only=True)
     """The model checker's report, if it found a violation that the fuzzer missed."""
 
@@ -189,14 +191,14 @@ class FuzzReport(Result):
         """
         if self.counterexample is not None:
             return self.counterexample.diagnose()
-        if self.run is None or not self.trials:
+        if self.run is None or not self.fuzzed:
             raise ScenarioError(
                 "This report has no failing run to diagnose. Print the report to see its result."
             )
         seed = self.run.seed
-        command = debug_command(self.trials, seed, steps_max)
-        trial = self.trials[seed % len(self.trials)]
-        return diagnose(trial, self.run, steps_max=steps_max, command=command)
+        command = debug_command(self.fuzzed, seed, steps_max)
+        model = self.fuzzed[seed % len(self.fuzzed)]
+        return diagnose(model, self.run, steps_max=steps_max, command=command)
 
     def require(self, *, steps_max: float = STEPS_MAX) -> None:
         """Raise AssertionError with the whole report unless the check passed. Use this in tests.
@@ -368,16 +370,18 @@ def _short(sentence: str) -> str:
     return sentence if len(sentence) <= LETTERS_MAX else f"{sentence[:LETTERS_MAX]} ..."
 
 
+@aliases(trials="models")
 class ReportBuilder:
     """Collects the results of individual seeds and builds the report."""
 
     def __init__(
-        self, of: int | None, seconds: float, trials: Sequence[Trial], progress: ProgressHook
+        self, of: int | None, seconds: float, models: Sequence[ModelLike], progress: ProgressHook
     ) -> None:
         self._of = of
         self._of_seconds = seconds
-        self._features = {name for trial in trials for name in trial.feature_names}
-        self._trials = trials
+        self._given = tuple(models)
+        self._models = tuple(map(as_model, models))
+        self._features = {name for m in self._models for name in runner_for(m).feature_names}
         self._progress = ProgressTeller(progress or False)
         self._verdicts: list[SeedVerdict] = []
         self._failed = 0
@@ -429,33 +433,33 @@ class ReportBuilder:
             places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),
             effort=Effort.of(self._verdicts),
             interrupted=self.interrupted,
-            trials=tuple(self._trials),
+            fuzzed=self._given,
             unchecked=() if broken or self.interrupted else tuple(dict.fromkeys(self._unchecked())),
         )
 
-    def _by_trial(self) -> Iterator[tuple[Trial, list[SeedVerdict]]]:
-        """Each trial that has run, with the verdicts of its seeds."""
-        for place, trial in enumerate(self._trials):
+    def _by_model(self) -> Iterator[tuple[Model, list[SeedVerdict]]]:
+        """Each model that has run, with the verdicts of its seeds."""
+        for place, model in enumerate(self._models):
             verdicts = [
-                verdict for verdict in self._verdicts if verdict.seed % len(self._trials) == place
+                verdict for verdict in self._verdicts if verdict.seed % len(self._models) == place
             ]
             if verdicts:
-                yield trial, verdicts
+                yield model, verdicts
 
     def _sometimes(self) -> list[str]:
-        """The names of the `sometimes` properties of all trials that have run."""
-        properties = (prop for trial, _ in self._by_trial() for prop in trial.properties)
+        """The names of the `sometimes` properties of all models that have run."""
+        properties = (prop for model, _ in self._by_model() for prop in model.properties)
         return list(dict.fromkeys(prop.name for prop in properties if prop.kind == "sometimes"))
 
     def _unchecked(self) -> Iterator[str]:
         """Describe each vacuous check. Raise ScenarioError if a property can never apply."""
-        for trial, verdicts in self._by_trial():
+        for model, verdicts in self._by_model():
             unmet = frozenset.intersection(*(verdict.unmet_needs for verdict in verdicts))
-            nodes = list(chain(*trial.cluster(verdicts[0].seed)))
-            refuse_inapplicable(trial.properties, nodes, unmet)
-            yield from unchecked(trial.properties, unmet)
-            if trial.spec is not None and not any(verdict.operations["ok"] for verdict in verdicts):
+            nodes = runner_for(model).nodes(verdicts[0].seed)
+            refuse_inapplicable(model.properties, nodes, unmet)
+            yield from unchecked(model.properties, unmet)
+            if model.spec is not None and not any(verdict.operations["ok"] for verdict in verdicts):
                 yield (
-                    f"the spec {type(trial.spec).__name__} checked no operation, because no client "
+                    f"the spec {type(model.spec).__name__} checked no operation, because no client "
                     "operation succeeded"
                 )

@@ -10,6 +10,7 @@ from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import ONE_LEADER_PER_EPOCH
+from clusterlab.check.model.faults import FAULT_PHASE_MS
 from clusterlab.check.properties import Answer, eventually, sometimes
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
@@ -18,7 +19,7 @@ from clusterlab.fuzz.diagnosis import diagnose, diagnose_minimal
 from clusterlab.fuzz.guided.search import GuidedSeeds
 from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.fuzz.shrinker.pipeline import minimize_trace
-from clusterlab.fuzz.trial import FAULT_PHASE_MS, Trial
+from clusterlab.fuzz.trial import Trial
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
 from clusterlab.project.log_probe import REPLICAS_CATCH_UP

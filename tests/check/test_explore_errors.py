@@ -88,7 +88,7 @@ def test_a_property_that_raises_is_an_error_not_a_violation() -> None:
     fails("`goal` raised", lambda: explore(relays(), goal=lambda w: w["a"].rounds > 0))
     forgot = always("Forgot", lambda w: None)  # type: ignore[arg-type,return-value]
     fails("returned None.*Is a `return` missing", lambda: explore(relays(), properties=forgot))
-    fails("`bound` returned None", lambda: explore(relays(), bound=lambda node: None))  # type: ignore[arg-type,return-value]
+    fails("`constraint` returned None", lambda: explore(relays(), constraint=lambda node: None))  # type: ignore[arg-type,return-value]
 
 
 def test_an_error_in_a_property_includes_the_path_to_the_state() -> None:
@@ -141,8 +141,8 @@ def test_invalid_models_are_rejected() -> None:
     fails("restarts='maybe'", lambda: explore(relays(), restarts="maybe"))  # type: ignore[arg-type]
     fails("Did you mean", lambda: explore(relays(), invoke=[("aa", Bump())]))
     fails("`invoke` contains 7", lambda: explore(relays(), invoke=[7]))  # type: ignore[list-item]
-    fails("no node 'z'", lambda: explore(relays(), crashing=["z"]))
-    fails("Use a wider `bound`", lambda: explore(relays(), bound=lambda node: False))
+    fails("no node 'z'", lambda: explore(relays(), crashable=["z"]))
+    fails("Use a wider `constraint`", lambda: explore(relays(), constraint=lambda node: False))
     fails("reads now_ms.*ticks=4", lambda: explore([Reader("r")], invoke=[("r", Bump())]))
     fails("Move 1 .*c crashes.* not possible", lambda: explore(relays(), after=["c crashes"]))
 
@@ -202,7 +202,7 @@ def test_a_crashed_node_shows_its_durable_state() -> None:
         return w.up != frozenset("b") or (w["a"].best, w["a"].tries) != (1, 0)
 
     report = explore(
-        relays(), properties=always("Shows", shows), timers=1, crashes=1, crashing=["a"]
+        relays(), properties=always("Shows", shows), timers=1, crashes=1, crashable=["a"]
     )
     assert report.verdict == "violated"
     assert [move.kind for move in report.path] == ["fire", "deliver"]

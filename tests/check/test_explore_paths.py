@@ -181,7 +181,9 @@ def test_successors_of_a_pruned_state_are_skipped() -> None:
     )
     assert part.states < whole.states
     assert any("pruned" in sentence for sentence in part.not_covered)
-    bounded = explore(relays(), timers=1, network="multiset", bound=lambda node: node.best <= 1)
+    bounded = explore(
+        relays(), timers=1, network="multiset", constraint=lambda node: node.best <= 1
+    )
     assert bounded.states < part.states
     assert any("beyond the bound" in sentence for sentence in bounded.not_covered)
 

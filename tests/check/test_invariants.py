@@ -217,7 +217,7 @@ def test_correct_raft_satisfies_all_invariants() -> None:
         properties=raft.ALL,
         timers=2,
         crashes=1,
-        bound=lambda node: node.current_term <= 1,
+        constraint=lambda node: node.current_term <= 1,
     )
     assert report.verdict == "holds"
 

@@ -14,7 +14,7 @@ from clusterlab import (
     Timer,
     Trial,
     explore,
-    fuzz_trial,
+    fuzz_model,
     volatile,
 )
 from clusterlab.fuzz import targets
@@ -131,13 +131,15 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
     class Forgetful(Exposed):
         voted_for: str | None = volatile(None)
 
-    report = explore(Forgetful.group(3), crashes=1, timers=2, bound=lambda n: n.current_term <= 1)
+    report = explore(
+        Forgetful.group(3), crashes=1, timers=2, constraint=lambda n: n.current_term <= 1
+    )
     assert report.property == "OneLeaderPerEpoch"
 
 
 def test_correct_raft_raises_no_alarm():
     trial = replace(targets.TARGETS["raft"].trials(Exposed)[0], fault_phase_ms=1000)
-    assert not fuzz_trial(trial, range(3), check_determinism=False).broken
+    assert not fuzz_model(trial, range(3), check_determinism=False).broken
 
 
 def test_the_leader_is_known_even_if_status_has_no_role():

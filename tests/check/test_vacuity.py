@@ -12,7 +12,7 @@ from clusterlab.check.invariants.quorums import in_read_quorums
 from clusterlab.check.properties import always, always_step
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import KeyValue
-from clusterlab.fuzz.fuzzer import fuzz, fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz, fuzz_model
 from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials.workloads import ANSWERED, store_clients
 
@@ -147,7 +147,7 @@ def test_liveness_properties_need_their_fields_too(one):
 
 @pytest.mark.parametrize("clients", [None, [Usurper("idle")]])
 def test_a_spec_that_checked_no_operation_does_not_hold(clients):
-    report = fuzz_trial(Trial(usurpers, clients, spec=KeyValue(), fault_phase_ms=0), range(2))
+    report = fuzz_model(Trial(usurpers, clients, spec=KeyValue(), fault_phase_ms=0), range(2))
     assert not report.ok
     assert str(report).startswith("VACUOUS: nothing was violated, but the spec KeyValue checked no")
 
@@ -155,5 +155,5 @@ def test_a_spec_that_checked_no_operation_does_not_hold(clients):
 def test_a_busy_trial_does_not_cover_for_an_idle_one():
     busy = Trial(Raft.group, store_clients, spec=KeyValue(), fault_phase_ms=0)
     idle = Trial(Raft.group, spec=KeyValue(), fault_phase_ms=0)
-    assert fuzz_trial(busy, range(1), check_determinism=False).ok
-    assert not fuzz_trial((busy, idle), range(2), check_determinism=False).ok
+    assert fuzz_model(busy, range(1), check_determinism=False).ok
+    assert not fuzz_model((busy, idle), range(2), check_determinism=False).ok

@@ -146,14 +146,14 @@ def test_the_checker_explores_the_steps_of_components():
         pair(Two),
         properties=[never],
         timers=2,
-        bound=lambda n: n.left.total < 3 and n.right.total < 30,
+        constraint=lambda n: n.left.total < 3 and n.right.total < 30,
     ).ok
     ordered = always("left first", lambda w: w["a"].left.total > 0 or w["a"].right.total == 0)
     assert not explore(
         pair(Two),
         properties=[ordered],
         timers=2,
-        bound=lambda n: n.left.total < 3 and n.right.total < 30,
+        constraint=lambda n: n.left.total < 3 and n.right.total < 30,
     ).ok
 
 

@@ -93,7 +93,7 @@ def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
         network="fifo",
         invoke=(("c1", Write(1)), ("c2", Read())),
         timers={**firing(2), "TryAgain": 0},
-        bound=stays_small,
+        constraint=stays_small,
         prune=too_early_or_two_leaders,
     )
     assert report.property == "linearizable"

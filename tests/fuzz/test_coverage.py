@@ -4,7 +4,7 @@ from collections import Counter
 from functools import partial
 from inspect import getsourcelines
 
-from clusterlab.fuzz.fuzzer import SteeredSeeds, fuzz, fuzz_trial
+from clusterlab.fuzz.fuzzer import SteeredSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.report import pairs_of
 from clusterlab.fuzz.targets import SUBJECTS
@@ -22,7 +22,7 @@ def planned(seed: int) -> set[str]:
 
 
 def test_a_report_counts_pairwise_coverage() -> None:
-    report = fuzz_trial(TRIALS, range(12))
+    report = fuzz_model(TRIALS, range(12))
     runs = [TRIALS[seed % len(TRIALS)].run(seed) for seed in range(12)]
     both = sum({"kill", "isolate"} <= run.fired.keys() for run in runs)
     assert 0 < both == report.met["isolate", "kill"] < 12
@@ -57,7 +57,7 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
 
 
 def test_a_timed_run_stops_and_its_seeds_can_be_rerun() -> None:
-    report = fuzz_trial(TRIALS, seconds=0.5, first_seed=101)
+    report = fuzz_model(TRIALS, seconds=0.5, first_seed=101)
     assert report.of is None
     assert report.seeds > 0
     assert report.seconds < 10

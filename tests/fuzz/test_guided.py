@@ -17,7 +17,7 @@ from clusterlab import (
     Timer,
     Trial,
     always,
-    check_trial,
+    deep_search,
     durable,
     volatile,
 )
@@ -28,7 +28,7 @@ from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
-from clusterlab.fuzz.trial import SeedVerdict
+from clusterlab.fuzz.run import SeedVerdict
 from clusterlab.fuzz.trials.workloads import store_clients
 from clusterlab.sim import Simulation
 
@@ -102,14 +102,14 @@ def test_guided_runs_inject_only_the_faults_that_the_trial_allows():
 
 
 def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
-    first, second = (check_trial(FORGETFUL, runs=60, check_determinism=False) for _ in range(2))
+    first, second = (deep_search(FORGETFUL, runs=60, check_determinism=False) for _ in range(2))
     assert first.property == "OneLeaderPerEpoch"
     assert (first.seed, first.seeds) == (second.seed, second.seeds)
     assert not FORGETFUL.run(first.seed).ok
 
 
 def test_a_passing_report_says_how_hard_it_tried():
-    report = check_trial(
+    report = deep_search(
         Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, check_determinism=False
     )
     assert report.ok
@@ -156,7 +156,7 @@ NOT_BOTH = always("NotBoth", lambda world: not all(node.greeted for node in worl
 
 
 def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
-    report = check_trial(Trial(greeters, properties=(NOT_BOTH,), fault_phase_ms=100), runs=2)
+    report = deep_search(Trial(greeters, properties=(NOT_BOTH,), fault_phase_ms=100), runs=2)
     assert (report.ok, report.broken, report.property) == (False, [], "NotBoth")
     assert str(report).startswith("VIOLATED in a bounded model")
     assert report.as_json()["counterexample"]
@@ -209,8 +209,8 @@ RECOVERS = Trial(
 
 
 def test_no_more_than_down_max_servers_are_down_or_recovering():
-    assert not check_trial(RECOVERS, runs=16).ok
-    report = check_trial(replace(RECOVERS, down_max=1), runs=16)
+    assert not deep_search(RECOVERS, runs=16).ok
+    report = deep_search(replace(RECOVERS, down_max=1), runs=16)
     assert report.ok
     assert report.effort.restarts > 0
 
@@ -236,7 +236,7 @@ def test_shrinking_does_not_exceed_down_max():
 @pytest.mark.parametrize("limits", [{"runs": 0}, {"seconds": 0}, {"runs": 1, "seconds": 1}])
 def test_an_invalid_limit_is_refused(limits):
     with pytest.raises(ScenarioError, match=next(iter(limits))):
-        check_trial(FORGETFUL, **limits)
+        deep_search(FORGETFUL, **limits)
 
 
 def test_the_command_prints_a_seed_that_reproduces_the_failure(command):

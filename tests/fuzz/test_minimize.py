@@ -15,6 +15,7 @@ from clusterlab.core.faults import Heal, Kill, Restart, Schedule
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments.raft.failover import RaftFailover
+from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.shrinker.passes import by_node
 from clusterlab.fuzz.shrinker.pipeline import (
@@ -25,7 +26,7 @@ from clusterlab.fuzz.shrinker.pipeline import (
     minimize_trace,
     shortest,
 )
-from clusterlab.fuzz.trial import SeedRun, Trial
+from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay

@@ -13,7 +13,7 @@ from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
-from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.parallel import pack, unpack
 from clusterlab.fuzz.targets import SUBJECTS, TARGETS, find
 from clusterlab.fuzz.trial import Trial
@@ -92,9 +92,9 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
 ) -> None:
     trials = SUBJECTS[like].trials(wrong)
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
-    report = fuzz_trial(trials, seeds, until_violation=True, check_determinism=False)
+    report = fuzz_model(trials, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    right = fuzz_trial(SUBJECTS[like].trials(), report.failed, check_determinism=False)
+    right = fuzz_model(SUBJECTS[like].trials(), report.failed, check_determinism=False)
     assert not right.broken, str(right)
 
 
@@ -102,7 +102,7 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
 def test_leadership_is_transferred_during_leases() -> None:
     """A TimeoutNow that is late is met in the first storms, and breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):
-        report = fuzz_trial(
+        report = fuzz_model(
             leases(kind, None), range(3), until_violation=True, check_determinism=False
         )
         assert report.property == broken
@@ -134,7 +134,7 @@ STORM = Trial(lambda: [Node("n1")], fault_phase_ms=100)
 
 def test_a_custom_protocol_can_supply_its_own_trial() -> None:
     assert find(f"{__name__}:STORM") == (STORM,)
-    assert fuzz_trial(STORM, range(2)).ok
+    assert fuzz_model(STORM, range(2)).ok
     for more in ({"like": "raft"}, {"size": 3}):
         with pytest.raises(ScenarioError, match="Remove --like and --nodes"):
             find(f"{__name__}:STORM", **more)

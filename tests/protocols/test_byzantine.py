@@ -8,7 +8,7 @@ from clusterlab import Cluster, Deliver, Put, Raft, ScenarioError, Trace, explor
 from clusterlab.check.invariants.byzantine import GENERALS
 from clusterlab.core.node import Send, Start, step
 from clusterlab.experiments.byzantine import check_generals, check_pbft, count_messages
-from clusterlab.fuzz import fuzz_trial
+from clusterlab.fuzz import fuzz_model
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.byzantine import (
     PBFT,
@@ -207,7 +207,7 @@ def test_the_measured_messages_match_the_formulas(f):
 @pytest.mark.parametrize("name", ["oral-generals", "signed-generals", "pbft"])
 def test_fuzzing_finds_no_violation(name):
     seeds = range(40 if THOROUGH else 1)
-    report = fuzz_trial(TARGETS[name].trials(), seeds, check_determinism=THOROUGH)
+    report = fuzz_model(TARGETS[name].trials(), seeds, check_determinism=THOROUGH)
     assert not report.broken, str(report)
 
 

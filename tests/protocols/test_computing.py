@@ -9,7 +9,7 @@ from clusterlab import Network, Node
 from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.experiments.computing.collectives import messages_in_a_row
 from clusterlab.experiments.computing.scheduling import mixed
-from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
@@ -95,7 +95,7 @@ def test_invalid_options_get_a_clear_error() -> None:
 
 @pytest.mark.parametrize("name", ["all-reduce", "batch"])
 def test_progress_resumes_after_random_faults(name: str) -> None:
-    report = fuzz_trial(TARGETS[name].trials(), range(drawn(6)))
+    report = fuzz_model(TARGETS[name].trials(), range(drawn(6)))
     assert report.ok, str(report)
 
 

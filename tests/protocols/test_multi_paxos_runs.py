@@ -44,7 +44,7 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
         timers=firing(1),
         invoke=(("c1", WISH),),
         after=N1_PROPOSES,
-        bound=stays_small,
+        constraint=stays_small,
         **world,
     )
     assert report.verdict == "holds", str(report)

@@ -287,7 +287,7 @@ def test_it_is_safe_in_the_whole_world(
     report = explore(
         raft.group(size),
         properties=(*invariants.SAFETY, invariants.LEADER_ELECTED, happens),
-        bound=bound,
+        constraint=bound,
         timers={"ElectionTimeout": 2, **dict.fromkeys(others, 0), **timers},
         invoke=invoke,
     )

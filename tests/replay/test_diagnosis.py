@@ -19,7 +19,7 @@ from clusterlab import (
     component,
     durable,
     explore,
-    fuzz_trial,
+    fuzz_model,
 )
 from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz import diagnose, play_scenario
@@ -54,7 +54,7 @@ def shows_the_mistake(suspect):
 
 @cache
 def fuzzed():
-    return fuzz_trial(log.OLD_VOTES, range(100), until_violation=True, check_determinism=False)
+    return fuzz_model(log.OLD_VOTES, range(100), until_violation=True, check_determinism=False)
 
 
 @pytest.mark.parametrize("kind", SCRIPTS, ids=lambda kind: kind.__name__)

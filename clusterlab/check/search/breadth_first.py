@@ -9,7 +9,7 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.search.counterexample import ScriptedSimulation
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.moves import Move
+from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.reductions import Reductions
 from clusterlab.check.search.report import Progress, ProgressTeller, Report, VerdictName
 from clusterlab.check.search.tables import Tables
@@ -251,7 +251,9 @@ class Search:
             move, wrong = self.tables.broken[0]
             return self._report("violated", wrong, run=((move,), ()))
         if not beginnings:
-            raise ScenarioError("A node exceeds `bound` as soon as it starts. Use a wider `bound`.")
+            raise ScenarioError(
+                "A node violates `constraint` as soon as it starts. Use a wider `constraint`."
+            )
         if prefix:
             followed = self._follow(*beginnings[0], prefix)
             if isinstance(followed, Report):
@@ -281,11 +283,7 @@ class Search:
                 for move, wrong in tables.broken:
                     if _is_meant(wanted, move):
                         return self._report("violated", wrong, run=(begin, (*self.prefix, move)))
-                options = "; ".join(str(move) for move, _ in possible)
-                raise ScenarioError(
-                    f"Move {len(self.prefix) + 1} in `after` ({wanted!s}) is not possible. The "
-                    f"possible moves at that point are: {options or 'none'}."
-                )
+                raise ImpossibleMoveError(wanted, self.prefix, tuple(move for move, _ in possible))
             move, state = taken
             self.prefix += (move,)
         tables.rules, tables.budgets.free = rules, False

@@ -25,12 +25,6 @@ class Budgets:
     """
 
     def __init__(self, limits: Mapping[str, int], cuts: int = 0) -> None:
-        for kind, limit in limits.items():
-            if type(limit) is not int or limit < 0:
-                raise ScenarioError(
-                    f"{kind}={limit!r} is not a valid budget. Use an integer of at least 0. The "
-                    "`losses`, `duplicates` and `timers` budgets also accept None for no limit."
-                )
         self.limits = dict(limits)
         self.cuts = cuts
         """The number of possible partitions. They are numbered from 1, and 0 means no partition."""

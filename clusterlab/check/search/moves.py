@@ -2,6 +2,7 @@
 
 from typing import Literal, NamedTuple
 
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD, Message, NodeId, Timer
 
 MoveKind = Literal[
@@ -67,6 +68,26 @@ class Move(NamedTuple):
         if self.effects is not None:
             words += f", and {self.node} crashes after {self.effects} of its effects"
         return words
+
+
+class ImpossibleMoveError(ScenarioError):
+    """One of the moves that should run before a search can't happen."""
+
+    def __init__(
+        self, move: "Move | str", earlier: tuple[Move, ...], possible: tuple[Move, ...]
+    ) -> None:
+        super().__init__(move, earlier, possible)
+        self.move = move
+        self.earlier = earlier
+        """The moves that have run."""
+        self.possible = possible
+        """The moves that could have run instead."""
+
+    def __str__(self) -> str:
+        return (
+            f"Move {len(self.earlier) + 1} in `after` ({self.move!s}) is not possible. The "
+            f"possible moves at that point are: {'; '.join(map(str, self.possible)) or 'none'}."
+        )
 
 
 def fires(node: NodeId, timer: Timer) -> Move:

@@ -361,10 +361,10 @@ class StepTable:
 
     def _within(self, node: Node) -> bool:
         assert self.bound is not None
-        answer = call("`bound`", self.bound, NodeView(node))
+        answer = call("`constraint`", self.bound, NodeView(node))
         if not isinstance(answer, bool):
             raise ScenarioError(
-                f"`bound` returned {answer!r} for {node}, but it must return True or False."
+                f"`constraint` returned {answer!r} for {node}, but it must return True or False."
             )
         return answer
 

@@ -155,7 +155,7 @@ def local_tables(
         crashable = [name for name in group if name in rules.crashing]
         if rules.spare_crashes and crashable and len(crashable) < len(group):
             raise ScenarioError(
-                f"crashing={tuple(rules.crashing)!r} includes only some of {', '.join(group)}, "
+                f"crashable={tuple(rules.crashing)!r} includes only some of {', '.join(group)}, "
                 "but `symmetry` declares them interchangeable. Include all of them or none."
             )
     network = rules.discipline

@@ -306,7 +306,7 @@ class AlikeLocals(StepTable):
         kind = type(self.bare[i]).__name__
         advice = (
             "A crash during a broadcast reaches one node but not the other. Use network='set', "
-            "which covers that case, or restrict `crashing` to other nodes"
+            "which covers that case, or restrict `crashable` to other nodes"
             if what == "the effect of a mid-step crash"
             else (
                 "The code may compare or sort node names, or the nodes may be configured "

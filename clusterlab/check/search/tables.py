@@ -362,7 +362,7 @@ class Tables:
         return known
 
     def left_out(self, pruned: int) -> list[str]:
-        """Describe the behavior that the budgets, `bound` and `prune` excluded."""
+        """Describe the behavior that the budgets, `constraint` and `prune` excluded."""
         limits = [
             f"runs that exceed {kind}={limit}" if limit else f"runs with {kind}"
             for kind, limit in self.budgets.limits.items()

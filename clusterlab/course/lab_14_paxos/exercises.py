@@ -77,7 +77,7 @@ def every_ballot(says: str, ballots: int, idle: str, **world: Any) -> Look:
         found = explore(
             nodes,
             properties=(agreement, PROMISED_COVERS_ACCEPTED, _can_be_chosen(learner)),
-            bound=has_heard_nothing,
+            constraint=has_heard_nothing,
             progress=lambda now: say(f"{says}, {now.states:,} states"),
             **world,
         )

@@ -26,11 +26,12 @@ from clusterlab.core.trace import Trace
 from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
 from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.experiments.small_world import Nodes, SmallWorld
-from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
+from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import SeedRun, Trial
+from clusterlab.fuzz.trial import Trial
 from clusterlab.replay.replay import replay
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
@@ -327,7 +328,7 @@ def by_seeds(
             if progress is not None:
                 progress(f"{now.seeds:,} of {now.of:,} seeds")
 
-        report = fuzz_trial(trial, seeds, until_violation=True, progress=forward)
+        report = fuzz_model(trial, seeds, until_violation=True, progress=forward)
         if report.interrupted:
             raise KeyboardInterrupt
         run, broken, explanation = None, None, ""

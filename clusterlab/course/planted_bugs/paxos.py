@@ -124,7 +124,7 @@ def hunting(
         found = explore(
             nodes,
             properties=agreement,
-            bound=has_heard_nothing,
+            constraint=has_heard_nothing,
             after=prefix,
             progress=teller(progress),
             **world,

@@ -47,7 +47,7 @@ Plan: TypeAlias = Generator[Wait, Step | None, None]
 
 
 class Limits(NamedTuple):
-    """The faults that a trial allows."""
+    """The faults that a model allows."""
 
     allows: Callable[..., bool]
     crashable: Collection[NodeId]
@@ -65,7 +65,7 @@ class _Task:
 class Adversary:
     """Advances a simulation, resumes plans, and offers the faults that they can inject.
 
-    A method does nothing if the trial doesn't allow its fault.
+    A method does nothing if the model doesn't allow its fault.
     """
 
     def __init__(
@@ -126,7 +126,7 @@ class Adversary:
     # --- nodes ---
 
     def inject(self, fault: Fault) -> bool:
-        """Inject a fault if the trial allows it, and return whether it does."""
+        """Inject a fault if the model allows it, and return whether it does."""
         return self._limits.allows(type(fault)) and self._inject(fault)
 
     def crash(self, node: NodeId, effects: int | None = None) -> bool:

@@ -12,8 +12,9 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import count
 from random import Random
 
+from clusterlab.check.model.model import Model
 from clusterlab.fuzz.guided.seeds import GROUP, POSITIONS, VARIANTS, Branch, branched, branches_of
-from clusterlab.fuzz.trial import SeedVerdict, Trial
+from clusterlab.fuzz.run import SeedVerdict
 
 LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
@@ -31,11 +32,11 @@ class GuidedSeeds:
     """
 
     def __init__(
-        self, trials: Sequence[Trial], runs: int | None, seconds: float, first: int = 0
+        self, models: Sequence[Model], runs: int | None, seconds: float, first: int = 0
     ) -> None:
-        self._trials = len(trials)
+        self._models = len(models)
         # Nearly every event-triggered fault loses a message, which a reliable network rules out.
-        self._schedule = "r" if all(trial.reliable for trial in trials) else SCHEDULE
+        self._schedule = "r" if all(model.faults.reliable for model in models) else SCHEDULE
         self._runs = runs
         self._end = time.monotonic() + seconds
         self._first = abs(first)
@@ -76,6 +77,6 @@ class GuidedSeeds:
         (state,) = self._random.choices(states, [self._visits[state] ** -2 for state in states])
         self._visits[state] += 1
         seed, position = self._starts[state]
-        # The variant is chosen so that `seed % trials`, which selects the trial, stays the same.
-        variants = range(-position * VARIANTS % self._trials, VARIANTS, self._trials)
+        # The variant is chosen so that `seed % models`, which selects the model, stays the same.
+        variants = range(-position * VARIANTS % self._models, VARIANTS, self._models)
         return branched(seed, Branch(position, self._random.choice(variants or [0])))

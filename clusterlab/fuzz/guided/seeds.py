@@ -24,7 +24,7 @@ class Branch(NamedTuple):
 
 
 def root_of(seed: int) -> int:
-    """Return the seed for everything but the faults: the trial, the clients and the delays."""
+    """Return the seed for everything but the faults: the model, the clients and the delays."""
     return seed if seed >= 0 else -seed % GROUP
 
 

@@ -25,27 +25,31 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import chain
 from math import inf
 from pathlib import Path
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, NodeFactory
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.files.text import explain_write_errors
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
+from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.shrinker.passes import Reduction, Say
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
-from clusterlab.fuzz.trial import Nodes, SeedRun, Trial
+from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, explain_run
 
@@ -178,12 +182,13 @@ SEARCH_MOVES_MAX = 16
 
 
 @skipping_breakpoints()
+@aliases(trial="model")
 def minimize(
-    trial: Trial,
+    model: ModelLike,
     run: SeedRun,
     *,
     name: str | None = None,
-    smaller: Nodes | None = None,
+    smaller: NodeFactory | None = None,
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
     steps_max: float = inf,
@@ -192,7 +197,7 @@ def minimize(
     """Shrink a failing fuzz run to a short counterexample for the same safety property.
 
     Args:
-        trial: The trial that was fuzzed.
+        model: The model that was fuzzed.
         run: The failing run.
         name: If the run violated several properties, the name of the property whose violation to
             preserve. The default is the first property that was violated.
@@ -211,34 +216,37 @@ def minimize(
         ScenarioError: If the run didn't fail, or if it violated a liveness property (`eventually`).
             Use `minimize_schedule` or `shortest` for liveness violations.
     """
+    model = as_model(model)
     wanted = _wanted(run, name)
-    if _is_liveness(trial, wanted):
+    if _is_liveness(model, wanted):
         raise ScenarioError(
             f"{wanted} is a liveness property, so no single event violates it. Use "
-            "minimize_schedule(trial, run) to shrink the fault schedule instead."
+            "minimize_schedule(model, run) to shrink the fault schedule instead."
         )
     begun = time.process_time()
-    again, how = _with_fewer_faults(trial, run, wanted, begun + shrink_s / 3, steps_max / 10)
+    again, how = _with_fewer_faults(model, run, wanted, begun + shrink_s / 3, steps_max / 10)
     say(how)
-    servers = [node.id for node in trial.nodes()]
+    runner, servers = runner_for(model), [node.id for node in model.servers()]
     found = minimize_trace(
         min(run, again, key=lambda one: one.events).trace,
-        chain(*trial.cluster(run.seed)),
-        [one for one in trial.properties if one.name == wanted],
-        spec=trial.spec if wanted == LINEARIZABLE else None,
+        runner.nodes(run.seed),
+        [one for one in model.properties if one.name == wanted],
+        spec=model.spec if wanted == LINEARIZABLE else None,
         smaller=smaller,
-        search_s=search_s,
+        # The final search lets a crashed node restart with its disk.
+        search_s=search_s if model.faults.restarts in ("keep", "either") else 0,
         until_s=begun + shrink_s,
         steps_max=steps_max * 9 / 10,
-        may_crash=None if trial.down_max is None else partial(trial.may_crash, servers),
+        may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
         say=say,
     )
     return replace(found, seed=run.seed, schedule=again.schedule, how=(how, *found.how))
 
 
 @skipping_breakpoints()
+@aliases(trial="model")
 def shortest(
-    trial: Trial,
+    model: ModelLike,
     run: SeedRun,
     say: Say = lambda _: None,
     *,
@@ -249,7 +257,7 @@ def shortest(
     """Shrink a failing fuzz run, whichever kind of property it violated.
 
     Args:
-        trial: The trial that was fuzzed.
+        model: The model that was fuzzed.
         run: The failing run.
         say: A function that receives a progress message after each stage.
         steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
@@ -261,12 +269,13 @@ def shortest(
         A short counterexample for a safety property, or a shrunk fault schedule for a liveness
             property. Both have `story` and `save` methods.
     """
+    model = as_model(model)
     wanted = _wanted(run, None)
-    if not _is_liveness(trial, wanted):
+    if not _is_liveness(model, wanted):
         return minimize(
-            trial, run, search_s=search_s, shrink_s=shrink_s, steps_max=steps_max, say=say
+            model, run, search_s=search_s, shrink_s=shrink_s, steps_max=steps_max, say=say
         )
-    again, _ = _with_fewer_faults(trial, run, wanted, time.process_time() + shrink_s, steps_max)
+    again, _ = _with_fewer_faults(model, run, wanted, time.process_time() + shrink_s, steps_max)
     explanation = next(
         violation.explanation for violation in again.violations if violation.property == wanted
     )
@@ -276,14 +285,15 @@ def shortest(
     )
 
 
-def _is_liveness(trial: Trial, name: str) -> bool:
-    return any(prop.kind == "eventually" for prop in trial.properties if prop.name == name)
+def _is_liveness(model: Model, name: str) -> bool:
+    return any(prop.kind == "eventually" for prop in model.properties if prop.name == name)
 
 
 @skipping_breakpoints()
-def minimize_schedule(trial: Trial, run: SeedRun, *, name: str | None = None) -> SeedRun:
+@aliases(trial="model")
+def minimize_schedule(model: ModelLike, run: SeedRun, *, name: str | None = None) -> SeedRun:
     """Remove faults from a run for as long as it still violates its liveness property."""
-    return _with_fewer_faults(trial, run, _wanted(run, name))[0]
+    return _with_fewer_faults(as_model(model), run, _wanted(run, name))[0]
 
 
 def _wanted(run: SeedRun, name: str | None) -> str:
@@ -297,11 +307,12 @@ def _wanted(run: SeedRun, name: str | None) -> str:
 
 
 def _with_fewer_faults(
-    trial: Trial, run: SeedRun, wanted: str, until_s: float = inf, steps_max: float = inf
+    model: Model, run: SeedRun, wanted: str, until_s: float = inf, steps_max: float = inf
 ) -> tuple[SeedRun, str]:
     def fails(part: Schedule) -> bool:
         return any(
-            violation.property == wanted for violation in trial.run(run.seed, part).violations
+            violation.property == wanted
+            for violation in runner_for(model).run(run.seed, part).violations
         )
 
     steps = len(run.trace.of("deliver", "fire")) + 1
@@ -312,7 +323,7 @@ def _with_fewer_faults(
         small = shrink(run.schedule, fails, tries_max=tries, until_s=until_s)
     except ScenarioError:  # the fault times alone don't reproduce the run
         return run, f"Kept all {len(run.schedule)} faults."
-    again = trial.run(run.seed, list(small))
+    again = runner_for(model).run(run.seed, list(small))
     return again, f"Kept {len(small)} of {len(run.schedule)} faults."
 
 
@@ -323,7 +334,7 @@ def minimize_trace(
     properties: Property | Sequence[Property],
     *,
     spec: Spec | None = None,
-    smaller: Nodes | None = None,
+    smaller: NodeFactory | None = None,
     search_s: float = SEARCH_S,
     until_s: float = inf,
     steps_max: float = inf,
@@ -342,7 +353,7 @@ def minimize_trace(
         search_s: See `minimize`.
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
         steps_max: See `minimize`.
-        may_crash: A limit on crashes that the counterexample must respect. See `Trial.down_max`.
+        may_crash: A limit on crashes that the counterexample must respect. See `Faults.down_max`.
         say: See `minimize`.
 
     Returns:
@@ -367,7 +378,7 @@ def minimize_trace(
     return _result(work, smaller, search_s)
 
 
-def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Counterexample:
+def _result(work: Reduction, smaller: NodeFactory | None, search_s: float) -> Counterexample:
     """Search for a shorter run, then verify and return the shortest run found."""
     best = work.best
     assert best.violation is not None
@@ -382,7 +393,9 @@ def _result(work: Reduction, smaller: Nodes | None, search_s: float) -> Countere
         clocks=tuple(step.clock_ms for step in best.steps) if clock else (),
     )
     if search_s > 0 and not clock and work.spec is None and work.may_crash is None:
-        found = _searched(work, found, smaller() if smaller is not None else work.nodes, search_s)
+        found = _searched(
+            work, found, list(smaller()) if smaller is not None else work.nodes, search_s
+        )
     disagreeing = replay(found.trace, found.nodes)
     if disagreeing:
         raise ScenarioError(
@@ -407,20 +420,27 @@ def _searched(
     fired = Counter(type(move.msg).__name__ for move in path if move.kind == "fire")
     dead = {move.node for move in path if move.kind == "kill" or move.effects is not None}
     disks = {move.disk for move in path if move.kind == "restart"}
-    report = explore(
-        [node.copy() for node in nodes],
-        properties=work.properties,
+    faults = Faults(
+        crashable=dead & names or None,
+        restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
+    )
+    bounds = Bounds(
         network="multiset",
         duplicates=sum(move.copy for move in path),
-        invoke=[(m.node, m.msg) for m in path if m.kind == "invoke" and m.msg and m.node in names],
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
-        crashing=dead & names or None,
-        restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
         timers={name: fired[name] for name in work.timers},
         depth_max=len(path) - 1,
         seconds_max=search_s,
-        allow_vacuous=True,  # the search is too shallow for most properties to apply
     )
+    model = Model(
+        [node.copy() for node in nodes],
+        invoke=[(m.node, m.msg) for m in path if m.kind == "invoke" and m.msg and m.node in names],
+        properties=work.properties,
+        faults=faults,
+        bounds=bounds,
+    )
+    # The search is too shallow for most properties to apply.
+    report = explore(model, allow_vacuous=True)
     where = f"Model checking {len(nodes)} nodes with the same number of timers and crashes"
     if report.verdict == "violated":
         assert report.trace is not None

@@ -6,11 +6,12 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
+from clusterlab.check.model.model import Clients
 from clusterlab.check.properties import Answer, eventually
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
-from clusterlab.fuzz.trial import Clients, Trial
+from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import Trials, target
 from clusterlab.fuzz.trials.raft import only_leader
 from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, counter_clients, store_clients

@@ -9,13 +9,14 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import differ_at, last_index
+from clusterlab.check.model.model import Clients
 from clusterlab.check.properties import Answer, eventually, sometimes
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
-from clusterlab.fuzz.trial import Clients, Trial
+from clusterlab.fuzz.trial import Trial
 from clusterlab.fuzz.trials import Trials, target
 from clusterlab.fuzz.trials.workloads import (
     ANSWERED,

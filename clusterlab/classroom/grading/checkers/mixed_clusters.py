@@ -18,7 +18,7 @@ from clusterlab.core.values import copy_value
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise, Say
-from clusterlab.fuzz.fuzzer import fuzz_trial
+from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import FuzzReport
 from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.targets import TARGETS, FuzzTarget
@@ -74,7 +74,7 @@ def verdict_on_all(
 
         def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Trial, FuzzReport]:
             (trial, *_) = target.trials(mixed(exercise.base, members), len(members))
-            return trial, fuzz_trial(trial, SEEDS, until_violation=True, progress=lambda _: None)
+            return trial, fuzz_model(trial, SEEDS, until_violation=True, progress=lambda _: None)
 
         say("fuzzing")
         trial, report = run_fuzzer(classes)

@@ -1,0 +1,114 @@
+"""Plans the random faults of a fuzz run, within the limits of a model's `Faults`."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from random import Random
+from typing import Any
+
+from clusterlab.check.model.faults import Faults
+from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import (
+    DuplicateMessage,
+    Fault,
+    Heal,
+    HoldMessage,
+    Kill,
+    Link,
+    ReleaseMessage,
+    Restart,
+    Schedule,
+    Skew,
+)
+from clusterlab.core.node import NodeId
+from clusterlab.fuzz.nemesis import (
+    Swarm,
+    draw_damage,
+    draw_errors,
+    draw_half_cuts,
+    draw_lost_disks,
+    draw_rates,
+)
+
+DELAY_FAULTS = (HoldMessage, ReleaseMessage, DuplicateMessage)
+"""The faults with which `LeaderIsolation` and `DelayedMessages` delay a single message."""
+LEADER_FAULTS = (Kill, Restart, Link, Heal, *DELAY_FAULTS)
+"""The faults that `LeaderIsolation` injects."""
+
+
+def plan_faults(
+    faults: Faults,
+    allows: Callable[..., bool],
+    seed: int,
+    servers: Sequence[NodeId],
+    clients: Sequence[NodeId],
+    crashable: Sequence[NodeId],
+) -> tuple[Swarm, Schedule]:
+    """Generate a seed's fault schedule, and decide which faults will react to the run itself.
+
+    Each kind of fault has its own random number generator, whose label determines the run.
+    """
+    until_ms, lost_disks = faults.fault_phase_ms, _lost_disks(faults, crashable)
+    random = Random(f"storm {seed}")
+    swarm = Swarm.draw(random)
+    schedule = swarm.schedule(random, servers, clients, until_ms=until_ms)
+    schedule = _with_bounded_clocks(schedule, faults, seed, servers)
+    if faults.corrupted_disks:
+        random = Random(f"damage {seed}")
+        victims = random.sample(crashable, faults.corrupted_disks)
+        schedule += draw_damage(random, victims, until_ms=until_ms)
+    if lost_disks:
+        random = Random(f"lost disks {seed}")
+        victims = random.sample(crashable, lost_disks)
+        schedule += draw_lost_disks(random, victims, until_ms=until_ms)
+        # A server that has lost its disk can't recognize a duplicate request, so send none.
+        schedule = [(at, _without_duplicates(fault)) for at, fault in schedule]
+    if faults.reliable:
+        schedule = [
+            (at, _without_duplicates(fault, loss=0.0, block=False)) for at, fault in schedule
+        ]
+    if lost_disks or faults.reliable or not allows(*DELAY_FAULTS):
+        swarm = replace(swarm, late_every_ms=0.0)
+    if faults.crashable is not None:
+        schedule = [
+            (at, fault)
+            for at, fault in schedule
+            if not isinstance(fault, Kill | Restart) or fault.node in crashable
+        ]
+    if len(servers) > 2 and allows(*LEADER_FAULTS) and not (lost_disks or swarm.late_every_ms):
+        swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
+    schedule = [(at, fault) for at, fault in schedule if allows(type(fault))]
+    return swarm, sorted(schedule, key=lambda entry: entry[0])
+
+
+def _lost_disks(faults: Faults, crashable: Sequence[NodeId]) -> int:
+    """Return how many servers lose their disk. Refuse more disk faults than crashes."""
+    lost = len(crashable) if faults.restarts in ("lose", "either") else 0
+    lost = lost if faults.lost_disks is None else faults.lost_disks
+    if max(faults.corrupted_disks, lost) > len(crashable):
+        raise ScenarioError(
+            f"The disks of {faults.corrupted_disks} servers may be corrupted and those of {lost} "
+            f"may be lost, but only {len(crashable)} servers may crash, and disk faults require a "
+            "crash. Lower these numbers, or allow more servers to crash."
+        )
+    return lost
+
+
+def _with_bounded_clocks(
+    schedule: Schedule, faults: Faults, seed: int, servers: Sequence[NodeId]
+) -> Schedule:
+    """Replace arbitrary clock skew with skew that respects the model's assumptions."""
+    until_ms = faults.fault_phase_ms
+    if faults.clock_ratio is not None:
+        schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
+        schedule += draw_rates(Random(f"clocks {seed}"), servers, faults.clock_ratio)
+        if faults.clock_ratio > 1:
+            schedule += draw_half_cuts(Random(f"half cuts {seed}"), servers, until_ms=until_ms)
+    if faults.clock_error_ms is not None:
+        schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
+        random = Random(f"clocks {seed}")
+        schedule += draw_errors(random, servers, faults.clock_error_ms, until_ms=until_ms)
+    return schedule
+
+
+def _without_duplicates(fault: Fault, **more: Any) -> Fault:
+    return replace(fault, duplicate=0.0, **more) if isinstance(fault, Link) else fault

@@ -1,0 +1,387 @@
+"""A single fuzz run of a model: a fault phase, followed by a recovery phase."""
+
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass, field, replace
+from random import Random
+
+from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.faults import check_crashable_count
+from clusterlab.check.model.model import Model, check_cluster
+from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.core.cluster import LEADER_ROLES
+from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import (
+    Fault,
+    Kill,
+    Link,
+    Restart,
+    Schedule,
+    Skew,
+)
+from clusterlab.core.history import History
+from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.result import Result, Violation
+from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
+from clusterlab.fuzz.fault_plan import plan_faults
+from clusterlab.fuzz.guided.adversary import Adversary, Limits
+from clusterlab.fuzz.guided.run import GuidedRun
+from clusterlab.fuzz.guided.seeds import root_of
+from clusterlab.fuzz.line_coverage import Line
+from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
+from clusterlab.fuzz.nemesis import (
+    Swarm,
+    fault_name,
+    heal_all,
+)
+from clusterlab.fuzz.targeted_faults import LOOK_MS, DelayedMessages, LeaderIsolation
+from clusterlab.histories.linearizability import check_linearizability
+
+RECOVERY_PHASE_MS = 500.0
+"""The minimum length of the recovery phase."""
+SLICE_MS = 20.0
+LIVENESS_SHARE = 0.15
+"""The share of guided runs that always wait for the liveness properties, which doubles their cost.
+
+The other runs wait only if no client operation succeeds soon after the faults stop.
+"""
+
+
+@dataclass
+class SeedVerdict(Result):
+    """The result of one seed."""
+
+    seed: int
+    violations: list[Violation]
+    """The violations that ended the run, all of which occurred at the same moment."""
+    reached: dict[str, float]
+    """The time (ms) at which each `sometimes` and `eventually` property became true."""
+    fired: dict[str, int]
+    operations: dict[str, int]
+    """The number of operations with each outcome: ok, fail or info (unknown)."""
+    happened: tuple[str, ...]
+    """The kinds of faults that occurred, and the protocol features that were used."""
+    events: int
+    duration_ms: float
+    undecided: bool = False
+    lines: dict[Line, bool] = field(default_factory=dict, repr=False)
+    """If this seed was sampled for line coverage, whether each line of the protocol ran."""
+    work_s: float = 0.0
+    place: str = ""
+    """The worker or machine that ran the seed, such as "machine 3fa1". Empty for this process."""
+    unmet_needs: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """Descriptions of the properties' needs that this run didn't meet."""
+    elections: int = field(default=0, kw_only=True)
+    """How many times a server became the leader, according to the roles that the servers report."""
+    states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
+    """The abstract states that a guided run reached, with their positions in the fault phase."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether no property was violated, and the history wasn't too complex to check."""
+        return not self.violations and not self.undecided
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first of `violations`."""
+        return self.violations[0] if self.violations else None
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The seed and the length of its run."""
+        return (f"seed {self.seed}, {self.events:,} events",)
+
+
+@dataclass
+class SeedRun(SeedVerdict):
+    """The result of one seed, with its faults and its trace."""
+
+    schedule: Schedule = field(default_factory=list, repr=False)
+    trace: Trace = field(default_factory=Trace, repr=False)
+
+    @property
+    def history(self) -> History:
+        """The history of client operations."""
+        return History.of(self.trace)
+
+    def verdict(self) -> SeedVerdict:
+        """The run without its trace."""
+        names = SeedVerdict.__dataclass_fields__
+        return SeedVerdict(**{name: getattr(self, name) for name in names})
+
+
+class SeedRunner:
+    """Runs a model in the simulator, with the clients and the faults that a seed determines."""
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+
+    def run(self, seed: int, schedule: Schedule | None = None) -> SeedRun:
+        """Run one seed. If you pass a `schedule`, it replaces the seed's random faults.
+
+        A negative seed gives a guided run, whose faults are triggered by protocol events.
+        """
+        with no_garbage_collection():
+            return _Run(self, seed, schedule).run()
+
+    def cluster(self, seed: int) -> tuple[Sequence[Node], Sequence[Node]]:
+        """Create the servers and the clients for a seed."""
+        return self.model.cluster(root_of(seed))
+
+    def nodes(self, seed: int) -> list[Node]:
+        """Create all nodes for a seed, the servers first."""
+        servers, clients = self.cluster(seed)
+        return [*servers, *clients]
+
+    @property
+    def feature_names(self) -> tuple[str, ...]:
+        """The names of all features, including the `sometimes` properties."""
+        conditions = (prop.name for prop in self.model.properties if prop.kind == "sometimes")
+        return (*(name for name, _ in self.model.features), *conditions)
+
+    def allows(self, *kinds: type[Fault]) -> bool:
+        """Whether faults of all these kinds may be injected."""
+        return self.model.faults.allows(*kinds)
+
+    def crashable_nodes(self, seed: int, servers: Sequence[NodeId]) -> Sequence[NodeId]:
+        """The servers that may crash in the run of this seed."""
+        check_crashable_count(self.model.faults, servers)
+        crashable = self.model.faults.crashable
+        if not self.allows(Kill):
+            return ()
+        if isinstance(crashable, int):
+            return Random(f"mortal {root_of(seed)}").sample(servers, crashable)
+        return servers if crashable is None else [name for name in servers if name in crashable]
+
+    def may_crash(self, servers: Sequence[NodeId], sim: MonitoredSimulation, name: NodeId) -> bool:
+        """Whether crashing this node now would stay within `down_max`."""
+        faults = self.model.faults
+        if faults.down_max is None or name not in servers:
+            return True
+        others = (other for other in sim.servers if other != name and other in servers)
+        down = sum(sim.is_down(other) or faults.is_recovering(sim.node(other)) for other in others)
+        return down < faults.down_max
+
+    def fault_schedule(
+        self, seed: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
+    ) -> tuple[Swarm, Schedule]:
+        """Generate a seed's fault schedule, except for the faults that react to the run itself."""
+        crashable = self.crashable_nodes(seed, servers)
+        return plan_faults(self.model.faults, self.allows, seed, servers, clients, crashable)
+
+
+class CustomRunModel(Model, ABC):
+    """A model that the fuzzer runs in a way of its own."""
+
+    @abstractmethod
+    def runner(self) -> SeedRunner:
+        """Return the object that runs this model's seeds."""
+
+
+def runner_for(model: Model) -> SeedRunner:
+    """Return the object that runs a model's seeds."""
+    return model.runner() if isinstance(model, CustomRunModel) else SeedRunner(model)
+
+
+def _is_success(event: TraceEvent) -> bool:
+    return event.kind == "return" and event.data["outcome"] == "ok"
+
+
+def _elections(trace: Trace) -> int:
+    leading = (event for event in trace.of("state") if event.data.get("role") in LEADER_ROLES)
+    return len({(event.node, repr(event.data.get("epoch"))) for event in leading})
+
+
+class _Run:
+    def __init__(self, runner: SeedRunner, seed: int, schedule: Schedule | None) -> None:
+        self.runner = runner
+        self.model = runner.model
+        self.faults = runner.model.faults
+        self.seed = seed
+        self.root = root_of(seed)
+        self.guided: GuidedRun | None = None
+        self.schedule = schedule
+        self.injector: DelayedMessages | LeaderIsolation | None = None
+        self.injected: Schedule = []
+        """The faults injected so far, as a schedule that reproduces them."""
+        self.watch: PropertyMonitor | None = None
+        self.sim: MonitoredSimulation | None = None
+
+    def run(self) -> SeedRun:
+        """Run the fault phase and the recovery phase, and then check the history."""
+        violations: list[Violation] = []
+        undecided = False
+        try:
+            self.sim = sim = self._cluster()
+            self._fault_phase(sim)
+            violations = self._recovery_phase(sim)
+            if self.model.spec is not None:
+                verdict = check_linearizability(sim.history, self.model.spec)
+                if verdict.interrupted:
+                    raise KeyboardInterrupt
+                undecided = verdict.valid is None
+                if verdict.valid is False:
+                    violations.append(Violation(LINEARIZABLE, verdict.explain(), sim.now_ms))
+        except ViolationError as broken:
+            violations = broken.violations
+        except NodeError as error:
+            violations = [Violation(HANDLERS, str(error), self.sim.now_ms if self.sim else 0.0)]
+        return self._verdict(violations, undecided)
+
+    def _cluster(self) -> MonitoredSimulation:
+        servers, clients = self.runner.cluster(self.seed)
+        sim = MonitoredSimulation(servers, seed=self.root, network=self.model.network)
+        for client in clients:
+            sim.add_client(client)
+        check_cluster(self.model, servers, clients)
+        if self.schedule is None and self.seed < 0:
+            self._start_guided_run(sim)
+        elif self.schedule is None:
+            swarm, self.schedule = self.runner.fault_schedule(self.seed, sim.servers, sim.clients)
+            if swarm.late_every_ms:
+                kinds = [shown_by for _, shown_by in self.model.features]
+                random = Random(f"late {self.seed}")
+                self.injector = DelayedMessages(
+                    random, sim, swarm.late_every_ms, kinds, may_block=self.runner.allows(Link)
+                )
+            elif swarm.isolates_leaders:
+                crashable = self.runner.crashable_nodes(self.seed, sim.servers)
+                self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), sim, crashable)
+        self.watch = sim.watch = PropertyMonitor(sim, self.model.properties)
+        return sim
+
+    def _start_guided_run(self, sim: MonitoredSimulation) -> None:
+        runner, faults = self.runner, self.faults
+        has_clock_bounds = faults.clock_ratio is not None or faults.clock_error_ms is not None
+        self.schedule = []
+        if has_clock_bounds:
+            _, planned = runner.fault_schedule(self.root, sim.servers, sim.clients)
+            self.schedule = [(at_ms, fault) for at_ms, fault in planned if isinstance(fault, Skew)]
+        limits = Limits(
+            runner.allows, runner.crashable_nodes(self.seed, sim.servers), not has_clock_bounds
+        )
+        adversary = Adversary(sim, lambda fault: self._inject(sim, fault), limits)
+        self.guided = GuidedRun(adversary, self.seed, faults.fault_phase_ms)
+
+    def _fault_phase(self, sim: MonitoredSimulation) -> None:
+        """Inject the faults and submit the operations at their scheduled times."""
+        random = Random(f"operations {self.root}")
+        last = random.uniform(0, self.faults.fault_phase_ms)  # so some runs get a burst
+        calls = [(random.uniform(0, last), pair) for pair in self.model.invoke]
+        todo: list[tuple[float, Fault | tuple[NodeId, Message]]] = [*calls, *(self.schedule or ())]
+        self.injected = []
+        for at_ms, what in sorted(todo, key=lambda item: item[0]):
+            self._advance(sim, at_ms)
+            if isinstance(what, Fault):
+                if isinstance(self.injector, LeaderIsolation) and self.injector.is_spoilt_by(what):
+                    continue
+                self._inject(sim, what)
+                for fault in self.injector.after(what) if self.injector is not None else ():
+                    self._inject(sim, fault)
+            else:
+                name, operation = what
+                leader = (
+                    sim.leader() if self.model.invoke_on_leader and random.random() < 0.5 else None
+                )
+                sim.submit(leader or name, operation)
+        self._advance(sim, self.faults.fault_phase_ms)
+
+    def _advance(self, sim: MonitoredSimulation, until_ms: float) -> None:
+        """Advance the simulation to `until_ms`, injecting any faults that react to the run."""
+        if self.guided is not None:
+            self.guided.adversary.advance(until_ms)
+        injector = self.injector
+        while isinstance(injector, LeaderIsolation) and sim.now_ms < until_ms:
+            sim.advance_until(injector.comes, min(sim.now_ms + LOOK_MS, until_ms))
+            for fault in injector.faults():
+                self._inject(sim, fault)
+        while isinstance(injector, DelayedMessages) and sim.now_ms + LOOK_MS < until_ms:
+            sim.run(until_ms=sim.now_ms + LOOK_MS)
+            for fault in injector.faults():
+                self._inject(sim, fault)
+        if until_ms > sim.now_ms:  # no steps run between simultaneous faults
+            sim.run(until_ms=until_ms)
+
+    def _inject(self, sim: MonitoredSimulation, fault: Fault) -> bool:
+        """Apply a fault unless it would exceed `down_max`. Return whether it took effect."""
+        if isinstance(fault, Kill) and not self.runner.may_crash(sim.servers, sim, fault.node):
+            return False
+        if isinstance(fault, Restart) and self.faults.restarts == "lose":
+            fault = replace(fault, disk="lose")
+        self.injected.append((sim.now_ms, fault))
+        return sim.apply(fault)
+
+    def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
+        """Heal all but the tolerated failures, and wait for the liveness properties."""
+        assert self.watch is not None
+        random = Random(f"peace {self.root}")
+        crashable = self.runner.crashable_nodes(self.seed, sim.servers)
+        dead = random.sample(
+            crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
+        )
+        checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
+        for node in list(dead):
+            if checks_liveness and self.runner.may_crash(sim.servers, sim, node):
+                sim.kill(node)
+            else:
+                dead.remove(node)
+        self._heal(sim, except_for=dead)
+        begin = sim.now_ms
+        for name, operation in self.model.invoke:
+            sim.submit(name, operation)
+        if not checks_liveness:
+            sim.run(RECOVERY_PHASE_MS / 2)
+            first = len(sim.trace)
+            sim.run(RECOVERY_PHASE_MS / 2)
+            if any(_is_success(event) for event in sim.trace.events[first:]):
+                return []
+        self.watch.start_liveness_checks()
+        while (pending := self.watch.pending_liveness()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
+            passed = sim.now_ms - begin
+            if any(passed >= (prop.within_ms or 0.0) for prop in pending):
+                return self.watch.liveness_violations(begin)
+            sim.run(SLICE_MS)
+            # A crash that was scheduled for a node's next step may have only just happened.
+            if any(sim.health(node) == "dead" for node in sim.servers if node not in dead):
+                self._heal(sim, except_for=dead)
+        return self.watch.stability_violations()
+
+    def _heal(self, sim: MonitoredSimulation, except_for: Sequence[NodeId]) -> None:
+        """End all faults, and restart the crashed servers in the way that the model allows."""
+        crashed = [
+            node for node in sim.servers if sim.health(node) == "dead" and node not in except_for
+        ]
+        if self.faults.restarts == "never":
+            except_for = [*except_for, *crashed]
+        for node in crashed if self.faults.restarts == "lose" else ():
+            sim.apply(Restart(node, "lose"))
+        heal_all(sim, except_for=except_for, set_clocks=self.faults.clock_ratio is None)
+
+    def _verdict(self, violations: list[Violation], undecided: bool) -> SeedRun:
+        trace = self.sim.trace if self.sim is not None else Trace()
+        operations = Counter(op.outcome for op in History.of(trace))
+        return SeedRun(
+            seed=self.seed,
+            violations=violations,
+            reached=dict(self.watch.reached) if self.watch is not None else {},
+            fired=trace.fault_counts(),
+            operations={name: operations[name] for name in ("ok", "fail", "info")},
+            happened=self._happened(trace),
+            events=len(trace),
+            duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
+            undecided=undecided,
+            unmet_needs=self.watch.unmet_needs() if self.watch is not None else frozenset(),
+            elections=_elections(trace),
+            states=self.guided.reached if self.guided is not None else {},
+            schedule=self.injected,
+            trace=trace,
+        )
+
+    def _happened(self, trace: Trace) -> tuple[str, ...]:
+        faults = {fault_name(e.kind, e.data) for e in trace.events if e.kind in FAULT_KINDS}
+        arrived = {type(e.data["msg"]).__name__ for e in trace.events if e.kind == "deliver"}
+        features = {name for name, shown_by in self.model.features if shown_by in arrived}
+        reached = self.watch.reached if self.watch is not None else {}
+        features |= {name for name in self.runner.feature_names if name in reached}
+        return tuple(sorted({*(name for name in faults if name), *features}))
