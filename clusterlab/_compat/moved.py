@@ -494,7 +494,6 @@ RENAMED = {
         "ALL_MISFORTUNES": "ALL_FAULT_TYPES",
         "make_whole": "heal_all",
     },
-    "fuzz.trial": {"STORM_MS": "FAULT_PHASE_MS", "PEACE_MS": "RECOVERY_PHASE_MS"},
     "histories": {"judge_file": "check_file"},
     "histories.checks": {"judge_file": "check_file", "Check": "ConsistencyCheck"},
     "histories.durability": {"not_in": "missing_from_log", "wrote": "has_written"},

@@ -19,7 +19,7 @@ from clusterlab.fuzz.diagnosis import diagnose, diagnose_minimal
 from clusterlab.fuzz.guided.search import GuidedSeeds
 from clusterlab.fuzz.monitor import ViolationError
 from clusterlab.fuzz.shrinker.pipeline import minimize_trace
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import Trial, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
 from clusterlab.project.log_probe import REPLICAS_CATCH_UP
@@ -57,7 +57,7 @@ def planned_runs(
     if not isinstance(test, FuzzTest) or len(seeds) == 1:
         yield from ((seed, partial(run_seed, test, system, seed, effort)) for seed in seeds)
         return
-    search = GuidedSeeds([_trial(system)], len(seeds), seconds=0, first=seeds[0])
+    search = GuidedSeeds([as_model(_trial(system))], len(seeds), seconds=0, first=seeds[0])
     yield from ((seed, partial(_run_fuzzer, system, seed, search)) for seed in search)
 
 
