@@ -92,7 +92,7 @@ from clusterlab.histories.linearizability import check_linearizability
 from tests.histories.histories import made_stale, recorded
 for history in (recorded(1, unknown=0.1), made_stale(recorded(2, unknown=0.1), 0.5)):
     verdict = check_linearizability(history, KeyValue())
-    print(verdict.valid, verdict.states, verdict, [str(one) for one in verdict.order])
+    print(verdict.ok, verdict.states, verdict, [str(one) for one in verdict.order])
 """,
             id="judge",
         ),

@@ -9,6 +9,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from clusterlab.cli.exit_codes import FAILED, UNKNOWN
+from clusterlab.core.result import ok_or_unknown
 
 SUMMARY = "check a recorded history against a consistency model or isolation level"
 
@@ -83,7 +84,7 @@ def run(options: argparse.Namespace) -> int:
         stale_versions=options.versions,
         ignored=options.ignore,
     )
-    color = {True: "green", False: "bold red", None: "yellow"}[verdict.valid]
+    color = {True: "green", False: "bold red", None: "yellow"}[ok_or_unknown(verdict)]
     console = Console(highlight=False)
     explanation, _, evidence = verdict.explain().partition("\n")
     console.print(f"[{color}]{escape(explanation)}[/]", emoji=False)
@@ -95,4 +96,4 @@ def run(options: argparse.Namespace) -> int:
         from clusterlab.views import show
 
         console.print(f"The diagram is in {show(verdict).save_svg(options.svg)}", markup=False)
-    return {True: 0, False: FAILED, None: UNKNOWN}[verdict.valid]
+    return {True: 0, False: FAILED, None: UNKNOWN}[ok_or_unknown(verdict)]

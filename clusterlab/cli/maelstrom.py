@@ -345,7 +345,7 @@ def _command(action: str, report: Report, store: Path) -> str:
 
 def _follow_up(report: Report, store: Path, *, shrinks: bool) -> None:
     """Shrink a failed test, or say how to."""
-    if report.strictly_valid is not False or report.folder is None:
+    if report.strict.violation is None or report.folder is None:
         return
     from clusterlab.maelstrom.plan import load_plan
     from clusterlab.maelstrom.shrinking import obstacle

@@ -34,4 +34,5 @@ def linearizable(
     """Check that the client history is linearizable. With `expected=False`, check that it isn't."""
     history = cluster if isinstance(cluster, History) else cluster.history
     verdict = check_linearizability(history, KeyValue())
-    return Check(name, verdict.valid is expected, verdict.summary())
+    is_met = verdict.ok if expected else verdict.violation is not None
+    return Check(name, is_met, verdict.summary(), inconclusive=verdict.inconclusive)

@@ -220,8 +220,8 @@ class _Run:
                 verdict = check_linearizability(sim.history, self.model.spec)
                 if verdict.interrupted:
                     raise KeyboardInterrupt
-                undecided = verdict.valid is None
-                if verdict.valid is False:
+                undecided = verdict.inconclusive
+                if verdict.violation:
                     violations.append(Violation(LINEARIZABLE, verdict.explain(), sim.now_ms))
         except ViolationError as broken:
             violations = broken.violations

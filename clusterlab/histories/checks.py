@@ -168,7 +168,7 @@ def check_file(
     verdict = _check_keys(history, settings)
     if report.ambiguous_reads and not nil_is_unknown:
         verdict = _check_with_ambiguous_reads(verdict, history, settings, report)
-    if verdict.valid is False:
+    if verdict.violation:
         verdict = replace(verdict, message=verdict.message + _hint(verdict, settings, report))
     notes = report.lines(operations, uses_real_time=check not in ("sequential", "ids"))
     return replace(verdict, notes=tuple(notes))
@@ -269,12 +269,12 @@ def _check_with_ambiguous_reads(
     value. If the history is consistent under that assumption, it is also consistent if they failed.
     """
     count = len(report.ambiguous_reads)
-    if verdict.valid is not False:
+    if verdict.violation is None:
         report.remarks["A read that either failed or found no value was checked as nil"] = count
         return verdict
     rest = [op for op in history if op.invoke_seq not in report.ambiguous_reads]
     without = _check_keys(History(rest, history.faults), settings)
-    if without.valid is False:
+    if without.violation:
         report.remarks["A read that either failed or found no value was not checked"] = count
         return without
     failing_seq = verdict.failing_operation.invoke_seq if verdict.failing_operation else -1
@@ -296,7 +296,7 @@ def _check_keys(history: History, settings: _Settings) -> Verdict:
     verdicts = {}
     for key, operations in by_key.items():
         verdicts[key] = verdict = _check_object(History(operations), settings)
-        if verdict.valid is False or verdict.interrupted:
+        if verdict.violation or verdict.interrupted:
             break
     else:
         # A key with nothing to check doesn't affect the verdict, but a search that gave up does.
@@ -305,7 +305,7 @@ def _check_keys(history: History, settings: _Settings) -> Verdict:
             for k, key_verdict in verdicts.items()
             if key_verdict.states and History(by_key[k]).ok()
         )
-        undecided = [k for k in searched if verdicts[k].valid is None]
+        undecided = [k for k in searched if verdicts[k].inconclusive]
         if not undecided and any(verdicts.values()):
             return _passing_verdict(verdicts, history, settings.check)
         key = (undecided or list(verdicts))[0]
@@ -346,9 +346,9 @@ def _check_object(history: History, settings: _Settings) -> Verdict:
         else:
             history = with_setup_operations(history, spec, before)
     verdict = _run_checker(check, history, spec, settings.bounds, settings.states_max)
-    if verdict.valid is False and initial is None and spec is not None and check != "final-reads":
+    if verdict.violation and initial is None and spec is not None and check != "final-reads":
         return _with_initial_value_hint(verdict, history, spec)
-    return verdict if history.ok() or not verdict.valid else replace(verdict, valid=None)
+    return verdict if history.ok() or not verdict.ok else replace(verdict, valid=None)
 
 
 def _hint(verdict: Verdict, settings: _Settings, report: Report) -> str:

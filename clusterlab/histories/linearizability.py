@@ -56,7 +56,7 @@ def check_linearizability(
 
     >>> from clusterlab.core.spec import Read, Register, Write
     >>> write = Operation("c1", Write(1), 0, 10, "ok")
-    >>> check_linearizability([write, Operation("c2", Read(), 5, 8, "ok", None)], Register()).valid
+    >>> check_linearizability([write, Operation("c2", Read(), 5, 8, "ok", None)], Register()).ok
     True
     >>> print(check_linearizability([write, Operation("c2", Read(), 15, 18, "ok")], Register()))
     not linearizable: c2 Read() returned None (15.0 to 18.0 ms), which no order explains. The
@@ -79,6 +79,7 @@ def check_linearizability(
         return Verdict(
             False,
             _explain_violation(part, dead_end),
+            guarantee="linearizable",
             order=tuple(span.operation for span in dead_end.order),
             failing_operation=dead_end.operation,
             expected_result=dead_end.expected_result,

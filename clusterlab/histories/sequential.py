@@ -61,7 +61,7 @@ def check_sequential(
     >>> from clusterlab.core.spec import Read, Register, Write
     >>> write = Operation("c1", Write(1), 0, 10, "ok")
     >>> late = Operation("c2", Read(), 20, 30, "ok", None)
-    >>> check_sequential([write, late], Register()).valid
+    >>> check_sequential([write, late], Register()).ok
     True
     >>> own = Operation("c1", Read(), 20, 30, "ok", None)
     >>> print(check_sequential([write, own], Register()))
@@ -121,6 +121,7 @@ def _violation_verdict(
         False,
         f"not sequentially consistent{where}: no order explains all results. "
         f"{furthest} {failing}, but should have returned {expected!r}.",
+        guarantee="sequentially consistent",
         order=order,
         failing_operation=failing,
         expected_result=expected,

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.display.tables import HasDiagram
 from clusterlab.core.history import History, Operation
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.result import Result, Violation
 
 
 @aliases(what="property", sentence="explanation")
@@ -30,11 +31,11 @@ class HistoryViolation(NamedTuple):
     figures="metrics",
 )
 @dataclass(frozen=True)
-class Verdict(HasDiagram):
+class Verdict(HasDiagram, Result):
     """The result of checking a history. It is truthy only if the history is valid."""
 
     valid: bool | None
-    """Whether the history is valid.
+    """`ok` and `inconclusive` in one value, as in Jepsen.
 
     This is None if the check hit a limit, was interrupted or had nothing to check.
     """
@@ -65,9 +66,31 @@ class Verdict(HasDiagram):
     """The history that was checked. It is kept so that it can be drawn."""
     notes: tuple[str, ...] = ()
     """If the history came from a file, the operation count and how the file was interpreted."""
+    guarantee: str = field(default="consistent", kw_only=True, repr=False, compare=False)
+    """The name of the violated property, if the checker doesn't list its `violations`."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether the history is valid."""
+        return self.valid is True
+
+    @property
+    def violation(self) -> Violation | None:
+        """The first violation. Its time is that of the response that reveals it."""
+        if self.valid is not False:
+            return None
+        at_ms = None if self.failing_operation is None else self.failing_operation.returned_ms
+        if self.violations:
+            return Violation(self.violations[0].property, self.violations[0].explanation, at_ms)
+        return Violation(self.guarantee, self.message, at_ms)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The number of operations that were checked."""
+        return (pluralize(self.checked, "operation"),)
 
     def __bool__(self) -> bool:
-        return self.valid is True
+        return self.ok
 
     def __str__(self) -> str:
         return self.message

@@ -35,10 +35,10 @@ def _heading(report: Report) -> str:
     if report.failure:
         verdict = f"stopped, because {report.failure.node} failed"
     elif problems := report.shown_problems():
-        verdict = "invalid" if report.valid is False else "invalid by the strict verdict"
+        verdict = "invalid" if report.violation else "invalid by the strict verdict"
         verdict += f" ({problems[0][0].kind})"
     else:
-        verdict = "valid" if report.strictly_valid else "unknown"
+        verdict = "valid" if report.strict.ok else "unknown"
     return f"The {report.options.workload} test: {verdict}"
 
 

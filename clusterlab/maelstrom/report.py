@@ -4,12 +4,13 @@ import re
 import textwrap
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import read_text
+from clusterlab.core.result import Result, Violation, ok_or_unknown
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op, read_history
 from clusterlab.maelstrom.measurements import Load, Traffic
@@ -33,7 +34,7 @@ _NEED_RECOVERY = ("lost elements", "not converged", "unseen", "not replicated", 
 
 
 @dataclass
-class Report:
+class Report(Result):
     """The result of a test. Print it to see both verdicts and their explanations."""
 
     options: Options
@@ -57,26 +58,51 @@ class Report:
     """The lines that compare a challenge with its previous run."""
 
     @property
+    def ok(self) -> bool:
+        """Whether Maelstrom would call the test valid. `strict.ok` is the strict verdict."""
+        return self.violation is None and not self.findings.unknown
+
+    @property
+    def violation(self) -> Violation | None:
+        """The failure that ended the test, or the first problem that Maelstrom would report."""
+        if self.failure:
+            return Violation("every node keeps running", str(self.failure))
+        if not self.findings.problems:
+            return None
+        return Violation(self.findings.problems[0].kind, self.findings.problems[0].message)
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """The number of client operations."""
+        return (pluralize(len(self.ops), "operation"),)
+
+    @property
+    def strict(self) -> "Report":
+        """The same test, with the problems of the strict check counted as violations."""
+        findings = replace(
+            self.findings,
+            problems=[*self.findings.problems, *self.findings.strict],
+            strict=[],
+            unknown=self.findings.unknown or self.findings.strict_unknown,
+        )
+        return replace(self, findings=findings)
+
+    @property
     def valid(self) -> bool | None:
-        """The verdict that Maelstrom would give. None means unknown."""
-        if self.failure or self.findings.problems:
-            return False
-        return None if self.findings.unknown else True
+        """The old name of `ok`. It is None if the test is inconclusive."""
+        return ok_or_unknown(self)
 
     @property
     def strictly_valid(self) -> bool | None:
-        """The strict verdict. None means unknown."""
-        if self.findings.strict:
-            return False
-        return None if self.valid and self.findings.strict_unknown else self.valid
+        """The old name of `strict.ok`. It is None if the strict check is inconclusive."""
+        return ok_or_unknown(self.strict)
 
     def exit_code(self, *, strict: bool = False) -> int:
         """Return Maelstrom's exit code for one of the two verdicts."""
         if self.failure and (self.failure.exited or not self.ops):
             return CRASHED
-        return {True: VALID, False: INVALID, None: UNKNOWN}[
-            self.strictly_valid if strict else self.valid
-        ]
+        result = self.strict if strict else self
+        return VALID if result.ok else UNKNOWN if result.inconclusive else INVALID
 
     @property
     def messages_per_op(self) -> float | None:
@@ -113,13 +139,18 @@ class Report:
             return f"Found: {', '.join(dict.fromkeys(one.kind for one in problems))}."
 
         reason = kinds(found.problems) if found.problems else found.unknown or found.summary
-        strict_reason = found.strict_unknown or ("No further problems." if self.valid else "")
+        strict_reason = found.strict_unknown or ("No further problems." if self.ok else "")
         if found.strict or found.problems:
             strict_reason = kinds([*found.problems, *found.strict])
-        yield f"Maelstrom's verdict: {_WORDS[self.valid]}. {reason}"
-        yield f"Strict verdict:      {_WORDS[self.strictly_valid]}. {strict_reason}".rstrip()
+        yield f"Maelstrom's verdict: {_WORDS[ok_or_unknown(self)]}. {reason}"
+        strict_verdict = _WORDS[ok_or_unknown(self.strict)]
+        yield f"Strict verdict:      {strict_verdict}. {strict_reason}".rstrip()
 
     def __str__(self) -> str:
+        return self.explain()
+
+    def explain(self) -> str:
+        """Return the statistics, the problems and both verdicts."""
         if self.failure:
             stopped = f"The test was stopped, because {self.failure.node} failed."
             return "\n".join([str(self.failure), "", *rows(self), "", stopped])

@@ -11,6 +11,7 @@ from typing import Any
 
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import explain_write_errors, read_text, save_text
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
@@ -104,7 +105,7 @@ def _results(report: Report, plan: Plan) -> dict[str, Any]:
     workload: dict[str, Any] = {"errors": sorted({one.kind for one in findings.problems})}
     if findings.stable_latencies_ms:
         workload["stable-latencies"] = findings.stable_latencies_ms
-    strict = {"valid?": verdict(report.strictly_valid)}
+    strict = {"valid?": verdict(ok_or_unknown(report.strict))}
     measured, load = report.traffic or Traffic(), report.load or Load()
     injected = {"dropped-count": measured.dropped, "duplicated-count": measured.duplicated}
     tester = {"overloaded?": load.is_overloaded, "max-delay-ms": round(1000 * load.worst_s)}
@@ -128,5 +129,5 @@ def _results(report: Report, plan: Plan) -> dict[str, Any]:
         "net": keywords({"all": traffic(sum(report.messages.values())), **net}),
         "workload": keywords(workload),
         "strict": keywords({**strict, "errors": sorted({one.kind for one in findings.strict})}),
-        "valid?": verdict(report.valid),
+        "valid?": verdict(ok_or_unknown(report)),
     }

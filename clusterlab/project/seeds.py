@@ -95,7 +95,7 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
     history = run.sim.history
     if system.spec is not None and len(history):  # a wrong result explains more than a timeout
         verdict = check_linearizability(history, system.spec)
-        if verdict.valid is not True:
+        if not verdict.ok:
             failure = _first_sentence(LINEARIZABLE, verdict.message)
             return Outcome(failure, partial(_shrink, run, LINEARIZABLE))
     return unmet or Outcome(operations=len(history.ok()), measurements=run.measurements)

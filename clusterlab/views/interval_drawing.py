@@ -13,6 +13,7 @@ import textwrap
 from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.views.intervals import Bar, Chart, Strip, Style
 from clusterlab.views.records import cut
 from clusterlab.views.svg import (
@@ -155,7 +156,7 @@ class Drawing:
         return element("defs", hatch)
 
     def _headline(self) -> Iterator[str]:
-        valid = self.chart.verdict.valid
+        valid = ok_or_unknown(self.chart.verdict)
         color = {True: "#007a55", False: BAD, None: "#8a6d00"}[valid]
         mark = {
             True: "M-5.5 0.5 L-1.5 4.5 L6 -4.5",

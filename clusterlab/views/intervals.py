@@ -91,11 +91,7 @@ class Chart:
             label = call(operation.call)
             if operation.outcome == "ok" and (name in with_results or bar.style == "failing"):
                 label += f" → {_value(operation.value)}"
-            if (
-                bar.style == "failing"
-                and self.verdict.valid is False
-                and not self.verdict.violations
-            ):
+            if bar.style == "failing" and self.verdict.violation and not self.verdict.violations:
                 label += f", not {_value(self.verdict.expected_result)}"
             found[id(bar)] = label + (" failed" if operation.outcome == "fail" else "")
         return found
@@ -187,7 +183,7 @@ def _bar(verdict: Verdict, operation: Operation, number: int | None) -> Bar:
         return Bar(operation, "other" if number is None else "evidence", number)
     if number is not None:
         return Bar(operation, "placed", number)
-    return Bar(operation, "later" if verdict.valid is False else "other")
+    return Bar(operation, "later" if verdict.violation else "other")
 
 
 # --- layout ------------------------------------------------------------------------------------

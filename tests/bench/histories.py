@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from tests.bench.figures import Section
 from tests.bench.machine import Plan, timed
@@ -70,7 +71,7 @@ def _build(folder: Path) -> Path:
 
 
 def _ours(file: Path) -> tuple[bool | None, float]:
-    return timed(lambda: check_file(file, "kv").valid)
+    return timed(lambda: ok_or_unknown(check_file(file, "kv")))
 
 
 def _porcupine(folder: Path, file: Path) -> tuple[bool | None, float]:

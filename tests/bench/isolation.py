@@ -30,7 +30,7 @@ verdict = check_file(sys.argv[1], check="strict-serializable")
 verdict.explain()
 peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
 megabytes = peak / 1e6 if sys.platform == "darwin" else peak * 1024 / 1e6
-print(json.dumps([verdict.valid, time.process_time() - began, megabytes]))
+print(json.dumps([verdict.ok, time.process_time() - began, megabytes]))
 """
 
 

@@ -124,4 +124,4 @@ def test_a_store_accepts_lists_and_dicts_as_values():
     cluster.put("x", {"items": [1, 2]})
     assert cluster.get("x") == {"items": [1, 2]}
     cluster.get("x")["items"].append(3)  # the caller gets its own copy
-    assert check_linearizability(cluster.history, KeyValue()).valid
+    assert check_linearizability(cluster.history, KeyValue()).ok

@@ -146,7 +146,7 @@ def test_one_user_waits_for_a_dead_mover_and_nothing_is_lost():
         assert questions()["18/mover-dies"].seen(store) == 1
         store.restart("mover")
         store.run_until(lambda store=store: store.status("mover")["label"] == "done")
-        assert check_linearizability(store.history, KeyValue()).valid
+        assert check_linearizability(store.history, KeyValue()).ok
 
 
 def test_slots_move_a_sixth_of_the_keys_and_keep_the_shares_equal():

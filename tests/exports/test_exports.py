@@ -178,12 +178,12 @@ def test_what_mermaid_would_take_for_its_own_is_written_as_codes() -> None:
 def test_a_history_is_judged_as_its_trace_is(trace: Trace, tmp_path: Path) -> None:
     file = tmp_path / "history.edn"
     file.write_text(jepsen(trace), encoding="utf-8")
-    assert check_file(file, "kv").valid is True
+    assert check_file(file, "kv").ok
     a_read = r"(:ok, :f :read, :value \[\"\w+\" )\S+\]"
     spoiled = re.sub(a_read, r"\g<1>987]", jepsen(trace), count=1)
     assert spoiled != jepsen(trace)
     file.write_text(spoiled, encoding="utf-8")
-    assert check_file(file, "kv").valid is False
+    assert check_file(file, "kv").violation
 
 
 def _knossos(f: str, register: Any, value: Any) -> Any:

@@ -6,6 +6,7 @@ from random import Random
 from hypothesis import given
 from hypothesis import strategies as st
 
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.models import AppendText, Delete, TextStore
@@ -36,8 +37,8 @@ def test_the_verdict_matches_a_brute_force_search(seed):
             elif random.random() < 0.3:
                 history[index] = replace(history[index], outcome="info", value=None)
         verdict = check_linearizability(history, TextStore())
-        assert verdict.valid is explainable(history, TextStore())
-        assert not verdict.valid or legal(verdict.order, history, TextStore())
+        assert ok_or_unknown(verdict) is explainable(history, TextStore())
+        assert not verdict.ok or legal(verdict.order, history, TextStore())
 
 
 def test_concurrent_appends_do_not_need_a_state_for_every_order():
@@ -46,7 +47,7 @@ def test_concurrent_appends_do_not_need_a_state_for_every_order():
     history = [op("c", call, 0, 1 + random.random()) for call in calls]
     history.append(op("c", Get("x"), 3, 4, "".join(call.value for call in calls)))
     verdict = check_linearizability(history, TextStore())
-    assert verdict.valid is True
+    assert verdict.ok
     assert verdict.states < 2**11  # the subsets of the appends, not their 3,628,800 orders
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 
 WRITTEN: dict[str, tuple[str, bool, str]] = {
@@ -145,7 +146,7 @@ WRITTEN: dict[str, tuple[str, bool, str]] = {
 def judged(text: str, model: str, folder: Path) -> bool | None:
     file = folder / "h"
     file.write_text(text.strip(), encoding="utf-8")
-    return check_file(file, model).valid
+    return ok_or_unknown(check_file(file, model))
 
 
 @pytest.mark.parametrize("name", WRITTEN)

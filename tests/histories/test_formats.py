@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from clusterlab import Get, Put, Trace
 from clusterlab.core.errors import TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.checks import check_file
 from tests.effort import drawn
@@ -118,7 +119,7 @@ def test_every_format_gives_the_correct_verdict_and_count(file, seed):
     for name, write in FORMATS.items():
         file.write_bytes(random.choice(ENCODINGS)(write(rows)))
         verdict = check_file(file, "kv")
-        assert verdict.valid is expected, name
+        assert ok_or_unknown(verdict) is expected, name
         assert verdict.notes[0].startswith(f"Read {len(rows)} operations"), name
 
 
@@ -131,7 +132,7 @@ def test_a_saved_trace_gives_the_correct_verdict(file, seed):
     trace = Trace(engine="sim")
     for time, client, kind, data in sorted(events):
         trace.append(time, f"c{client}", kind, data)
-    assert check_file(trace.save(file), "kv").valid is is_linearizable(rows)
+    assert ok_or_unknown(check_file(trace.save(file), "kv")) is is_linearizable(rows)
 
 
 @settings(max_examples=drawn(240))
@@ -149,7 +150,7 @@ def test_unknown_fields_and_statuses_give_the_correct_verdict_or_a_refusal(file,
 
 def verdict_after_following_advice(file, ignored=()):
     try:
-        return check_file(file, "kv", ignored=ignored).valid
+        return ok_or_unknown(check_file(file, "kv", ignored=ignored))
     except TraceError as refusal:
         advice = re.search(r"add --ignore (\w+)", str(refusal))
     if advice is None:

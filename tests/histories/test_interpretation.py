@@ -6,6 +6,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded.statuses import parse_status
 from tests.histories.formats import json_lines
@@ -50,7 +51,7 @@ UNSET = {"Value": 0, "Ok": True}
 @pytest.mark.parametrize(("result", "valid"), [(2, True), (1, False)])
 def test_a_zero_value_in_the_output_of_a_write_is_not_a_result(check, result, valid):
     history = go((PUT, 1, UNSET), (PUT, 2, UNSET), (GET, 0, {"Value": result, "Ok": True}))
-    assert check(history).valid is valid
+    assert ok_or_unknown(check(history)) is valid
 
 
 @pytest.mark.parametrize(
@@ -100,8 +101,8 @@ def test_an_ambiguous_history_is_refused(check, history, cause):
 
 def test_an_ambiguous_read_is_accepted_if_the_verdict_does_not_depend_on_it(check):
     miss = (GET, 0, {"Value": 0, "Ok": False})
-    assert check(go(miss, (PUT, 1, UNSET))).valid is True
-    assert check(go((PUT, 1, UNSET), miss, (GET, 0, {"Value": 9, "Ok": True}))).valid is False
+    assert check(go(miss, (PUT, 1, UNSET))).ok
+    assert check(go((PUT, 1, UNSET), miss, (GET, 0, {"Value": 9, "Ok": True}))).violation
 
 
 @pytest.mark.parametrize("output", [None, {"Value": 0}, {"Value": 0, "Ok": False}])
@@ -109,24 +110,24 @@ def test_an_empty_output_at_the_end_of_time_is_a_timeout(check, output):
     history = go((PUT, 1, UNSET), (GET, 0, output), (PUT, 2, output), (GET, 0, {"Value": 2}))
     history[1]["Return"] = history[2]["Return"] = 10**12
     verdict = check(history)
-    assert verdict.valid is True
+    assert verdict.ok
     assert "2 with an unknown outcome" in verdict.notes[0]
 
 
 def test_a_missing_output_just_after_the_last_event_is_a_timeout(check):
     history = go((PUT, 1, UNSET), (GET, 0, None), (GET, 0, {"Value": 1}))
     history[1]["Return"] = history[2]["Return"] + 1
-    assert check(history).valid is True
+    assert check(history).ok
 
 
 def test_a_null_output_among_plain_outputs_is_a_read_of_nil(check):
-    assert check(go((PUT, 1, None), (GET, 0, 1), (GET, 0, None))).valid is False
+    assert check(go((PUT, 1, None), (GET, 0, 1), (GET, 0, None))).violation
 
 
 @pytest.mark.parametrize("fields", [{"acked": False}, {"completed": False}, {"error": "true"}])
 @pytest.mark.parametrize("result", [1, None])
 def test_an_unacknowledged_write_may_or_may_not_take_effect(check, fields, result):
-    assert check(flat(write(1, **fields), read(result))).valid is True
+    assert check(flat(write(1, **fields), read(result))).ok
 
 
 @pytest.mark.parametrize(
@@ -138,8 +139,8 @@ def test_part_of_a_word_says_nothing_about_the_outcome(status):
 
 def test_the_version_in_a_flat_read_is_its_result(check):
     put = write("a", key="x", version=0)
-    assert check(flat(put, read("a", key="x", version=1)), "kv").valid is True
-    assert check(flat(put, read("a", key="x", version=2)), "kv").valid is False
+    assert check(flat(put, read("a", key="x", version=1)), "kv").ok
+    assert check(flat(put, read("a", key="x", version=2)), "kv").violation
 
 
 @pytest.mark.parametrize(("result", "valid"), [(2, True), (1, False)])
@@ -149,22 +150,22 @@ def test_times_may_have_thousands_separators(check, result, valid):
         f'write,990,995.5,1\nwrite,"1,010","1,020.5",2\nread,"1,030.5","1,040",{result}'
     )
     verdict = check(text)
-    assert verdict.valid is valid
+    assert ok_or_unknown(verdict) is valid
     assert [op.returned_ms for op in verdict.history] == [995.5, 1020.5, 1040]
 
 
 def test_a_row_whose_id_starts_with_a_hash_is_not_a_comment(check):
     text = "# run 1\nno,op,start,end,value\n#1,write,1,2,1\n# pause\n#2,read,3,4,9"
-    assert check(text).valid is False
+    assert check(text).violation
 
 
 def test_a_row_that_is_commented_out_is_skipped(check):
-    assert check("client,op,start,end,value\n0,write,1,2,1\n#1,read,3,4,9").valid is True
+    assert check("client,op,start,end,value\n0,write,1,2,1\n#1,read,3,4,9").ok
 
 
 @pytest.mark.parametrize("placeholder", [None, "", 0, -1, "connection refused"])
 def test_a_failed_read_may_have_a_placeholder_as_its_result(check, placeholder):
-    assert check(flat(write(1), read(placeholder, status="fail"), read(1))).valid is True
+    assert check(flat(write(1), read(placeholder, status="fail"), read(1))).ok
 
 
 def test_small_times_without_a_unit_are_shown_as_written(check):
@@ -187,7 +188,7 @@ def test_a_span_that_repeats_its_parent_is_one_operation(check):
         return {"traceId": "t", "id": id_, "parentId": parent, "name": name, **times, "tags": tags}
 
     spans = [span("a", None, "add", 0, value="2"), span("b", "a", "add", 1, value="2")]
-    assert check([*spans, span("c", None, "read", 10, result="2")], "counter").valid is True
+    assert check([*spans, span("c", None, "read", 10, result="2")], "counter").ok
 
 
 def test_the_command_prints_how_it_read_the_file(tmp_path, capsys):

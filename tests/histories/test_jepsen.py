@@ -8,6 +8,7 @@ import pytest
 
 from clusterlab import Client, CompareAndSet, Put, Raft, cli, mixed_workload
 from clusterlab.core.errors import TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded.edn import read_edn
 from clusterlab.histories.recorded.reader import MODELS, parse_history
@@ -143,7 +144,7 @@ def test_known_verdicts_in_every_form(name: str, form: Any, tmp_path: Path) -> N
     file = tmp_path / "history"
     file.write_text(form(rows), encoding="utf-8")
     verdict = check_file(file, model)
-    assert verdict.valid is valid, str(verdict)
+    assert ok_or_unknown(verdict) is valid, str(verdict)
     assert verdict.checked > 0
 
 
@@ -174,7 +175,7 @@ def test_a_cas_may_have_key_old_and_new_in_one_vector() -> None:
 def test_no_past_explains_two_values_that_nobody_wrote(tmp_path: Path) -> None:
     file = tmp_path / "history.edn"
     file.write_text(as_edn([*done(0, "read", None, 1), *done(0, "read", None, 2)]))
-    assert check_file(file, "register", initial="unknown").valid is False
+    assert check_file(file, "register", initial="unknown").violation
 
 
 def test_a_trace_of_a_run_can_be_judged(tmp_path: Path) -> None:
@@ -183,7 +184,7 @@ def test_a_trace_of_a_run_can_be_judged(tmp_path: Path) -> None:
     sim.add_client(Client("c1", servers=("n1", "n2", "n3"), workload=mixed_workload("c1")))
     sim.run(300)
     verdict = check_file(sim.trace.save(tmp_path / "run.jsonl"), "kv")
-    assert verdict.valid
+    assert verdict.ok
     assert verdict.checked > 5
 
 

@@ -9,6 +9,7 @@ import pytest
 from clusterlab import Trace, cli
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files import text as texts
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from clusterlab.histories.recorded import reader
 from tests.histories.formats import FORMATS, Row
@@ -84,7 +85,7 @@ def test_a_large_history_is_read_to_its_end(file, name):
     file.write_text(setup + FORMATS[name](rows))
     assert file.stat().st_size > reader.LARGE_CHARS
     verdict = check_file(file, "kv")
-    assert (verdict.valid, verdict.checked) == (False, 300)
+    assert (ok_or_unknown(verdict), verdict.checked) == (False, 300)
 
 
 TEMPLATES = {

@@ -12,6 +12,7 @@ from hypothesis import given, settings
 from clusterlab import Message
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import (
     Add,
     CompareAndSet,
@@ -98,12 +99,12 @@ KNOWN: dict[str, tuple[Spec, bool, list[Operation]]] = {
 def valid(history: Sequence[Operation], spec: Spec) -> bool:
     """The verdict of the checker, after the oracle has confirmed it."""
     verdict = check_linearizability(history, spec)
-    assert verdict.valid is explainable(history, spec)
-    if verdict.valid:
+    assert ok_or_unknown(verdict) is explainable(history, spec)
+    if verdict.ok:
         assert legal(verdict.order, history, spec)
     else:
         _check_misfit(verdict.order, verdict.failing_operation, history, spec)
-    return verdict.valid is True
+    return verdict.ok
 
 
 @pytest.mark.parametrize("name", KNOWN)
@@ -151,7 +152,7 @@ def _check_misfit(
 def test_reads_of_unknown_outcome_say_nothing() -> None:
     history = [op(f"c{i}", Get("x"), i, None, None, "info") for i in range(50)]
     verdict = check_linearizability([*history, op("d", Put("x", 1), 0, 9)], KeyValue())
-    assert (verdict.valid, verdict.checked) == (True, 1)
+    assert (ok_or_unknown(verdict), verdict.checked) == (True, 1)
 
 
 def test_what_a_trace_numbers_is_ordered_by_its_numbers() -> None:
@@ -159,9 +160,9 @@ def test_what_a_trace_numbers_is_ordered_by_its_numbers() -> None:
         return Operation("c", call, 10.0, 10.0, "ok", value, seq, returned_seq)
 
     overlapping = [at(1, 3, Put("x", 1)), at(2, 4, Get("x"))]
-    assert check_linearizability(overlapping, KeyValue()).valid
+    assert check_linearizability(overlapping, KeyValue()).ok
     one_after_the_other = [at(1, 2, Put("x", 1)), at(3, 4, Get("x"))]
-    assert check_linearizability(one_after_the_other, KeyValue()).valid is False
+    assert check_linearizability(one_after_the_other, KeyValue()).violation
 
 
 def test_true_was_not_written_by_who_wrote_1() -> None:
@@ -193,7 +194,7 @@ def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None
     stale, later = op("c2", Get("x"), 40, 50, 1), op("c2", Get("x"), 60, 70, 2)
     other = op("c3", Put("y", 1), 0, 100)
     verdict = check_linearizability([one, two, stale, later, other], KeyValue())
-    assert verdict.valid is False
+    assert verdict.violation
     assert verdict.order == (one, two)
     assert verdict.failing_operation == stale
     assert (verdict.part, verdict.expected_result) == ("x", 2)
@@ -214,7 +215,7 @@ def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None
 def test_the_sentence_about_a_long_order_is_short() -> None:
     history = spoiled(recorded(1, operations=300, clients=3, keys=1), 0.9)
     verdict = check_linearizability(history, KeyValue())
-    assert verdict.valid is False
+    assert verdict.violation
     assert f"has {len(verdict.order)} operations and ends in " in verdict.explain()
     assert len(verdict.explain()) < 600
 
@@ -231,7 +232,7 @@ def test_the_misfit_does_not_depend_on_the_order_of_the_history() -> None:
 
 def test_nothing_to_judge_is_told() -> None:
     nothing = check_linearizability([], KeyValue())
-    assert nothing.valid
+    assert nothing.ok
     assert nothing.explain() == (
         "linearizable, but only vacuously: no operation succeeded, so nothing was checked."
     )
@@ -249,25 +250,25 @@ def test_two_thousand_operations_of_fifty_clients_on_ten_keys(
 ) -> None:
     history = recorded(7, operations=2000, clients=50, keys=10, unknown=unknown, values=values)
     verdict = check_linearizability(history, KeyValue())
-    assert verdict.valid
+    assert verdict.ok
     assert legal(verdict.order, history, KeyValue())
     for at in (0.3, 0.95):
         wrong = spoiled(history, at) if values else made_stale(history, at)
-        assert check_linearizability(wrong, KeyValue()).valid is False
+        assert check_linearizability(wrong, KeyValue()).violation
 
 
 def test_a_long_history_of_one_object_needs_no_recursion() -> None:
     history = [op("c1", Add(), 10 * i, 10 * i + 5) for i in range(5_000)]
     history.append(op("c1", Read(), 60_000, 60_001, 5_000))
     verdict = check_linearizability(history, Counter())
-    assert verdict.valid
+    assert verdict.ok
     assert len(verdict.order) == 5_001
 
 
 def test_a_search_that_reaches_its_limit_says_so() -> None:
     history = spoiled(recorded(0, operations=400, clients=40, keys=1), 0.9)
     verdict = check_linearizability(history, KeyValue(), states_max=5_000)
-    assert verdict.valid is None
+    assert verdict.inconclusive
     assert not verdict
     assert verdict.part == "k0"
     assert verdict.order == ()
@@ -284,7 +285,7 @@ def test_a_part_that_is_plainly_wrong_ends_the_search_however_hard_another_is() 
     ]
     for history in ([*hard, *wrong], [*wrong, *hard]):
         verdict = check_linearizability(history, KeyValue())
-        assert (verdict.valid, verdict.part) == (False, "z")
+        assert (ok_or_unknown(verdict), verdict.part) == (False, "z")
         assert verdict.states < 10_000
 
 
@@ -295,13 +296,13 @@ def test_a_part_that_is_given_up_leaves_its_room_to_the_others() -> None:
         for o in wrong
     ]
     alone = check_linearizability(wrong, KeyValue())
-    assert alone.valid is False
+    assert alone.violation
     assert alone.states > 5 * MOVES_PER_TURN
     too_little = check_linearizability(both, KeyValue(), states_max=alone.states // 2)
-    assert (too_little.valid, too_little.part) == (None, "k0")
+    assert (ok_or_unknown(too_little), too_little.part) == (None, "k0")
     assert "'k0' and 1 more part (" in too_little.explain()
     for_one = check_linearizability(both, KeyValue(), states_max=alone.states * 3 // 2)
-    assert (for_one.valid, for_one.part) == (False, "z")
+    assert (ok_or_unknown(for_one), for_one.part) == (False, "z")
 
 
 class Weary(KeyValue):
@@ -321,7 +322,7 @@ class Weary(KeyValue):
 def test_an_interrupt_ends_the_search_and_tells_how_far_it_came(steps: int) -> None:
     history = recorded(1, operations=200, clients=4, keys=2)
     verdict = check_linearizability(history, Weary(steps))
-    assert (verdict.valid, verdict.interrupted) == (None, True)
+    assert (ok_or_unknown(verdict), verdict.interrupted) == (None, True)
     assert not verdict
     found = re.search(r"So far, (\d) of 2 parts have .* an order explains (\d+) of", str(verdict))
     assert found is not None, str(verdict)

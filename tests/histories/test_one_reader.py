@@ -13,6 +13,7 @@ from random import Random
 import pytest
 
 from clusterlab.core.errors import TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_file, check_isolation
 from tests.effort import drawn
 from tests.histories.formats import FORMATS, Row, edn, events, json_lines, operations, table
@@ -51,7 +52,7 @@ def verdicts(tmp_path):
 def assert_correct(found, rows):
     for verdict in found:
         assert not isinstance(verdict, TraceError), verdict
-        assert verdict.valid is is_linearizable(rows), verdict
+        assert ok_or_unknown(verdict) is is_linearizable(rows), verdict
     assert len({verdict.notes[-1] for verdict in found}) == 1
     assert found[0].notes[-1].startswith("Real-time order comes from")
 
@@ -212,7 +213,7 @@ def test_only_the_checks_that_need_real_time_refuse_a_file_without_it(verdicts, 
         assert isinstance(refusal, TraceError)
         assert cause in str(refusal)
     verdict = check_file(tmp_path / "history", check="serializable")
-    assert verdict.valid
+    assert verdict.ok
     assert not any("Real-time" in note for note in verdict.notes)
 
 
@@ -220,7 +221,9 @@ def test_a_field_that_only_looks_like_a_time_can_be_ignored(verdicts):
     def write(rows):
         return json_lines(joined(rows, lambda _, time: {"lamport": time}))
 
-    assert [verdict.valid for verdict in verdicts(FRESH, write, ignored=["lamport"])] == [False] * 2
+    assert [ok_or_unknown(verdict) for verdict in verdicts(FRESH, write, ignored=["lamport"])] == [
+        False
+    ] * 2
 
 
 @pytest.mark.parametrize("layout", [events, operations])
@@ -228,15 +231,15 @@ def test_dicts_mean_the_same_as_the_entries_of_a_file(layout):
     for rows, valid in ((STALE, False), (FRESH, True)):
         entries = layout(as_transactions(rows))
         entries = [{**entry, "index": line} for line, entry in enumerate(entries[::-1])]
-        assert check_isolation(entries, STRICT).valid is valid
+        assert ok_or_unknown(check_isolation(entries, STRICT)) is valid
 
 
 @pytest.mark.parametrize("layout", [events, operations])
 def test_a_session_keeps_its_order_if_one_transaction_starts_as_the_last_one_ends(layout):
     rows = [STALE[0], replace(STALE[1], client=0, start=20), replace(FRESH[1], client=2, start=1)]
     entries = [entry for row in as_transactions(rows) for entry in layout([row])]
-    assert check_isolation(entries, "serializable").valid
-    assert check_isolation(entries, "strong-session-serializable").valid is False
+    assert check_isolation(entries, "serializable").ok
+    assert check_isolation(entries, "strong-session-serializable").violation
 
 
 @pytest.mark.parametrize(
@@ -254,7 +257,7 @@ def test_a_session_keeps_its_order_if_one_transaction_starts_as_the_last_one_end
 def test_an_aborted_transaction_is_not_taken_as_committed(aborted):
     write = {"start": 1, "end": 2, "ops": [{"op": "WRITE", "key": "x", "value": 1}]}
     read = {"start": 3, "end": 4, "ops": [{"op": "get", "key": "x", "result": 1}]}
-    assert check_isolation([write, read]).valid
+    assert check_isolation([write, read]).ok
     assert check_isolation([write | aborted, read]).names == ("G1a",)
 
 

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from clusterlab import Message, check_linearizability
 from clusterlab.core.history import Operation
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Enqueue, Get, KeyValue, Put, Read, Register, Spec, Write
 from clusterlab.histories.sequential import check_sequential
 from tests.histories.histories import (
@@ -31,14 +32,14 @@ def in_program_order(first: Operation, second: Operation) -> bool:
 def valid(history: list[Operation], spec: Spec) -> bool | None:
     """The verdict of the checker, after the oracle has confirmed it."""
     verdict = check_sequential(history, spec)
-    assert verdict.valid is explainable(history, spec, in_program_order)
-    if verdict.valid:
+    assert ok_or_unknown(verdict) is explainable(history, spec, in_program_order)
+    if verdict.ok:
         assert legal(verdict.order, history, spec, in_program_order)
     else:
         assert verdict.failing_operation is not None
         part = [o for o in history if any(o is one for one in verdict.order)]
         assert legal(verdict.order, part, spec, in_program_order)
-    return verdict.valid
+    return ok_or_unknown(verdict)
 
 
 def test_a_stale_read_is_sequentially_consistent_unless_it_is_one_s_own_write() -> None:
@@ -157,7 +158,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order() -> None:
         spec, history = drawn[0], by_another_clock(drawn[1], late_ms)
         verdict = valid(history, spec)
         tally[verdict] += 1
-        linearizable = check_linearizability(history, spec).valid
+        linearizable = ok_or_unknown(check_linearizability(history, spec))
         assert verdict or not linearizable
         weaker += bool(verdict and not linearizable)
 
@@ -172,12 +173,12 @@ def test_long_histories_are_judged() -> None:
     stale = made_stale(history, 0.7)
     assert not check_linearizability(stale, KeyValue())
     verdict = check_sequential(stale, KeyValue())
-    assert verdict.valid is not None, str(verdict)
+    assert not verdict.inconclusive, str(verdict)
     assert verdict.states < 50_000
 
 
 def test_a_search_that_reaches_its_limit_says_so() -> None:
     history = made_stale(recorded(1, operations=400, clients=8, keys=3), 0.7)
     verdict = check_sequential(history, KeyValue(), states_max=10)
-    assert verdict.valid is None
+    assert verdict.inconclusive
     assert "needs more than 10 states" in str(verdict)

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.history import Operation
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Add, CompareAndSet, Get, Put
 from clusterlab.histories.session_graph import SessionGraph
 from clusterlab.histories.sessions import (
@@ -51,7 +52,7 @@ def test_the_password_that_is_not_there_yet() -> None:
     assert verdict.violations[0].operations == tuple(history)
     assert verdict.failing_operation == history[1]
     others = [g for g in GUARANTEES if g != READ_YOUR_WRITES]
-    assert check_sessions(history, others).valid
+    assert check_sessions(history, others).ok
 
 
 def test_the_appointment_that_disappears() -> None:
@@ -114,7 +115,7 @@ def test_values_out_of_thin_air_and_out_of_the_future() -> None:
 def test_what_was_written_twice_says_nothing() -> None:
     history = run(("a", Put("x", 1), None), ("b", Put("x", 1), None), ("c", Get("x"), 1))
     verdict = check_sessions(history)
-    assert verdict.valid is None
+    assert verdict.inconclusive
     assert "1 read of values that were written twice skipped" in str(verdict)
 
 
@@ -222,7 +223,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
         impossible = [s for s in subsets() if not possible(history, s, real_time)]
         smallest = [s for s in impossible if not any(set(t) < set(s) for t in impossible)]
         assert sorted(named) == sorted(smallest)
-        assert verdict.valid is (None if not verdict.checked else not impossible)
+        assert ok_or_unknown(verdict) is (None if not verdict.checked else not impossible)
         for breach in verdict.violations:
             part = [o for o in history if any(o is b for b in breach.operations)]
             assert part

@@ -11,6 +11,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 from tests.histories.test_jepsen import KNOWN, as_edn
 
@@ -150,7 +151,7 @@ def test_every_spelling_is_judged_as_the_clean_file(name: str, tmp_path: Path) -
         file = tmp_path / "history"
         file.write_bytes(written.encode() if isinstance(written, str) else written)
         verdict = check_file(file, "register")
-        assert verdict.valid is valid, str(verdict)
+        assert ok_or_unknown(verdict) is valid, str(verdict)
         assert verdict.checked >= 3
 
 
@@ -236,7 +237,7 @@ def test_what_may_be_misread_is_refused_with_its_cause(
 def test_an_id_is_the_same_as_a_number_and_as_a_text(tmp_path: Path) -> None:
     file = tmp_path / "history"
     file.write_text(lines([op("generate", 1, 2, result=7), op("generate", 3, 4, result="7")]))
-    assert check_file(file, check="ids").valid is False
+    assert check_file(file, check="ids").violation
 
 
 def test_nothing_is_kept_where_nothing_was_judged(tmp_path: Path) -> None:

@@ -19,8 +19,8 @@ def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
     late = op("b", Get("x"), 60, 61, 2)
     verdict = check_staleness([*writes, late], ms=25)
     assert verdict.metrics == {"reads": 1, "stale": 1, "stalest_ms": 25.0, "most_versions": 2}
-    assert verdict.valid
-    assert check_staleness([*writes, late], versions=2).valid
+    assert verdict.ok
+    assert check_staleness([*writes, late], versions=2).ok
     broken = check_staleness([*writes, late], ms=24, versions=1)
     assert broken.explain() == (
         "bounded staleness violated: b Get(key='x') returned 2 (60.0 to 61.0 ms), which a "
@@ -32,16 +32,16 @@ def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
 
 def test_what_was_never_written_is_worse_than_stale() -> None:
     verdict = check_staleness([op("c", Read(), 0, 1, 9)], ms=1e9)
-    assert verdict.valid is False
+    assert verdict.violation
     assert "no client had started to write" in str(verdict)
     with pytest.raises(ScenarioError, match="must be at least 0"):
         check_staleness([], ms=-1)
-    assert check_staleness([]).valid is None
+    assert check_staleness([]).inconclusive
 
 
 def test_a_linearizable_history_has_no_stale_read() -> None:
     assert check_staleness(recorded(1)).metrics["stale"] == 0
-    assert check_staleness(made_stale(recorded(1), 0.8)).valid is False
+    assert check_staleness(made_stale(recorded(1), 0.8)).violation
 
 
 def least_stale(read: Operation, writes: list[Operation]) -> tuple[int, float] | None:
@@ -88,4 +88,4 @@ def test_it_agrees_with_an_oracle_that_tries_every_order(history: list[Operation
         return
     assert (verdict.metrics["most_versions"], verdict.metrics["stalest_ms"]) == least
     if check_linearizability(history, Register()):
-        assert verdict.valid
+        assert verdict.ok

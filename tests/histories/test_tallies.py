@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from clusterlab import Message, check_linearizability
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Add, Counter, Put, Read
 from clusterlab.histories.models import AddElement, GenerateId, ReadSet, RemoveElement, Set
 from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
@@ -67,7 +68,7 @@ def test_one_element(
     events: Any, valid: bool | None, stable: int, lost: Any, never_read: Any
 ) -> None:
     verdict = check_set(history(*events))
-    assert verdict.valid is valid
+    assert ok_or_unknown(verdict) is valid
     assert verdict.metrics["attempts"] == 1
     assert verdict.metrics["stable"] == stable
     assert verdict.metrics["lost"] == lost
@@ -88,7 +89,7 @@ def test_written_present_and_missing() -> None:
             *((1, "ok", None), r2, read(0, 1), r2, read(0), r2, read()),
         )
     )
-    assert verdict.valid is False
+    assert verdict.violation
     assert verdict.metrics["lost"] == [(0, 4.0), (1, 3.0)]
     assert verdict.metrics["stable"] == 0
     assert "0 was added by 0 at 4.0 ms, last seen by 2 at 8.0 ms, and is missing" in str(verdict)
@@ -112,7 +113,7 @@ def test_elements_that_nobody_added_or_that_were_removed() -> None:
     verdict = check_set(history(R, FOUND))
     assert str(verdict) == "unexpected elements: 1 read 0, which was never added."
     removed = history(A, A_OK, (0, RemoveElement(0)), (0, "ok", None), R, MISSED)
-    assert check_set(removed).valid is None
+    assert check_set(removed).inconclusive
     with pytest.raises(ScenarioError, match="not an operation on a set"):
         check_set([op("c", Put("x", 1), 0, 1)])
 
@@ -171,18 +172,18 @@ def test_ids_that_are_given_twice_are_named() -> None:
     )
     assert verdict.failing_operation == ids[4]
     assert check_ids(ids[1:4])
-    assert check_ids([]).valid is None
+    assert check_ids([]).inconclusive
 
 
 # ---- counters: counter-test in jepsen/test/jepsen/checker_test.clj -------------------------------
 
 
 def test_the_examples_of_jepsen() -> None:
-    assert check_counter([]).valid is None
+    assert check_counter([]).inconclusive
     assert check_counter(history((0, Read()), (0, "ok", 0)))
     failed = history((0, Add(1)), (0, "fail", None), (0, Read()), (0, "ok", 0))
     assert check_counter(failed)
-    assert check_counter(history((0, Read()), (0, "ok", 1))).valid is False
+    assert check_counter(history((0, Read()), (0, "ok", 1))).violation
     interleaved = history(
         *((0, Read()), (1, Add(1)), (2, Read()), (3, Add(2)), (4, Read()), (5, Add(4))),
         *((6, Read()), (7, Add(8)), (8, Read()), (0, "ok", 6), (1, "ok", None), (2, "ok", 0)),

@@ -138,7 +138,7 @@ def test_a_lost_broadcast_is_traced_to_the_message_that_was_dropped(monkeypatch)
         cluster.start_workload("broadcast", operation_count=20, **UNTIMED)
         cluster.run_until(lambda c: len(c.history) >= 20, SLOW_MS)
         report = cluster.check()
-    assert report.valid is False
+    assert report.violation
     assert "the network was partitioned: n0 | n1" in str(report)
     assert re.search(r'n. -> n. \{"type":"gossip".*, dropped by a partition', str(report))
     assert "and none arrived" in str(report)

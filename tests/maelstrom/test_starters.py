@@ -135,7 +135,7 @@ def test_a_starter_passes_echo_and_its_helpers_work(language, command, tmp_path,
         cluster.resume("n1")  # its reply comes too late, and must not crash n0
         cluster.start_workload("echo", operation_count=6, **UNTIMED)
         cluster.run_until(lambda c: len(c.history) >= 6, slow_ms)
-        assert cluster.check().strictly_valid
+        assert cluster.check().strict.ok
         assert any(e.data["src"] == "n1" for e in cluster.trace.of("deliver", node="n0"))
         with pytest.raises(ProgramError, match=r"(no handler for |on_)nonsense"):
             cluster.request("n0", {"type": "nonsense"}, slow_ms)
@@ -172,4 +172,4 @@ def test_the_counter_of_the_guide_counts_concurrent_adds(command, tmp_path):
     with ProgramCluster([sys.executable, "-S", program], 1, init_timeout=SLOW_S) as cluster:
         cluster.start_workload("g-counter", operation_count=40, concurrency=8, **UNTIMED)
         cluster.run_until(lambda c: len(c.history) >= 40, 1000 * SLOW_S)
-        assert cluster.check().strictly_valid
+        assert cluster.check().strict.ok

@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from clusterlab.core.network import Network
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.maelstrom import Options, ProgramCluster, ProgramError
 from clusterlab.maelstrom.crashes import ErrorFinder
 from clusterlab.maelstrom.measurements import MAX_TYPES, Load, Traffic
@@ -108,7 +109,7 @@ def test_a_missed_target_is_excused_only_if_the_testers_delay_explains_it(
 ):
     load = Load(requested=10, operations=10, duration_s=1, late_s=late_s, worst_s=late_s)
     report = slow_broadcast(load, messages)
-    assert (report.strictly_valid, "overloaded" in str(report)) == (verdict, is_overloaded)
+    assert (ok_or_unknown(report.strict), "overloaded" in str(report)) == (verdict, is_overloaded)
 
 
 def test_an_overload_that_a_flood_of_messages_caused_is_blamed_on_the_flood():

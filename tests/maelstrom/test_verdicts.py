@@ -58,7 +58,7 @@ def test_ids_are_compared_as_json(check):
 def test_every_type_of_operation_must_succeed_and_availability_counts(check):
     ops = [op(0, "generate", None, 1), op(0, "generate", outcome="fail", error="abort")]
     assert found(check("unique-ids", ops[1]))[0] == "no successful generate"
-    assert check("unique-ids", *ops, availability=0.5).valid
+    assert check("unique-ids", *ops, availability=0.5).ok
     assert found(check("unique-ids", *ops, availability=1))[0] == "unavailable"
 
 

@@ -171,5 +171,5 @@ def test_a_history_is_checked_although_some_orders_are_invalid():
         cluster.add_client(Client(name, servers=cluster.servers, workload=workload, operations=12))
     cluster.run(3000)
     assert {op.outcome for op in cluster.history} == {"ok", "fail"}
-    assert check_linearizability(cluster.history, CheckableBank()).valid
-    assert check_sequential(cluster.history, CheckableBank()).valid
+    assert check_linearizability(cluster.history, CheckableBank()).ok
+    assert check_sequential(cluster.history, CheckableBank()).ok

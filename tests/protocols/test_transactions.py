@@ -7,6 +7,7 @@ from clusterlab.check import sometimes
 from clusterlab.check.invariants.clients import isolated
 from clusterlab.core.errors import BadValue, OperationFailed, ScenarioError
 from clusterlab.core.node import Deliver, Fire, Start, step
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.experiments.transactions import Database, locked_keys, prepare_transfer
 from clusterlab.histories import check_isolation
 from clusterlab.protocols.raft.messages import ElectionTimeout
@@ -62,7 +63,7 @@ def test_the_check_finds_write_skew_only_if_both_sessions_commit(level, valid):
     b.write("y", b.read("x") + b.read("y"))
     a.commit()
     b.commit()
-    assert db.check().valid is valid
+    assert ok_or_unknown(db.check()) is valid
 
 
 def test_the_check_finds_the_cycle_of_a_read_skew():
@@ -103,7 +104,7 @@ def test_a_store_keeps_its_isolation_level_across_crashes(store):
         cluster.kill("db")
         cluster.restart("db")
     assert len(cluster.history.ok()) > 20
-    assert check_isolation(cluster.history, store.level).valid
+    assert check_isolation(cluster.history, store.level).ok
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from clusterlab import cli
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import apply_change, encode
 from clusterlab.maelstrom.report import check_history
@@ -164,8 +165,8 @@ def test_a_maelstrom_store_gives_the_same_verdicts(release, workload):
     report = check_history(folder / "history.edn", workload)
     results = read(folder / "results.edn")
     assert f":stats {{:count {len(report.ops)}," in results
-    assert f":strict {{:valid? {json.dumps(report.strictly_valid)}," in results
-    assert results.endswith(f":valid? {json.dumps(report.valid)}}}\n")
+    assert f":strict {{:valid? {json.dumps(ok_or_unknown(report.strict))}," in results
+    assert results.endswith(f":valid? {json.dumps(ok_or_unknown(report))}}}\n")
     assert (
         f":errors {json.dumps(sorted({one.kind for one in report.findings.problems}))}" in results
     )

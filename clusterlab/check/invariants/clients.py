@@ -65,7 +65,7 @@ def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
 
     def is_linearizable(world: GlobalState) -> Answer:
         verdict = check_linearizability(history(world.ghost), spec)
-        return verdict.valid is True or verdict.message
+        return verdict.ok or verdict.message
 
     return always(name, is_linearizable, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
 
@@ -83,7 +83,7 @@ def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
 
 def _is_isolated(level: str, initial: Any, world: GlobalState) -> Answer:
     verdict = check_isolation(history(world.ghost), level, initial=initial)
-    return verdict.valid is not False or verdict.explain()
+    return verdict.violation is None or verdict.explain()
 
 
 ALL_ANSWERED = sometimes(

@@ -33,7 +33,7 @@ STORE = ("versions", "homes", "survivors")
 def REGULARITY(world: GlobalState) -> Answer:
     """A read that starts after a write was acknowledged returns that value or a newer value."""
     verdict = check_staleness(history(world.ghost))
-    return verdict.valid is not False or verdict.message
+    return verdict.violation is None or verdict.message
 
 
 ATOMICITY = linearizable(KeyValue(), "Atomicity")

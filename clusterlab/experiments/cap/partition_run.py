@@ -11,6 +11,7 @@ from clusterlab.core.history import Operation
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.experiments.base import Check, Experiment, RunContext
 from clusterlab.experiments.client_requests import UNANSWERED, ask
@@ -256,7 +257,7 @@ class CapStore(Experiment):
             write_ms=_median(op.latency_ms or 0.0 for op in whole if isinstance(op.call, Put)),
             minority=self._share(history, "c1"),
             majority=self._share(history, "c2"),
-            linearizable=check_linearizability(history, KeyValue()).valid,
+            linearizable=ok_or_unknown(check_linearizability(history, KeyValue())),
             stale_reads=len(check_staleness(_without_siblings(history)).violations),
             divergent=tuple(
                 k for k in self.keys if k in here and k in there and here[k] != there[k]

@@ -104,7 +104,7 @@ class Skewed(Experiment):
         if self.order == "counter":
             yield Check("the later write survives", read == "second", verdict.explain())
             return
-        lost = read == "first" and verdict.valid is False
+        lost = read == "first" and verdict.violation is not None
         yield Check("an acknowledged write is lost", lost, verdict.explain())
 
 

@@ -59,7 +59,7 @@ class StaleFollowers(Experiment):
         detail = f"after the first edit, the user saw these versions: {self.pages}"
         yield Check("the lagging replica returns the old page", 0 < old <= READS // 3, detail)
         yield Check(
-            "the session guarantees are violated", verdict.valid is False, verdict.explain()
+            "the session guarantees are violated", verdict.violation is not None, verdict.explain()
         )
 
 
@@ -80,8 +80,6 @@ class SessionToken(StaleFollowers):
         by_copies = sum(node != cluster.leader() for node in stamps)
         detail = f"after the first edit, the user saw these versions: {self.pages}"
         yield Check("no read is stale", old == 0, detail)
-        yield Check(
-            "read-your-writes and monotonic reads hold", verdict.valid is True, verdict.explain()
-        )
+        yield Check("read-your-writes and monotonic reads hold", verdict.ok, verdict.explain())
         detail = f"followers served {by_copies} of {len(stamps)} requests"
         yield Check("followers still serve reads", by_copies > 0, detail)

@@ -89,7 +89,7 @@ class Reduction:
         self.steps_left -= len(sim.done) + ATTEMPT_COST
         if violation is None and self.spec is not None:
             verdict = check_linearizability(sim.history, self.spec)
-            if verdict.valid is False:
+            if verdict.violation:
                 violation = Violation(LINEARIZABLE, verdict.explain(), sim.now_ms)
         return ReplayResult(tuple(sim.done), violation, sim.env.looked)
 

@@ -1,5 +1,6 @@
 """Anomalies and dependencies, and their explanations in words."""
 
+import builtins
 from typing import Any, NamedTuple
 
 from clusterlab.histories.isolation.graph import PROCESS, REALTIME, RW, WR, WW, Evidence
@@ -30,7 +31,24 @@ class Anomaly(NamedTuple):
     """The weakest level that forbids this anomaly."""
     cycle: tuple[Dependency, ...] = ()
 
-    @property
+    # These three members let an anomaly stand in for a `Violation`.
+
+    @builtins.property  # the member shadows the built-in
+    def property(self) -> str:
+        """The anomaly's name."""
+        return self.name
+
+    @builtins.property
+    def explanation(self) -> str:
+        """The anomaly's description."""
+        return self.description
+
+    @builtins.property
+    def at_ms(self) -> None:
+        """None, because an anomaly involves several transactions."""
+        return None
+
+    @builtins.property
     def rules_out(self) -> tuple[str, ...]:
         """The names of the isolation levels that forbid this anomaly."""
         return tuple(name for name, level in LEVELS.items() if level.implies(self.level))

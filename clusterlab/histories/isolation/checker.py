@@ -44,7 +44,7 @@ class IsolationVerdict(Verdict):
     level: str = ""
     anomalies: tuple[Anomaly, ...] = ()
     """One example of each kind of anomaly found, including the kinds that `level` allows."""
-    violation: Anomaly | None = None
+    violation: Anomaly | None = None  # type: ignore[assignment]  # it has the same members
     """The anomaly that the verdict explains: the shortest forbidden cycle, if there is one."""
     complete: bool = True
     """False if no violation was found, but the search for one was not exhaustive."""
@@ -104,7 +104,7 @@ def check_isolation(
         initial: The value of every register before the first write, or a dict of values by key.
 
     Returns:
-        The verdict. Its `valid` is None if no committed transaction reads or none writes.
+        The verdict. It is inconclusive if no committed transaction reads or none writes.
 
     Raises:
         TraceError: The history is malformed, or doesn't record the order that the level needs.
@@ -116,7 +116,7 @@ def check_isolation(
         ...         {"type": "ok", "value": [("r", "y", []), ("append", "x", 1)]},
         ...     ]
         ... )
-        >>> verdict.valid, verdict.names, verdict.ruled_out[:2]
+        >>> verdict.ok, verdict.names, verdict.ruled_out[:2]
         (False, ('G2-item',), ('repeatable-read', 'serializable'))
     """
     if isinstance(history, (str, os.PathLike)):

@@ -157,10 +157,7 @@ def _guess_state(
     guesses = [nothing, *_candidate_states(spec, operations)]
     for guess in guesses[:GUESSES_MAX]:
         started_spec = with_initial_state(spec, {part: guess})
-        if (
-            check_linearizability(operations, started_spec, states_max=states_max).valid
-            is not False
-        ):
+        if check_linearizability(operations, started_spec, states_max=states_max).violation is None:
             return guess
     return nothing
 

@@ -73,17 +73,17 @@ class LinKv(Workload):
         """
         strict = check_linearizability(map(_with_errors_as_results, ops), KeyValue())
         verdict = strict
-        if not strict.valid:
+        if not strict.ok:
             kept = (op for op in ops if op.f != "read" or op.result[1] is not None)
             verdict = check_linearizability(map(_as_operation, kept), KeyValue())
         keys = pluralize(len({op.value[0] for op in ops}), "key")
         findings = Findings(f"The operations on {keys} are linearizable.")
-        if verdict.valid is False:
+        if verdict.violation:
             findings.problems.append(_problem(verdict, ops))
-        elif strict.valid is False:
+        elif strict.violation:
             findings.strict.append(_problem(strict, ops))
-        findings.unknown = verdict.message if verdict.valid is None else ""
-        findings.strict_unknown = strict.message if strict.valid is None else ""
+        findings.unknown = verdict.message if verdict.inconclusive else ""
+        findings.strict_unknown = strict.message if strict.inconclusive else ""
         return findings
 
 

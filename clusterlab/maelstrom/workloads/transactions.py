@@ -112,7 +112,7 @@ class Transactions(Workload):
         for level in self._levels:
             verdict = check_isolation(entries, level)
             findings.summary = f"No anomaly that {' or '.join(self._levels)} forbids was found."
-            if verdict.valid is None:
+            if verdict.inconclusive:
                 findings.unknown = "The committed transactions have no reads or no writes."
             for anomaly in sorted(verdict.anomalies, key=lambda one: one is not verdict.violation):
                 if level in anomaly.rules_out and self._elle_reports(anomaly, level):

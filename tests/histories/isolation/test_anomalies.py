@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_isolation
 from clusterlab.histories.isolation import cycles
 from clusterlab.histories.isolation.levels import LEVELS
@@ -53,7 +54,7 @@ def test_an_anomaly_violates_its_level_and_no_weaker_one(name, weakest, text):
     for level, definition in LEVELS.items():
         verdict = check_isolation(history, level)
         assert name in verdict.names
-        assert verdict.valid is not definition.implies(LEVELS[weakest]), level
+        assert ok_or_unknown(verdict) is not definition.implies(LEVELS[weakest]), level
         assert verdict.ruled_out[0] == weakest
 
 
@@ -64,7 +65,7 @@ def test_an_anomaly_violates_its_level_and_no_weaker_one(name, weakest, text):
 )
 def test_a_stale_read_violates_only_levels_that_know_the_order(transactions):
     other = check_isolation(sequential(*transactions))
-    assert other.valid
+    assert other.ok
     assert other.names == ("G-single-item-realtime",)
     assert other.ruled_out == ("strong-snapshot-isolation", "strict-serializable")
     same = check_isolation(sequential(*transactions, process=0), "strong-session-serializable")
@@ -108,7 +109,7 @@ def test_a_reader_among_many_unread_appends_does_not_depend_on_itself():
     blind = [f"append x {n}" for n in range(1, 7)]
     for position in range(len(blind) + 1):
         history = concurrent(*blind[:position], "r x [], append x 0", *blind[position:])
-        assert check_isolation(history).valid
+        assert check_isolation(history).ok
 
 
 def test_the_explanation_gives_a_reason_for_each_edge():
@@ -126,14 +127,14 @@ def test_only_a_history_of_lists_is_said_to_hold():
 
 @pytest.mark.parametrize("texts", [(), ("w x 1",), ("r x nil",), ("fail: w x 1, r x nil",)])
 def test_a_history_with_nothing_to_check_is_not_valid(texts):
-    assert check_isolation(concurrent(*texts)).valid is None
+    assert check_isolation(concurrent(*texts)).inconclusive
 
 
 def test_a_retry_may_reuse_the_values_of_an_aborted_attempt():
-    assert check_isolation(concurrent("fail: w x 1", "w x 1", "fail: w x 1", "r x 1")).valid
+    assert check_isolation(concurrent("fail: w x 1", "w x 1", "fail: w x 1", "r x 1")).ok
 
 
 def test_registers_can_have_an_initial_value():
     history = concurrent("r x 100, w x 90", "r x 100, w x 80")
-    assert check_isolation(history, RC, initial=100).valid
+    assert check_isolation(history, RC, initial=100).ok
     assert check_isolation(history, SI, initial=100).violation.name == "lost-update"

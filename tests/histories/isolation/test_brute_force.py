@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_isolation
 from clusterlab.histories.isolation import cycles, write_orders
 from clusterlab.histories.isolation.levels import LEVELS, Order, Strength
@@ -163,7 +164,7 @@ def compare(seed, write, generate=random_history, levels=LEVELS):
     for name in levels:
         verdict = check_isolation(history, name)
         is_allowed = is_possible(txns, LEVELS[name])
-        assert (verdict.valid is not False) == is_allowed, (name, verdict, history)
+        assert (verdict.violation is None) == is_allowed, (name, verdict, history)
         assert verdict.complete
         assert (name in verdict.ruled_out) != is_allowed
         for anomaly in verdict.anomalies:
@@ -195,7 +196,7 @@ def test_the_budget_for_short_cycles_does_not_affect_the_verdict(write, monkeypa
 @pytest.mark.parametrize("write", ["append", "w"])
 def test_the_random_histories_include_valid_and_invalid_ones(write):
     histories = [random_history(Random(seed), write)[1] for seed in range(100)]
-    verdicts = Counter(check_isolation(history).valid for history in histories)
+    verdicts = Counter(ok_or_unknown(check_isolation(history)) for history in histories)
     assert min(verdicts[True], verdicts[False]) >= 15
 
 

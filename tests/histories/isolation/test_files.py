@@ -8,6 +8,7 @@ import pytest
 
 from clusterlab import cli
 from clusterlab.core.errors import ScenarioError, TraceError
+from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_file, check_isolation
 from clusterlab.histories.recorded.edn import read_edn, read_line_maps
 from tests.bench.isolation import history
@@ -104,7 +105,7 @@ def test_a_malformed_history_is_refused_with_the_line_and_the_cause(tmp_path, te
     ],
 )
 def test_a_level_is_refused_if_the_history_lacks_its_order(tmp_path, text, level, message):
-    assert check(tmp_path, text).valid is False
+    assert check(tmp_path, text).violation
     with pytest.raises(TraceError, match=message):
         check(tmp_path, text, level)
 
@@ -123,7 +124,7 @@ def test_an_option_that_does_not_apply_is_refused(tmp_path, options):
 @pytest.mark.parametrize("is_serial", [True, False])
 def test_the_benchmark_histories_get_the_expected_verdicts(tmp_path, write, is_serial):
     verdict = check(tmp_path, "".join(history(300, write, is_serial)), "strict-serializable")
-    assert (verdict.valid, verdict.complete) == (is_serial, True)
+    assert (ok_or_unknown(verdict), verdict.complete) == (is_serial, True)
 
 
 @pytest.mark.parametrize(("level", "code"), [("serializable", 1), ("snapshot-isolation", 0)])

@@ -54,7 +54,7 @@ def test_the_model_checker_finds_write_skew_and_its_trace_can_be_checked_again(t
     trace.save(tmp_path / "run.jsonl")
     (tmp_path / "run.edn").write_text(elle(trace))
     for name in ("run.jsonl", "run.edn"):
-        assert check_file(tmp_path / name, check="serializable").violation.name == "G2-item"
+        assert check_file(tmp_path / name, check="serializable").violation.property == "G2-item"
 
 
 def test_the_property_can_be_sent_to_a_worker():
