@@ -631,6 +631,7 @@ RENAMED = {
     "protocols.systems": {"Look": "ReconcileDue", "PodDies": "PodCrash"},
     "protocols.systems.controller": {"PodDies": "PodCrash"},
     "protocols.systems.hosts": {"Look": "ReconcileDue"},
+    "real.cluster": {"LOOK_S": "POLL_INTERVAL_S"},
 }
 MOVED |= {
     f"{module}:{old}": f"{module}:{new}"

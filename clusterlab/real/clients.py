@@ -42,33 +42,33 @@ class Caller(Node):
     give_up_ms: int = 8_000
 
 
-class Console:
+class AdminConnection:
     """A thread-safe admin connection to one server. Network faults don't affect it."""
 
-    def __init__(self, line: Any) -> None:
-        self._line = line
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
         self._lock = threading.Lock()
 
-    def ask(self, *question: Any, **options: Any) -> Any:
+    def ask(self, *request: Any, **options: Any) -> Any:
         """Send a request and return the response. Concurrent callers take turns."""
         with self._lock:
-            return self._line.ask(*question, **options)
+            return self._connection.ask(*request, **options)
 
     def close(self) -> None:
         """Close the connection after any request in progress has finished."""
         with self._lock:
-            self._line.close()
+            self._connection.close()
 
 
 class Session(ABC):
     """A client's connections to the servers. Only one thread may use a session at a time."""
 
-    over: bool = False
+    is_crashed: bool = False
     """Whether the client has crashed.
 
     A crashed client sends no more requests, but requests that are in flight may still complete.
     """
-    lines: Collection[Any] = ()
+    connections: Collection[Any] = ()
     """The connections."""
 
     @abstractmethod
@@ -82,38 +82,38 @@ class Session(ABC):
 
     def close(self) -> None:
         """Close all open connections."""
-        for line in self.lines:
-            line.close()
+        for connection in self.connections:
+            connection.close()
 
 
-Record: TypeAlias = Callable[[NodeId, str, dict[str, Any]], None]
+RecordEvent: TypeAlias = Callable[[NodeId, str, dict[str, Any]], None]
 """Records a client event in the trace, given the client's name, the event kind and the data."""
 
 
-class Runner:
+class ClientRunner:
     """A running client: its session, its health and, if it has a workload, its thread."""
 
-    def __init__(self, node: Caller, connect: Callable[[], Session], record: Record) -> None:
+    def __init__(self, node: Caller, connect: Callable[[], Session], record: RecordEvent) -> None:
         self.node = node
         self.health: Health = "up"
         self._connect, self._record = connect, record
         self._session: Session | None = None
         self._busy = threading.Lock()
-        self._may_go_on = threading.Event()
-        self._may_go_on.set()
-        self._life = 0
-        self._begin()
+        self._unpaused = threading.Event()
+        self._unpaused.set()
+        self._incarnation = 0
+        self._start_thread()
 
-    def do(self, operation: Message, limit_s: float) -> Returned | None:
+    def run_operation(self, operation: Message, limit_s: float) -> Returned | None:
         """Run one operation and record it. Return None if the client is down, busy or killed."""
         end = time.monotonic() + limit_s
         if self.health != "up" or not self._busy.acquire(timeout=limit_s):
             return None
         try:
-            life = self._life
+            incarnation = self._incarnation
             self._record(self.node.id, "invoke", {"operation": operation})
             outcome, value = self._outcome(operation, max(end - time.monotonic(), 0.01))
-            if life != self._life:
+            if incarnation != self._incarnation:
                 return None  # the client was killed in the meantime, so the result is lost
             self._record(self.node.id, "return", {"outcome": outcome, "value": value})
             return Returned(outcome, value)
@@ -126,54 +126,57 @@ class Runner:
             try:
                 return "ok", session.execute(operation, limit_s)
             finally:
-                if session.over:
+                if session.is_crashed:
                     session.close()
         except Refused as refusal:
             return "fail", str(refusal)
         except Exception:  # noqa: BLE001 - after any error, the outcome is unknown
             return "info", None
 
-    def _begin(self) -> None:
+    def _start_thread(self) -> None:
         if self.node.workload is not None:
             threading.Thread(
-                target=self._work, args=(self._life,), name=f"client {self.node.id}", daemon=True
+                target=self._run_workload,
+                args=(self._incarnation,),
+                name=f"client {self.node.id}",
+                daemon=True,
             ).start()
 
-    def _work(self, life: int) -> None:
+    def _run_workload(self, incarnation: int) -> None:
         node, number = self.node, 0
         work = node.workload
         assert work is not None
         last = node.operations if callable(work) else min(node.operations or len(work), len(work))
-        while (last is None or number < last) and life == self._life:
+        while (last is None or number < last) and incarnation == self._incarnation:
             time.sleep(draw_ms(node.every_ms, random.random) / 1000)
-            self._may_go_on.wait()
-            if life == self._life:
+            self._unpaused.wait()
+            if incarnation == self._incarnation:
                 number += 1
                 operation = work(number) if callable(work) else work[number - 1]
-                self.do(operation, node.give_up_ms / 1000)
+                self.run_operation(operation, node.give_up_ms / 1000)
 
     def kill(self) -> None:
         """Crash the client. A request that it has already sent may still take effect."""
         self.health = "dead"
-        self._life += 1
+        self._incarnation += 1
         session, self._session = self._session, None
         if session is not None:
-            session.over = True
+            session.is_crashed = True
             # If another thread is using the session, that thread closes it.
             if self._busy.acquire(blocking=False):
                 session.close()
                 self._busy.release()
-        self._may_go_on.set()
+        self._unpaused.set()
 
     def pause(self) -> None:
         """Stop starting new operations."""
         self.health = "paused"
-        self._may_go_on.clear()
+        self._unpaused.clear()
 
     def resume(self) -> None:
         """Resume the client. If the client had crashed, restart its workload from the beginning."""
         was_dead = self.health == "dead"
         self.health = "up"
-        self._may_go_on.set()
+        self._unpaused.set()
         if was_dead:
-            self._begin()
+            self._start_thread()

@@ -35,14 +35,15 @@ from clusterlab.core.faults import (
     has_effect,
 )
 from clusterlab.core.history import Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.real.clients import Caller, Console, Runner, Session
+from clusterlab.real.clients import AdminConnection, Caller, ClientRunner, Session
 from clusterlab.real.members import Members
-from clusterlab.real.tcp_proxies import Doors
+from clusterlab.real.tcp_proxies import TcpProxies
 
-LOOK_S = 0.1
+POLL_INTERVAL_S = 0.1
 """The interval at which each server's status is polled."""
 
 
@@ -50,6 +51,7 @@ class Member(Node):
     """A placeholder node that represents an external server in a cluster."""
 
 
+@aliases(uncut="network_faults_error")
 class ServerCluster(BaseCluster):
     """The base class for all real systems. Each subclass knows how to run one system.
 
@@ -60,7 +62,7 @@ class ServerCluster(BaseCluster):
         network: The network between the servers. By default, it adds no delay.
     """
 
-    uncut: ClassVar[str] = ""
+    network_faults_error: ClassVar[str] = ""
     """The error message to show if the system doesn't support network faults.
 
     This is empty for systems that support them.
@@ -89,22 +91,22 @@ class ServerCluster(BaseCluster):
         self.stopped = False
         self.programs = programs
         self._check_installed()
-        self._began = time.monotonic()
+        self._start_s = time.monotonic()
         self._lock = threading.RLock()  # guards the trace and the members' statuses
         self._control_lock = threading.RLock()
         self._health: dict[NodeId, Health] = dict.fromkeys(self.servers, "up")
-        self._runners: dict[NodeId, Runner] = {}
-        self._consoles: dict[NodeId, Console] = {}
+        self._runners: dict[NodeId, ClientRunner] = {}
+        self._admin_connections: dict[NodeId, AdminConnection] = {}
         self.password = secrets.token_hex(16)
         """The servers' password.
 
         It is needed because any local user can connect to a loopback port.
         """
         self.members = Members(self.servers)
-        self.doors = Doors(Switch(network), self.members.caller)
+        self.proxies = TcpProxies(Switch(network), self.members.connection_owner)
         # Also stop the servers on garbage collection, such as when a notebook cell is rerun.
         self._end = weakref.finalize(
-            self, _end, self.members, self.doors, self._runners, self._consoles
+            self, _end, self.members, self.proxies, self._runners, self._admin_connections
         )
         try:
             progress(f"starting {self.system}: {', '.join(self.servers)} ...")
@@ -118,7 +120,7 @@ class ServerCluster(BaseCluster):
         except BaseException:
             self.stop()
             raise
-        self.startup_s = time.monotonic() - self._began
+        self.startup_s = time.monotonic() - self._start_s
 
     # --- hooks that each system implements ---
 
@@ -131,7 +133,7 @@ class ServerCluster(BaseCluster):
         """Start a member's server using the data in its directory."""
 
     @abstractmethod
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         """Query a server for its `role`, `epoch`, `label` and other status.
 
         May raise an exception.
@@ -169,19 +171,19 @@ class ServerCluster(BaseCluster):
     def _wait_for(self, condition: Callable[[], Any]) -> None:
         """Wait for a startup step to finish. An exception from `condition` means "not yet"."""
         end = time.monotonic() + self.start_limit_s
-        while not holds(condition):
+        while not is_true(condition):
             for name in self.servers:
-                if self._health[name] == "up" and self.members.ended(name):
+                if self._health[name] == "up" and self.members.has_exited(name):
                     raise EngineUnavailable(
                         f"{self.system} exited while starting {name}. Its last log line was "
-                        f"{self.members.last_words(name)!r}. Check that {self.system} runs on "
+                        f"{self.members.last_log_line(name)!r}. Check that {self.system} runs on "
                         "this machine."
                     )
             if time.monotonic() > end:
                 raise EngineUnavailable(
                     f"{self.system} was not ready after {self.start_limit_s:.0f} s. The last log "
                     f"line from {self.servers[0]} was "
-                    f"{self.members.last_words(self.servers[0])!r}. Fix any problem that it "
+                    f"{self.members.last_log_line(self.servers[0])!r}. Fix any problem that it "
                     "reports, or close other programs if this machine is busy."
                 )
             time.sleep(0.02)
@@ -198,7 +200,7 @@ class ServerCluster(BaseCluster):
     @property
     def now_ms(self) -> float:
         """The real time since startup, in ms."""
-        return (time.monotonic() - self._began) * 1000
+        return (time.monotonic() - self._start_s) * 1000
 
     def _run_to(self, until_ms: float) -> None:
         with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
@@ -236,7 +238,7 @@ class ServerCluster(BaseCluster):
         check_name(node, self.servers + self.clients)
         if node in self.servers and self._health[node] == "up" and not self.stopped:
             try:
-                return self._look(node)
+                return self._status(node)
             except Exception:  # noqa: BLE001 - use the last known state
                 pass
         return dict(self._statuses.get(node, {}))
@@ -254,7 +256,7 @@ class ServerCluster(BaseCluster):
         with self._lock:
             self.trace.append(self.now_ms, node, kind, data)
 
-    def _show(self, name: NodeId, seen: dict[str, Any]) -> None:
+    def _record_status(self, name: NodeId, seen: dict[str, Any]) -> None:
         """Store a server's status. If the status has changed, also record it in the trace."""
         with self._lock:
             before = self._statuses.get(name, {})
@@ -266,10 +268,10 @@ class ServerCluster(BaseCluster):
     def _record_exit(self, name: NodeId) -> None:
         """Record that a server exited unexpectedly."""
         with self._control_lock:
-            if self._health[name] == "up" and self.members.ended(name):
+            if self._health[name] == "up" and self.members.has_exited(name):
                 self._health[name] = "dead"
                 self._statuses.pop(name, None)
-                last_line = self.members.last_words(name)
+                last_line = self.members.last_log_line(name)
                 self._record(
                     name, "error", {"error": f"The server exited unexpectedly: {last_line}"}
                 )
@@ -287,31 +289,31 @@ class ServerCluster(BaseCluster):
     def _add_client(self, node: Node) -> None:
         self._check_running()
         self.trace.nodes = ()
-        node = self._as_caller(node)
+        node = self._as_real_client(node)
         if node.at is not None:
             check_name(node.at, self.servers)
         self._record(node.id, "start", {})
-        self._runners[node.id] = Runner(node, *_weak_callbacks(self, node))
+        self._runners[node.id] = ClientRunner(node, *_weak_callbacks(self, node))
 
-    def _as_caller(self, node: Node) -> Caller:
+    def _as_real_client(self, node: Node) -> Caller:
         """Convert a protocol client to a real client with the same workload and timing."""
         if isinstance(node, Caller):
             return node
-        asked = node.configuration()
-        if "workload" not in asked:
+        settings = node.configuration()
+        if "workload" not in settings:
             raise ScenarioError(
                 f"{node!r} is a client for clusterlab nodes, not for {self.system}. Use "
                 "start_client('c1', workload=...) instead."
             )
-        near = asked.get("servers", ())
-        pace = {name: asked[name] for name in ("every_ms", "operations", "give_up_ms")}
+        near = settings.get("servers", ())
+        pace = {name: settings[name] for name in ("every_ms", "operations", "give_up_ms")}
         at = near[0] if len(near) == 1 else None
-        return self.client_class(node.id, at=at, workload=asked["workload"], **pace)
+        return self.client_class(node.id, at=at, workload=settings["workload"], **pace)
 
     def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         self._check_running()
         check_name(node, self.clients, "client")
-        return self._runners[node].do(operation, limit_ms / 1000)
+        return self._runners[node].run_operation(operation, limit_ms / 1000)
 
     # --- faults ---
 
@@ -321,7 +323,7 @@ class ServerCluster(BaseCluster):
         with self._control_lock:
             if isinstance(fault, LinkFault | Heal):
                 self._record(fault.affected_node, fault.kind, fault.data())
-                self.doors.apply(fault)
+                self.proxies.apply(fault)
                 return True
             node = fault.affected_node or ""
             if not has_effect(fault, self.health(node)):
@@ -333,8 +335,8 @@ class ServerCluster(BaseCluster):
             return True
 
     def _check_possible(self, fault: Fault) -> None:
-        if self.uncut and isinstance(fault, LinkFault):
-            raise BadFault(self.uncut)
+        if self.network_faults_error and isinstance(fault, LinkFault):
+            raise BadFault(self.network_faults_error)
         if isinstance(fault, Link) and (fault.loss or fault.duplicate or fault.reorder):
             raise BadFault(
                 "Real servers use TCP, which never exposes lost, duplicated or reordered data to "
@@ -347,7 +349,7 @@ class ServerCluster(BaseCluster):
                 "server. Use kill, pause, partition, isolate or link."
             )
 
-    def _apply_client_fault(self, runner: Runner, fault: Fault) -> None:
+    def _apply_client_fault(self, runner: ClientRunner, fault: Fault) -> None:
         self._record(fault.affected_node, fault.kind, fault.data())
         if isinstance(fault, Kill):
             runner.kill()
@@ -404,7 +406,7 @@ def _weak_callbacks(
     return connect, record
 
 
-def holds(condition: Callable[[], Any]) -> bool:
+def is_true(condition: Callable[[], Any]) -> bool:
     """Return whether the condition is true. An exception counts as false."""
     try:
         return bool(condition())
@@ -416,30 +418,33 @@ def _poll(reference: weakref.ref[ServerCluster], name: NodeId) -> None:
     """Poll one server's status until the cluster is stopped or garbage-collected."""
     while (cluster := reference()) is not None and not cluster.stopped:
         if cluster._health[name] == "up":
-            if cluster.members.ended(name):
+            if cluster.members.has_exited(name):
                 cluster._record_exit(name)
             else:
                 _poll_once(cluster, name)
         del cluster
-        time.sleep(LOOK_S)
+        time.sleep(POLL_INTERVAL_S)
 
 
 def _poll_once(cluster: ServerCluster, name: NodeId) -> None:
     try:
-        seen = cluster._look(name)
+        seen = cluster._status(name)
     except Exception:  # noqa: BLE001 - keep the last known status
         return
     with cluster._lock:
         if cluster._health[name] == "up" and not cluster.stopped:
-            cluster._show(name, seen)
+            cluster._record_status(name, seen)
 
 
 def _end(
-    members: Members, proxies: Doors, runners: dict[NodeId, Runner], consoles: dict[NodeId, Console]
+    members: Members,
+    proxies: TcpProxies,
+    runners: dict[NodeId, ClientRunner],
+    admin_connections: dict[NodeId, AdminConnection],
 ) -> None:
     for runner in runners.values():
         runner.kill()
     members.stop()
     proxies.close()
-    for console in consoles.values():
-        console.close()
+    for admin_connection in admin_connections.values():
+        admin_connection.close()

@@ -24,13 +24,13 @@ from typing import Any, ClassVar
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.real.clients import Caller, Console, Refused, Session
+from clusterlab.real.clients import AdminConnection, Caller, Refused, Session
 from clusterlab.real.cluster import ServerCluster
-from clusterlab.real.ports import HOST, NO_ANSWER, HttpLine, free_port
+from clusterlab.real.ports import HOST, NO_ANSWER, HttpConnection, free_port
 from clusterlab.real.programs import program
 
-Answer = dict[str, Any]
-GO_NAMES = {"aarch64": "arm64", "armv7l": "arm", "i686": "386", "x86_64": "amd64"}
+Response = dict[str, Any]
+GO_ARCHITECTURES = {"aarch64": "arm64", "armv7l": "arm", "i686": "386", "x86_64": "amd64"}
 """Go's names for CPU architectures. etcd is written in Go."""
 
 
@@ -58,10 +58,14 @@ class Gateway:
         self,
         port: int,
         token: Mapping[str, str],
-        greeting: str = "/version",
+        probe_request: str = "/version",
         keys: ssl.SSLContext | None = None,
     ) -> None:
-        self._line, self._token, self._greeting = HttpLine(port, keys), token, greeting
+        self._connection, self._token, self._probe_request = (
+            HttpConnection(port, keys),
+            token,
+            probe_request,
+        )
 
     def open(self, limit_s: float) -> None:
         """Connect if necessary. A new connection is tested with a read-only request.
@@ -72,15 +76,15 @@ class Gateway:
         """
         status: int = OK
         try:
-            if self._line.open(limit_s):
-                status, _ = self._line.ask("GET", self._greeting)
+            if self._connection.open(limit_s):
+                status, _ = self._connection.ask("GET", self._probe_request)
         except NO_ANSWER as error:
             raise Refused(f"no connection: {error}") from error
         if status != OK:
             self.close()
-            raise Refused(f"{self._greeting} returned {status}")
+            raise Refused(f"{self._probe_request} returned {status}")
 
-    def ask(self, path: str, body: Mapping[str, Any], limit_s: float = 2.0) -> Answer:
+    def ask(self, path: str, body: Mapping[str, Any], limit_s: float = 2.0) -> Response:
         """Send a POST request to `path` under `/v3`, and return the response.
 
         If no response arrives, this raises one of the exceptions in NO_ANSWER.
@@ -90,15 +94,15 @@ class Gateway:
             RuntimeError: If etcd returns an error. The exception contains etcd's message.
         """
         self.open(limit_s)
-        status, text = self._line.ask("POST", f"/v3{path}", json.dumps(body), self._token)
+        status, text = self._connection.ask("POST", f"/v3{path}", json.dumps(body), self._token)
         if status != OK:
             raise RuntimeError(_error_message(text) or f"/v3{path}: {status} {text.strip()}")
-        answer: Answer = json.loads(text)
+        answer: Response = json.loads(text)
         return answer
 
     def close(self) -> None:
         """Close the connection if it is open."""
-        self._line.close()
+        self._connection.close()
 
 
 def _error_message(text: str) -> str:
@@ -112,27 +116,27 @@ def _error_message(text: str) -> str:
         return ""
 
 
-def packed(text: str) -> str:
+def encode_base64(text: str) -> str:
     """Encode a key or value in base64 for the gateway."""
     return base64.b64encode(text.encode()).decode()
 
 
-def unpacked(text: str) -> str:
+def decode_base64(text: str) -> str:
     """Decode a base64 key or value from the gateway."""
     return base64.b64decode(text).decode()
 
 
-def value_in(answer: Answer) -> Any:
+def value_in(answer: Response) -> Any:
     """Return the value in the response to a read, or None if the key doesn't exist."""
-    found = answer.get("kvs")
-    return json.loads(unpacked(found[0]["value"])) if found else None
+    pairs = answer.get("kvs")
+    return json.loads(decode_base64(pairs[0]["value"])) if pairs else None
 
 
 class EtcdSession(Session):
     """Sends requests to one member, and fails over to the next if that member doesn't respond."""
 
     def __init__(self, gateways: list[Gateway], serializable: bool) -> None:
-        self.lines: list[Gateway] = gateways
+        self.connections: list[Gateway] = gateways
         self._serializable = serializable
 
     def execute(self, operation: Message, limit_s: float) -> Any:
@@ -140,19 +144,19 @@ class EtcdSession(Session):
         end = time.monotonic() + limit_s
         reads = isinstance(operation, Get)
         error: Exception = Refused("no member responded")
-        for still in range(len(self.lines), 0, -1):
+        for still in range(len(self.connections), 0, -1):
             left_s = end - time.monotonic()
-            if left_s <= 0 or self.over:
+            if left_s <= 0 or self.is_crashed:
                 break
-            gateway = self.lines[0]
+            gateway = self.connections[0]
             try:
                 gateway.open(left_s / still)
-                if self.over:  # the client crashed while connecting
+                if self.is_crashed:  # the client crashed while connecting
                     break
                 return self._ask(gateway, operation, left_s / still if reads else left_s)
             except Exception as problem:
                 error = problem
-                self.lines.append(self.lines.pop(0))
+                self.connections.append(self.connections.pop(0))
                 if not reads and not isinstance(problem, Refused):
                     raise  # the write may have happened, so a retry could apply it twice
         raise Refused(str(error)) from error
@@ -160,25 +164,29 @@ class EtcdSession(Session):
     def _ask(self, gateway: Gateway, operation: Message, limit_s: float) -> Any:
         match operation:
             case Get(key=key):
-                body = {"key": packed(key), "serializable": self._serializable}
+                body = {"key": encode_base64(key), "serializable": self._serializable}
                 return value_in(gateway.ask("/kv/range", body, limit_s))
             case Put(key=key, value=value):
-                body = {"key": packed(key), "value": packed(json.dumps(value))}
+                body = {"key": encode_base64(key), "value": encode_base64(json.dumps(value))}
                 gateway.ask("/kv/put", body, limit_s)
                 return None
             case PutAll(keys=keys, value=value):
-                text = packed(json.dumps(value))
-                puts = [{"requestPut": {"key": packed(key), "value": text}} for key in keys]
+                text = encode_base64(json.dumps(value))
+                puts = [{"requestPut": {"key": encode_base64(key), "value": text}} for key in keys]
                 gateway.ask("/kv/txn", {"success": puts}, limit_s)
                 return None
             case CompareAndSet(key=key, expected=expected, new=new):
-                name = packed(key)
+                name = encode_base64(key)
                 condition = (
                     {"key": name, "target": "CREATE", "create_revision": "0"}
                     if expected is None
-                    else {"key": name, "target": "VALUE", "value": packed(json.dumps(expected))}
+                    else {
+                        "key": name,
+                        "target": "VALUE",
+                        "value": encode_base64(json.dumps(expected)),
+                    }
                 )
-                put = {"requestPut": {"key": name, "value": packed(json.dumps(new))}}
+                put = {"requestPut": {"key": name, "value": encode_base64(json.dumps(new))}}
                 body = {"compare": [condition], "success": [put]}
                 return bool(gateway.ask("/kv/txn", body, limit_s).get("succeeded"))
         raise Refused(f"etcd has no operation {operation!r}")
@@ -220,26 +228,28 @@ class EtcdCluster(ServerCluster):
 
     def _start_all(self) -> None:
         for name, port in self._peer_port.items():
-            self._peer_proxy[name] = self.doors.open(name, port)
-        self._consoles |= {name: Console(self._gateway(p)) for name, p in self._port.items()}
+            self._peer_proxy[name] = self.proxies.open(name, port)
+        self._admin_connections |= {
+            name: AdminConnection(self._gateway(p)) for name, p in self._port.items()
+        }
         self._launch(self.stores)
         self._wait_for(partial(EtcdCluster._ready, self))
-        self._protect()
+        self._enable_auth()
 
     def _gateway(self, port: int) -> Gateway:
         return Gateway(port, self._token)
 
-    def _protect(self) -> None:
+    def _enable_auth(self) -> None:
         """Enable authentication, so that every client needs the password."""
-        who = {"name": "root", "password": self.password}
+        credentials = {"name": "root", "password": self.password}
         for path, body in (
-            ("user/add", who),
+            ("user/add", credentials),
             ("role/add", {"name": "root"}),
             ("user/grant", {"user": "root", "role": "root"}),
             ("enable", {}),
         ):
             self._wait_for(partial(self._is_done, f"/auth/{path}", body))
-        self._wait_for(lambda: self._authenticate(who))
+        self._wait_for(lambda: self._authenticate(credentials))
 
     def _is_done(self, path: str, body: Mapping[str, Any]) -> bool:
         try:
@@ -248,9 +258,11 @@ class EtcdCluster(ServerCluster):
             return "already" in str(error)
         return True
 
-    def _authenticate(self, who: Mapping[str, str]) -> bool:
+    def _authenticate(self, credentials: Mapping[str, str]) -> bool:
         """Get a signed token, which even a partitioned or new member will accept."""
-        self._token["Authorization"] = self.ask(self.stores[0], "/auth/authenticate", who)["token"]
+        self._token["Authorization"] = self.ask(self.stores[0], "/auth/authenticate", credentials)[
+            "token"
+        ]
         return True
 
     def _start(self, name: NodeId, state: str = "new") -> None:
@@ -279,7 +291,7 @@ class EtcdCluster(ServerCluster):
         ]
         # Without this variable, version 3.4 refuses to start on most CPU architectures.
         machine = platform.machine()
-        allowed = {"ETCD_UNSUPPORTED_ARCH": GO_NAMES.get(machine, machine)}
+        allowed = {"ETCD_UNSUPPORTED_ARCH": GO_ARCHITECTURES.get(machine, machine)}
         self.members.start(name, [*command, *self._options], allowed)
 
     def _rejoin(self, name: NodeId) -> None:
@@ -305,27 +317,33 @@ class EtcdCluster(ServerCluster):
         up = [name for name in self.stores if self._health[name] == "up"]
         return next((name for name in up if self.status(name).get("leads")), None)
 
-    def ask(self, name: NodeId, path: str, body: Mapping[str, Any], limit_s: float = 10) -> Answer:
+    def ask(
+        self, name: NodeId, path: str, body: Mapping[str, Any], limit_s: float = 10
+    ) -> Response:
         """Send any gateway request to one member, bypassing network faults.
 
         For example, `ask("n1", "/lease/grant", {"TTL": 2})` grants a lease. Encode keys and values
-        with `packed`.
+        with `encode_base64`.
 
         Raises:
             RuntimeError: If etcd returns an error. The exception contains etcd's message.
         """
-        answer: Answer = self._consoles[name].ask(path, body, limit_s)
+        answer: Response = self._admin_connections[name].ask(path, body, limit_s)
         return answer
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         status = self.ask(name, "/maintenance/status", {}, 0.5)
-        mine, leader = status["header"]["member_id"], status.get("leader", "0")
-        self._ids[name] = mine
+        member_id, leader = status["header"]["member_id"], status.get("leader", "0")
+        self._ids[name] = member_id
         return {
-            "role": "leader" if leader == mine else "follower" if leader != "0" else "no leader",
+            "role": "leader"
+            if leader == member_id
+            else "follower"
+            if leader != "0"
+            else "no leader",
             "epoch": int(status.get("raftTerm", 0)),
             "label": f"term {status.get('raftTerm', 0)}",
-            "leads": leader == mine,
+            "leads": leader == member_id,
             "revision": int(status["header"].get("revision", 0)),
             "applied": int(status.get("raftAppliedIndex", 0)),
             "version": status.get("version"),
@@ -333,16 +351,16 @@ class EtcdCluster(ServerCluster):
 
     def _ready(self) -> bool:
         """Return whether there is one leader and every other member is following it."""
-        roles = sorted(EtcdCluster._look(self, name)["role"] for name in self.stores)
+        roles = sorted(EtcdCluster._status(self, name)["role"] for name in self.stores)
         return roles == ["follower"] * (len(roles) - 1) + ["leader"]
 
     def _session(self, client: Caller) -> EtcdSession:
         at = [client.at] if client.at else list(self.servers)
-        proxy_ports = [self.doors.open(name, self._port[name], client.id) for name in at]
+        proxy_ports = [self.proxies.open(name, self._port[name], client.id) for name in at]
         serializable = getattr(client, "serializable", False)
         # If the client may choose any member, use /health to find a member that can reach a
         # majority.
-        greeting = "/version" if client.at or serializable else "/health"
+        probe_request = "/version" if client.at or serializable else "/health"
         return EtcdSession(
-            [Gateway(port, self._token, greeting) for port in proxy_ports], serializable
+            [Gateway(port, self._token, probe_request) for port in proxy_ports], serializable
         )

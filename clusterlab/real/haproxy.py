@@ -6,6 +6,7 @@ import sys
 from http.client import OK, responses
 from typing import Any, ClassVar
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Read
 from clusterlab.real import web
@@ -36,6 +37,7 @@ class WebSession(Session):
         return text
 
 
+@aliases(verdicts="server_health")
 class HaproxyCluster(ServerCluster):
     """A load balancer named lb, and web servers named w1, w2, ...
 
@@ -101,18 +103,18 @@ class HaproxyCluster(ServerCluster):
         (self.members.folder[name] / "haproxy.cfg").write_text("\n".join(lines) + "\n")
         self.members.start(name, [self._program, "-db", "-f", "haproxy.cfg"])
 
-    def verdicts(self) -> dict[NodeId, str]:
+    def server_health(self) -> dict[NodeId, str]:
         """Return HAProxy's view of each server's health, such as `UP`, `UP 2/3` or `DOWN`."""
-        with socket.socket(socket.AF_UNIX) as line:
-            line.settimeout(1)
-            line.connect(str(self.members.folder[BALANCER] / "admin.sock"))
-            line.sendall(b"show stat\n")
-            output = b"".join(iter(lambda: line.recv(65536), b"")).decode()
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(1)
+            connection.connect(str(self.members.folder[BALANCER] / "admin.sock"))
+            connection.sendall(b"show stat\n")
+            output = b"".join(iter(lambda: connection.recv(65536), b"")).decode()
         rows = csv.DictReader(output.removeprefix("# ").splitlines())
         return {row["svname"]: row["status"] for row in rows if row["svname"] in self.webs}
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
-        seen = self.verdicts()
+    def _status(self, name: NodeId) -> dict[str, Any]:
+        seen = self.server_health()
         if name == BALANCER:
             up = sum(status.startswith("UP") for status in seen.values())
             return {"role": "balancer", "epoch": 0, "label": f"{up} of {len(seen)} up"}
@@ -125,4 +127,4 @@ class HaproxyCluster(ServerCluster):
 
     def _session(self, client: Caller) -> WebSession:
         at = client.at or BALANCER
-        return WebSession(self.doors.open(at, self._port[at], client.id))
+        return WebSession(self.proxies.open(at, self._port[at], client.id))

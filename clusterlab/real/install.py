@@ -37,9 +37,9 @@ class Package:
     """
 
     name: str
-    wanted: tuple[str, ...]
+    specs: tuple[str, ...]
     programs: tuple[str, ...]
-    left_out: tuple[str, ...] = ()
+    excluded: tuple[str, ...] = ()
     recorded: bool = False
 
 
@@ -76,14 +76,16 @@ ALIAS = re.compile(r"^channel_alias:\s*['\"]?([^\s'\"#]+)", re.MULTILINE)
 CONFIGURATION = (".condarc", ".mambarc", ".conda/.condarc")
 """Files in the user's home directory that may configure a mirror for conda's channels."""
 
-BY_HAND = """\
+MANUAL_INSTALL_MESSAGE = """\
 {lacking} could not be installed: {why}. Try one of these:
   Debian, Ubuntu:  sudo apt install etcd-server redis-server postgresql haproxy
   macOS:           brew install etcd valkey postgresql haproxy
   any system:      install micromamba (mamba.readthedocs.io) and run this command again
 """
-RECORDED = "{name} could not be installed: {why}. The labs will show recorded runs instead.\n"
-ELSEWHERE = f"There is no HAProxy package for this platform. To try HAProxy, {BREW}.\n"
+RECORDING_MESSAGE = (
+    "{name} could not be installed: {why}. The labs will show recorded runs instead.\n"
+)
+NO_HAPROXY_MESSAGE = f"There is no HAProxy package for this platform. To try HAProxy, {BREW}.\n"
 
 
 def main() -> int:
@@ -92,21 +94,23 @@ def main() -> int:
     If a required server is still missing afterward, print advice and return 1.
     """
     if missing("haproxy") and sys.platform == "darwin":  # on Linux, HAProxy comes in a wheel
-        sys.stderr.write(ELSEWHERE)
-    here = {path.name for path in (SERVERS / "bin").glob("*") if path.exists()}  # skip broken links
-    lacking = [package for package in PACKAGES if not here.issuperset(package.programs)]
-    if not lacking:
+        sys.stderr.write(NO_HAPROXY_MESSAGE)
+    installed = {
+        path.name for path in (SERVERS / "bin").glob("*") if path.exists()
+    }  # skip broken links
+    absent = [package for package in PACKAGES if not installed.issuperset(package.programs)]
+    if not absent:
         return 0
     # Use the same file system, so that the installer can link files instead of copying them.
     with tempfile.TemporaryDirectory(prefix="packages-", dir=SERVERS.parent) as folder:
-        why = install_packages(lacking, Path(folder), SERVERS)
-    for package in lacking:
-        for name in package.left_out:
+        why = install_packages(absent, Path(folder), SERVERS)
+    for package in absent:
+        for name in package.excluded:
             (SERVERS / "bin" / name).unlink(missing_ok=True)
         if package.recorded and missing(*package.programs):
-            sys.stderr.write(RECORDED.format(name=package.name, why=why))
+            sys.stderr.write(RECORDING_MESSAGE.format(name=package.name, why=why))
     if still := missing(*NEEDED):
-        sys.stderr.write(BY_HAND.format(lacking=" and ".join(still), why=why))
+        sys.stderr.write(MANUAL_INSTALL_MESSAGE.format(lacking=" and ".join(still), why=why))
     return bool(still)
 
 
@@ -139,10 +143,10 @@ def _run(
     names = ", ".join(package.name for package in packages)
     sys.stdout.write(f"Installing {names} into {prefix} ...\n")
     sys.stdout.flush()
-    verb = "install" if (prefix / "conda-meta").exists() else "create"
+    subcommand = "install" if (prefix / "conda-meta").exists() else "create"
     channel = ["--channel", "conda-forge", "--override-channels"]
-    command = [installer, verb, "--yes", "--quiet", "--prefix", str(prefix), *channel]
-    wanted = [name for package in packages for name in package.wanted]
+    command = [installer, subcommand, "--yes", "--quiet", "--prefix", str(prefix), *channel]
+    wanted = [name for package in packages for name in package.specs]
     return subprocess.run([*command, *wanted], env=settings, check=False).returncode == 0
 
 
@@ -156,8 +160,8 @@ def fetch_micromamba(folder: Path) -> Path:
     machine = (sys.platform, platform.machine())
     if machine not in MICROMAMBAS:
         raise ValueError(f"micromamba can't be downloaded automatically for {' '.join(machine)}")
-    place, expected = MICROMAMBAS[machine]
-    address = f"{channels()}/conda-forge/{place}/{MICROMAMBA}"
+    subdirectory, expected = MICROMAMBAS[machine]
+    address = f"{channels()}/conda-forge/{subdirectory}/{MICROMAMBA}"
     try:
         with urllib.request.urlopen(address, timeout=60) as answer:
             archive = answer.read()
@@ -183,8 +187,8 @@ def channels() -> str:
     for name in CONFIGURATION:
         file = Path.home() / name
         if not written and file.is_file():
-            found = ALIAS.search(file.read_text())
-            written = found[1] if found else ""
+            match = ALIAS.search(file.read_text())
+            written = match[1] if match else ""
     return (written or CHANNELS).rstrip("/")
 
 

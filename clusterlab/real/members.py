@@ -31,8 +31,8 @@ class Members:
     """
 
     def __init__(self, names: Iterable[NodeId]) -> None:
-        self._kept = temporary.Folder(PREFIX)
-        self.root = self._kept.path
+        self._temporary = temporary.Folder(PREFIX)
+        self.root = self._temporary.path
         self.folder = {name: self.root / name for name in names}
         for folder in self.folder.values():
             folder.mkdir()
@@ -63,24 +63,28 @@ class Members:
         """Return the processes that are running in the member's directory."""
         return list(cleanup_process.working_in(str(self.folder[name])))
 
-    def ended(self, name: NodeId) -> bool:
+    def has_exited(self, name: NodeId) -> bool:
         """Return whether the member's server was started and has since exited."""
         return name in self._started and self._started[name].poll() is not None
 
-    def last_words(self, name: NodeId) -> str:
+    def last_log_line(self, name: NodeId) -> str:
         """Return the last line of the member's log."""
         log = self.folder[name] / "log"
         lines = log.read_text(errors="replace").strip().splitlines() if log.exists() else []
         return lines[-1][:300] if lines else "(the log is empty)"
 
-    def caller(self, theirs: int, ours: int) -> NodeId | None:
-        """Return the member that owns the connection from port `theirs` to port `ours`."""
-        found = inode(theirs, ours)
-        if found == 0:
+    def connection_owner(self, source_port: int, target_port: int) -> NodeId | None:
+        """Return the member that owns the connection between these two local ports."""
+        inode = socket_inode(source_port, target_port)
+        if inode == 0:
             return None  # the connection is already closed
         for process in cleanup_process.working_in(str(self.root)):
             try:
-                if holds(process, found) if found else has(process, theirs, ours):
+                if (
+                    has_socket(process, inode)
+                    if inode
+                    else has_connection(process, source_port, target_port)
+                ):
                     return Path(process.cwd()).relative_to(self.root).parts[0]
             except (psutil.Error, OSError, ValueError):
                 continue
@@ -88,9 +92,9 @@ class Members:
 
     def kill(self, name: NodeId) -> None:
         """Send SIGKILL to all of the member's processes, and wait until they have exited."""
-        while found := self.processes(name):
-            self._signal(found, signal.SIGKILL)
-            psutil.wait_procs(found, timeout=1)
+        while processes := self.processes(name):
+            self._signal(processes, signal.SIGKILL)
+            psutil.wait_procs(processes, timeout=1)
         if name in self._started:
             self._started[name].wait(5)
 
@@ -113,7 +117,7 @@ class Members:
 
     def stop(self) -> None:
         """Kill all processes and remove the directories."""
-        self._kept.remove()
+        self._temporary.remove()
         for process in self._started.values():
             process.wait(5)
 
@@ -141,7 +145,7 @@ REQUEST, BY_FAMILY = 1, 20
 ANY_STATE = ANY_COOKIE = 0xFFFFFFFF
 
 
-def inode(local: int, remote: int) -> int | None:
+def socket_inode(local: int, remote: int) -> int | None:
     """Return the inode of the loopback TCP socket with these ports, or 0 if there is none.
 
     This asks Linux about a single socket (see sock_diag(7)). The full table in /proc/net/tcp is
@@ -167,21 +171,24 @@ def inode(local: int, remote: int) -> int | None:
     return 0 if struct.unpack_from("=i", answer, 16)[0] == -2 else None  # -2: ENOENT
 
 
-def holds(process: psutil.Process, found: int) -> bool:
-    """Return whether the process has the socket with inode `found` open."""
+def has_socket(process: psutil.Process, inode: int) -> bool:
+    """Return whether the process has the socket with inode `inode` open."""
     for file in Path(f"/proc/{process.pid}/fd").iterdir():
         try:
-            if str(file.readlink()) == f"socket:[{found}]":
+            if str(file.readlink()) == f"socket:[{inode}]":
                 return True
         except FileNotFoundError:  # this descriptor was just closed, so check the rest
             continue
     return False
 
 
-def has(process: psutil.Process, local: int, remote: int) -> bool:
-    """Like `holds`, but match by port numbers.
+def has_connection(process: psutil.Process, local: int, remote: int) -> bool:
+    """Like `has_socket`, but match by port numbers.
 
     This is for systems where the inode isn't available.
     """
     connections = process.net_connections(kind="tcp4")
-    return any((*one.laddr[1:], *one.raddr[1:]) == (local, remote) for one in connections)
+    return any(
+        (*connection.laddr[1:], *connection.raddr[1:]) == (local, remote)
+        for connection in connections
+    )

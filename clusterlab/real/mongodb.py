@@ -21,25 +21,25 @@ from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.clients import Caller, Console
+from clusterlab.real.clients import AdminConnection, Caller
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.mongodb_client import (
     DATABASE,
-    Answer,
     GetWith,
-    Line,
+    MongodbConnection,
     MongodbSession,
     PutWith,
-    plain,
-    update,
-    wrong,
+    Reply,
+    concern_problem,
+    plain_value,
+    update_command,
 )
 from clusterlab.real.ports import HOST, free_port
 from clusterlab.real.programs import INSTALL, program
 
 HEARTBEATS = 5
 """The number of heartbeats per election timeout, matching MongoDB's defaults."""
-TAKEN_BACK = re.compile(rb'"Operations reverted by rollback","attr":(\{[^}]*\})')
+ROLLBACK_SUMMARY = re.compile(rb'"Operations reverted by rollback","attr":(\{[^}]*\})')
 """Matches the log entry that counts the inserts, updates and deletes undone by a rollback."""
 ALLOCATOR_WORKAROUND = {"GLIBC_TUNABLES": "glibc.pthread.rseq=1"}
 """Turns off TCMalloc's per-CPU caches, which crash MongoDB 8 on Linux 6.19 to 7.0.13.
@@ -81,7 +81,7 @@ class MongodbCluster(ServerCluster):
         names = [f"n{i}" for i in range(1, size + 1)]
         for name in arbiters:
             check_name(name, names)
-        if problem := wrong(w, read_concern, size):
+        if problem := concern_problem(w, read_concern, size):
             raise ScenarioError(f"{problem}.")
         if not (with_data := [name for name in names if name not in arbiters]):
             raise ScenarioError(
@@ -106,8 +106,10 @@ class MongodbCluster(ServerCluster):
 
     def _start_all(self) -> None:
         for name, port in self._port.items():
-            self._address[name] = f"{HOST}:{self.doors.open(name, port)}"
-            self._consoles[name] = Console(Line(port, self.password, as_member=True))
+            self._address[name] = f"{HOST}:{self.proxies.open(name, port)}"
+            self._admin_connections[name] = AdminConnection(
+                MongodbConnection(port, self.password, as_member=True)
+            )
         super()._start_all()
         for name in self.servers:
             self._wait_for(partial(self.ask, name, {"ping": 1}))
@@ -151,11 +153,11 @@ class MongodbCluster(ServerCluster):
         members = [
             {
                 "_id": number,
-                "host": self._address[one],
-                "arbiterOnly": one in self._arbiters,
-                "priority": int(one not in self._arbiters),
+                "host": self._address[server],
+                "arbiterOnly": server in self._arbiters,
+                "priority": int(server not in self._arbiters),
             }
-            for number, one in enumerate(self.servers)
+            for number, server in enumerate(self.servers)
         ]
         wanted = {"_id": "clusterlab", "members": members, "settings": settings}
         try:
@@ -177,10 +179,12 @@ class MongodbCluster(ServerCluster):
         except RuntimeError as error:
             if "already exists" not in str(error):
                 raise
-        self.ask(primary, update({"_id": ""}, None, None, upsert=True) | every, 20, DATABASE)
+        self.ask(
+            primary, update_command({"_id": ""}, None, None, upsert=True) | every, 20, DATABASE
+        )
         return True
 
-    def _hello(self, name: NodeId) -> Answer:
+    def _hello(self, name: NodeId) -> Reply:
         return self.ask(name, {"hello": 1}, 0.5)
 
     def ask(
@@ -189,7 +193,7 @@ class MongodbCluster(ServerCluster):
         command: Mapping[str, Any],
         limit_s: float = 10.0,
         database: str = "admin",
-    ) -> Answer:
+    ) -> Reply:
         """Send any command to one member, bypassing network faults.
 
         For example, `ask("n1", {"replSetGetStatus": 1})` returns n1's status, and `ask("n2",
@@ -198,7 +202,7 @@ class MongodbCluster(ServerCluster):
         Raises:
             RuntimeError: If MongoDB returns an error. The exception contains MongoDB's message.
         """
-        answer: Answer = self._consoles[name].ask(command, limit_s, database)
+        answer: Reply = self._admin_connections[name].ask(command, limit_s, database)
         return answer
 
     def put(
@@ -211,8 +215,8 @@ class MongodbCluster(ServerCluster):
         self, key: str, client: NodeId = DEFAULT_CLIENT, *, read_concern: str | None = None
     ) -> Any:
         """Read the value of `key` with the given read concern."""
-        asked = Get(key) if read_concern is None else GetWith(key, read_concern)
-        return self.invoke(client, asked)
+        operation = Get(key) if read_concern is None else GetWith(key, read_concern)
+        return self.invoke(client, operation)
 
     def rolled_back(self, name: NodeId) -> list[dict[str, Any]]:
         """Return the documents in a member's rollback files, oldest file first.
@@ -225,9 +229,13 @@ class MongodbCluster(ServerCluster):
         check_name(name, self.servers)
         folder = self.members.folder[name] / "data" / "rollback"
         # Skip local.oplog.rs, which holds oplog entries rather than documents.
-        files = [one for one in folder.glob("*/*.bson") if one.parent.name != "local.oplog.rs"]
+        files = [path for path in folder.glob("*/*.bson") if path.parent.name != "local.oplog.rs"]
         files.sort(key=lambda file: file.stat().st_mtime_ns)
-        return [plain(one) for file in files for one in bson.decode_all(file.read_bytes())]
+        return [
+            plain_value(document)
+            for file in files
+            for document in bson.decode_all(file.read_bytes())
+        ]
 
     def reconfigure(self, name: NodeId, **settings: Any) -> None:
         """Change a member's replica set configuration, as in `reconfigure("n1", priority=2)`."""
@@ -238,10 +246,10 @@ class MongodbCluster(ServerCluster):
         wanted["version"] += 1
         self.ask(leader, {"replSetReconfig": wanted})
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         reply = self.ask(name, {"replSetGetStatus": 1}, 0.5)
-        mine = next(member for member in reply["members"] if member.get("self"))
-        role, back, term = mine["stateStr"].lower(), self._rollback_count(name), int(reply["term"])
+        own = next(member for member in reply["members"] if member.get("self"))
+        role, back, term = own["stateStr"].lower(), self._rollback_count(name), int(reply["term"])
         # A new primary doesn't accept writes until it has caught up with the other members.
         if role == "primary" and "newTermStartDate" not in reply.get(
             "electionCandidateMetrics", {}
@@ -262,19 +270,25 @@ class MongodbCluster(ServerCluster):
                 begin, count = 0, 0
             log.seek(begin)
             text = log.read()
-        whole = text[: text.rfind(b"\n") + 1]
-        count += sum(sum(json.loads(found).values()) for found in TAKEN_BACK.findall(whole))
-        self._log_progress[name] = (begin + len(whole), count)
+        complete = text[: text.rfind(b"\n") + 1]
+        count += sum(
+            sum(json.loads(match).values()) for match in ROLLBACK_SUMMARY.findall(complete)
+        )
+        self._log_progress[name] = (begin + len(complete), count)
         return count
 
     def _ready(self) -> bool:
         """Return whether there is one primary and every other member is following it."""
         reply = [self._hello(name) for name in self.servers]
-        following = [one for one in reply if one.get("secondary") or one.get("arbiterOnly")]
-        return len(following) == len(reply) - 1 and any(one["isWritablePrimary"] for one in reply)
+        following = [
+            member for member in reply if member.get("secondary") or member.get("arbiterOnly")
+        ]
+        return len(following) == len(reply) - 1 and any(
+            member["isWritablePrimary"] for member in reply
+        )
 
     def _session(self, client: Caller) -> MongodbSession:
         at = [client.at] if client.at else list(self.servers)
-        proxy_ports = {name: self.doors.open(name, self._port[name], client.id) for name in at}
+        proxy_ports = {name: self.proxies.open(name, self._port[name], client.id) for name in at}
         known = {address: name for name, address in self._address.items()}
         return MongodbSession(proxy_ports, known, self._concerns, self.password)

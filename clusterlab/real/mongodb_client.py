@@ -13,9 +13,9 @@ from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.real.clients import Refused, Session
 from clusterlab.real.ports import HOST
 
-Answer = dict[str, Any]
+Reply = dict[str, Any]
 DATABASE, COLLECTION = "clusterlab", "store"
-SILENCE_S = 1.0
+HELLO_TIMEOUT_S = 1.0
 """How long a client waits for a member to report whether it is the primary."""
 NO_EFFECT = frozenset((10107, 13435, 13436))
 """Error codes that MongoDB returns before it has changed anything.
@@ -46,12 +46,12 @@ class GetWith(Get):
     read_concern: str | None = None
 
 
-def wrong(w: int | str | None, read_concern: str | None, size: int) -> str:
+def concern_problem(w: int | str | None, read_concern: str | None, size: int) -> str:
     """Return an error message if a concern is invalid for `size` members.
 
     Return "" if both the write concern and the read concern are valid.
 
-    >>> wrong(4, None, 3)
+    >>> concern_problem(4, None, 3)
     "w=4 is invalid. Use a number of members from 1 to 3, or 'majority'"
     """
     if w not in (None, "majority", *range(1, size + 1)):
@@ -61,14 +61,14 @@ def wrong(w: int | str | None, read_concern: str | None, size: int) -> str:
     return ""
 
 
-class Line:
+class MongodbConnection:
     """A direct connection to one member, without replica set discovery."""
 
     def __init__(self, port: int, password: str, *, as_member: bool = False) -> None:
         self._port = port
         # Members authenticate with the key file. An arbiter stores no data, so it has no other user
         # accounts.
-        self._who = ("__system", "local") if as_member else ("root", "admin")
+        self._user = ("__system", "local") if as_member else ("root", "admin")
         self._password = password
         self._client: Any = None
 
@@ -84,7 +84,7 @@ class Line:
         import pymongo  # noqa: PLC0415 - optional dependency
 
         if self._client is None:
-            name, source = self._who
+            name, source = self._user
             self._client = pymongo.MongoClient(
                 HOST,
                 self._port,
@@ -98,7 +98,7 @@ class Line:
                 retryWrites=False,
             )
         with pymongo.timeout(max(limit_s, 0.001)):
-            return checked(self._client[database].command(dict(command), check=False))
+            return check_reply(self._client[database].command(dict(command), check=False))
 
     def close(self) -> None:
         """Close the connection without waiting for an unresponsive member."""
@@ -110,7 +110,7 @@ class Line:
             self._client = None
 
 
-def checked(answer: Answer) -> Answer:
+def check_reply(reply: Reply) -> Reply:
     """Check a reply for errors, and return it if there are none.
 
     Raises Refused if the command definitely had no effect, KeyError for a duplicate key, and
@@ -118,11 +118,11 @@ def checked(answer: Answer) -> Answer:
     """
     # A write concern error takes precedence. The rest of the reply, even a duplicate key error,
     # describes data that may still be rolled back.
-    if concern_error := answer.get("writeConcernError"):
+    if concern_error := reply.get("writeConcernError"):
         raise RuntimeError(_describe(concern_error))
-    error = next(iter(answer.get("writeErrors", ())), None) if answer.get("ok") else answer
+    error = next(iter(reply.get("writeErrors", ())), None) if reply.get("ok") else reply
     if not error:
-        return answer
+        return reply
     if error.get("code") in NO_EFFECT:
         raise Refused(_describe(error))
     if error.get("code") == DUPLICATE:
@@ -130,7 +130,7 @@ def checked(answer: Answer) -> Answer:
     raise RuntimeError(_describe(error))
 
 
-def _describe(error: Answer) -> str:
+def _describe(error: Reply) -> str:
     return f"{error.get('errmsg')} ({error.get('codeName') or error.get('code')})"
 
 
@@ -139,17 +139,19 @@ class MongodbSession(Session):
 
     def __init__(
         self,
-        doors: Mapping[NodeId, int],
+        proxy_ports: Mapping[NodeId, int],
         known: Mapping[str, NodeId],
         concerns: tuple[int | str | None, str | None, int],
         password: str,
     ) -> None:
-        self._lines = {name: Line(port, password) for name, port in doors.items()}
-        self.lines = self._lines.values()
+        self._connections = {
+            name: MongodbConnection(port, password) for name, port in proxy_ports.items()
+        }
+        self.connections = self._connections.values()
         self._known = known
         """Maps each advertised address to a member's name."""
         self._w, self._read_concern, self._size = concerns
-        self._at: NodeId | None = None
+        self._current: NodeId | None = None
         self._knows_all = False
 
     def execute(self, operation: Message, limit_s: float) -> Any:
@@ -165,23 +167,23 @@ class MongodbSession(Session):
         except (bson.errors.InvalidDocument, OverflowError) as error:
             raise Refused(f"MongoDB cannot store this value: {error}") from error
         refusal = "no primary was found in time"
-        while not self.over and (left_s := end - time.monotonic()) > 0:
+        while not self.is_crashed and (left_s := end - time.monotonic()) > 0:
             try:
-                if self._at is None:
-                    self._at = self._primary(left_s)
-                if self._at is not None and not self.over:
-                    line = self._lines[self._at]
+                if self._current is None:
+                    self._current = self._primary(left_s)
+                if self._current is not None and not self.is_crashed:
+                    connection = self._connections[self._current]
                     left_s = end - time.monotonic()
-                    return _result(operation, line.ask(command, left_s, DATABASE))
+                    return _result(operation, connection.ask(command, left_s, DATABASE))
             except Refused as error:
-                refusal, self._at = str(error), None
+                refusal, self._current = str(error), None
             except KeyError as error:  # another client created the document concurrently
                 if isinstance(operation, CompareAndSet):
                     return False
                 refusal = str(error)
             except Exception as error:
                 if not isinstance(error, RuntimeError):  # no reply arrived
-                    self._at = None
+                    self._current = None
                 if not isinstance(operation, Get):
                     raise  # the write may have happened, so a retry could apply it twice
                 refusal = str(error)
@@ -197,30 +199,32 @@ class MongodbSession(Session):
         new connection is slow.
         """
         end = time.monotonic() + limit_s
-        found = None
-        names = list(self._lines)
-        while names and not self.over and (left_s := end - time.monotonic()) > 0:
-            share_s = min(SILENCE_S, left_s / len(names))
+        primary = None
+        names = list(self._connections)
+        while names and not self.is_crashed and (left_s := end - time.monotonic()) > 0:
+            share_s = min(HELLO_TIMEOUT_S, left_s / len(names))
             name = names.pop(0)
             try:
-                reply = self._lines[name].ask({"hello": 1}, share_s)
+                reply = self._connections[name].ask({"hello": 1}, share_s)
             except Exception:  # noqa: BLE001 - an unresponsive member can't serve as primary
-                self._lines[name] = self._lines.pop(name)  # try this member last from now on
+                self._connections[name] = self._connections.pop(
+                    name
+                )  # try this member last from now on
                 continue
             if reply.get("isWritablePrimary"):
-                found = name
+                primary = name
                 if self._knows_all:
                     break
             named = self._known.get(reply.get("primary", ""))
             names.sort(key=lambda other: other != named)
         self._knows_all = True
-        return found
+        return primary
 
     def _command(self, operation: Message) -> dict[str, Any]:
         w, level = getattr(operation, "w", None), getattr(operation, "read_concern", None)
         w = self._w if w is None else w
         level = self._read_concern if level is None else level
-        if problem := wrong(w, level, self._size):
+        if problem := concern_problem(w, level, self._size):
             raise Refused(problem)
         match operation:
             case Get(key=key):
@@ -232,17 +236,17 @@ class MongodbSession(Session):
                     **({"readConcern": {"level": level}} if level else {}),
                 }
             case Put(key=key, value=value):
-                return update({"_id": key}, value, w, upsert=True)
+                return update_command({"_id": key}, value, w, upsert=True)
             case CompareAndSet(key=key, expected=expected, new=new):
                 if expected is None:
-                    return update({"_id": key, "value": None}, new, w, upsert=True)
+                    return update_command({"_id": key, "value": None}, new, w, upsert=True)
                 # A plain {"value": expected} would also match a list that contains the value.
                 equal = {"$eq": ["$value", {"$literal": expected}]}
-                return update({"_id": key, "$expr": equal}, new, w, upsert=False)
+                return update_command({"_id": key, "$expr": equal}, new, w, upsert=False)
         raise Refused(f"this client has no operation {operation!r}")
 
 
-def update(
+def update_command(
     where: Mapping[str, Any], value: Any, w: int | str | None, *, upsert: bool
 ) -> dict[str, Any]:
     """Return the command that sets the value of the document matching `where`."""
@@ -251,17 +255,17 @@ def update(
     return {"update": COLLECTION, "updates": [change], **concern}
 
 
-def _result(operation: Message, answer: Answer) -> Any:
+def _result(operation: Message, reply: Reply) -> Any:
     if isinstance(operation, Get):
-        found = answer["cursor"]["firstBatch"]
-        return plain(found[0]["value"]) if found else None
-    return bool(answer["n"]) if isinstance(operation, CompareAndSet) else None
+        documents = reply["cursor"]["firstBatch"]
+        return plain_value(documents[0]["value"]) if documents else None
+    return bool(reply["n"]) if isinstance(operation, CompareAndSet) else None
 
 
-def plain(value: Any) -> Any:
+def plain_value(value: Any) -> Any:
     """Convert MongoDB's Int64 values to plain ints, so that a trace can store them."""
     if isinstance(value, dict):
-        return {key: plain(one) for key, one in value.items()}
+        return {key: plain_value(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [plain(one) for one in value]
+        return [plain_value(item) for item in value]
     return int(value) if isinstance(value, int) and not isinstance(value, bool) else value

@@ -21,23 +21,23 @@ NO_ANSWER = (OSError, http.client.HTTPException)
 """The exceptions raised when no response arrives. The request may still have been processed."""
 
 Headers: TypeAlias = Mapping[str, str]
-NONE: Headers = MappingProxyType({})
+NO_HEADERS: Headers = MappingProxyType({})
 
-_given: set[int] = set()
+_allocated: set[int] = set()
 
 
 def free_port() -> int:
     """Return an unused port. The same port is never returned twice in one process."""
     while True:
         port = random.randrange(*PORTS)
-        if port in _given:
+        if port in _allocated:
             continue
         with socket.socket() as probe:
             try:
                 probe.bind((HOST, port))
             except OSError:
                 continue
-        _given.add(port)
+        _allocated.add(port)
         return port
 
 
@@ -60,7 +60,7 @@ def is_closed(sock: socket.socket | None) -> bool:
         return True
 
 
-class HttpLine:
+class HttpConnection:
     """An HTTP connection that can reconnect. Only one thread may use it at a time.
 
     Args:
@@ -96,14 +96,14 @@ class HttpLine:
         return is_new
 
     def send(
-        self, method: str, path: str, body: str | None = None, headers: Headers = NONE
+        self, method: str, path: str, body: str | None = None, headers: Headers = NO_HEADERS
     ) -> http.client.HTTPResponse:
         """Send a request and return the response without reading its body."""
         self.connection.request(method, path, body, dict(headers))
         return self.connection.getresponse()
 
     def ask(
-        self, method: str, path: str, body: str | None = None, headers: Headers = NONE
+        self, method: str, path: str, body: str | None = None, headers: Headers = NO_HEADERS
     ) -> tuple[int, str]:
         """Send a request, and return the response's status and body.
 
@@ -126,6 +126,6 @@ def get(port: int, path: str = "/", limit_s: float = 1.0) -> tuple[int, str]:
 
     If no response arrives, raise one of the exceptions in NO_ANSWER.
     """
-    with closing(HttpLine(port)) as line:
-        line.open(limit_s)
-        return line.ask("GET", path)
+    with closing(HttpConnection(port)) as connection:
+        connection.open(limit_s)
+        return connection.ask("GET", path)

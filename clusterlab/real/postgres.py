@@ -27,32 +27,32 @@ from clusterlab.real.etcd import EtcdCluster
 from clusterlab.real.ports import HOST, free_port, get
 from clusterlab.real.programs import INSTALL, program
 
-ORDINARY = ("unshare", "--user", "--map-user=1000", "--map-group=1000", "--")
+AS_ORDINARY_USER = ("unshare", "--user", "--map-user=1000", "--map-group=1000", "--")
 TOOLS = ("initdb", "pg_basebackup", "pg_controldata", "pg_ctl", "pg_isready", "pg_rewind")
 TABLE = "create table if not exists store (key text primary key, value text)"
 READ = "select value from store where key = $1"
 WRITE = "insert into store values ($1, $2) on conflict (key) do update set value = excluded.value"
-SILENCE_S = 2.0
+CONNECT_TIMEOUT_S = 2.0
 """How long a client waits for a connection."""
-_BEGINNING = threading.Lock()
+_CONNECT_LOCK = threading.Lock()
 PARAMETERS = {"max_connections": 50, "shared_buffers": "32MB", "wal_log_hints": "on"}
 
 
 class PostgresSession(Session):
     """Finds the primary, as libpq does with target_session_attrs=read-write."""
 
-    def __init__(self, doors: Mapping[NodeId, int], password: str) -> None:
-        self._proxy_ports = list(doors.values())
+    def __init__(self, proxy_ports: Mapping[NodeId, int], password: str) -> None:
+        self._proxy_ports = list(proxy_ports.values())
         self._password = password
-        self._line: Any = None
+        self._connection: Any = None
 
     def execute(self, operation: Message, limit_s: float) -> Any:
         """Run a Put or Get on the `store` table as a single transaction."""
         end = time.monotonic() + limit_s
-        if self._line is not None and select.select([self._line.socket], [], [], 0)[0]:
+        if self._connection is not None and select.select([self._connection.socket], [], [], 0)[0]:
             self.close()  # unsolicited data means that the server is closing the connection
-        while self._line is None:
-            if self.over or time.monotonic() > end:
+        while self._connection is None:
+            if self.is_crashed or time.monotonic() > end:
                 raise Refused("no primary was found in time")
             self.connect()
         match operation:
@@ -67,8 +67,10 @@ class PostgresSession(Session):
     def connect(self) -> None:
         """Try each server once, and stay connected to the server that is the primary."""
         for port in self._proxy_ports:
-            self._line = _connected(port, self._password, time.monotonic() + SILENCE_S)
-            if self._line is not None:
+            self._connection = _connect_to_primary(
+                port, self._password, time.monotonic() + CONNECT_TIMEOUT_S
+            )
+            if self._connection is not None:
                 return
         time.sleep(0.05)
 
@@ -80,10 +82,10 @@ class PostgresSession(Session):
             TimeoutError: If no response arrives. Without this timeout, libpq would wait forever
                 during a partition.
         """
-        line = self._line
+        connection = self._connection
         try:
-            line.send_query_params(statement.encode(), [value.encode() for value in values])
-            result = _result(line, time.monotonic() + limit_s)
+            connection.send_query_params(statement.encode(), [value.encode() for value in values])
+            result = _result(connection, time.monotonic() + limit_s)
         except BaseException:
             self.close()
             raise
@@ -92,64 +94,64 @@ class PostgresSession(Session):
 
     def close(self) -> None:
         """Close the connection."""
-        if self._line is not None:
-            self._line.finish()
-            self._line = None
+        if self._connection is not None:
+            self._connection.finish()
+            self._connection = None
 
 
-def _connected(port: int, password: str, end: float) -> Any:
+def _connect_to_primary(port: int, password: str, end: float) -> Any:
     """Connect to the server on `port`. Return None if it is unreachable or not the primary.
 
     `PGconn.connect` would block every Python thread, including the thread that runs the proxies.
     """
     from psycopg import pq  # noqa: PLC0415 - optional dependency
 
-    with _BEGINNING:  # libpq reads missing options from PGHOSTADDR, PGOPTIONS, ...
-        theirs = {name: os.environ.pop(name) for name in [*os.environ] if name[:2] == "PG"}
+    with _CONNECT_LOCK:  # libpq reads missing options from PGHOSTADDR, PGOPTIONS, ...
+        saved = {name: os.environ.pop(name) for name in [*os.environ] if name[:2] == "PG"}
         try:
-            line = pq.PGconn.connect_start(
+            connection = pq.PGconn.connect_start(
                 f"host={HOST} port={port} user=postgres password={password} dbname=postgres "
                 "sslmode=disable gssencmode=disable target_session_attrs=read-write".encode()
             )
         finally:
-            os.environ.update(theirs)
+            os.environ.update(saved)
     state = pq.PollingStatus.WRITING
     while state in (pq.PollingStatus.WRITING, pq.PollingStatus.READING):
-        reads = [line.socket] if state == pq.PollingStatus.READING else []
-        writes = [] if reads else [line.socket]
+        reads = [connection.socket] if state == pq.PollingStatus.READING else []
+        writes = [] if reads else [connection.socket]
         if not any(select.select(reads, writes, [], max(0.0, end - time.monotonic()))):
             break
-        state = line.connect_poll()
+        state = connection.connect_poll()
     if state == pq.PollingStatus.OK:
-        return line
-    line.finish()
+        return connection
+    connection.finish()
     return None
 
 
-def _result(line: Any, end: float) -> Any:
+def _result(connection: Any, end: float) -> Any:
     """Return the server's result, which must arrive before the deadline `end`."""
-    result = _next_result(line, end)
-    while _next_result(line, end) is not None:
+    result = _next_result(connection, end)
+    while _next_result(connection, end) is not None:
         pass
     if result.error_message:
         raise RuntimeError(result.error_message.decode())
     return result
 
 
-def _next_result(line: Any, end: float) -> Any:
+def _next_result(connection: Any, end: float) -> Any:
     """Return the next part of the response, or None after the last part.
 
     Waiting inside libpq would block every Python thread, including the proxy that has to forward
     the response.
     """
-    while line.is_busy():
-        if not select.select([line.socket], [], [], max(0.0, end - time.monotonic()))[0]:
+    while connection.is_busy():
+        if not select.select([connection.socket], [], [], max(0.0, end - time.monotonic()))[0]:
             raise TimeoutError("no answer")
-        line.consume_input()
-    return line.get_result()
+        connection.consume_input()
+    return connection.get_result()
 
 
-def tools_beside(server: Path) -> Path:
+def tools_directory(server: Path) -> Path:
     """Return the directory in which Patroni should look for PostgreSQL's tools.
 
     Symbolic links are resolved, because Debian puts some tools on PATH under other names.
@@ -158,24 +160,24 @@ def tools_beside(server: Path) -> Path:
         EngineUnavailable: If a tool is missing.
     """
     folder = server.resolve().parent
-    if lacking := [tool for tool in TOOLS if not (folder / tool).exists()]:
+    if absent := [tool for tool in TOOLS if not (folder / tool).exists()]:
         raise EngineUnavailable(
             f"Patroni needs all of PostgreSQL's tools, but {folder} is missing "
-            f"{', '.join(lacking)}. To fix this, {INSTALL}."
+            f"{', '.join(absent)}. To fix this, {INSTALL}."
         )
     return folder
 
 
-def shown(said: Mapping[str, Any]) -> dict[str, Any]:
+def status_from_patroni(report: Mapping[str, Any]) -> dict[str, Any]:
     """Convert Patroni's report on a member to the format that `status` returns."""
-    leads = said["role"] in ("primary", "master")
-    timeline, state = said.get("timeline", 0), said.get("replication_state", said["state"])
+    leads = report["role"] in ("primary", "master")
+    timeline, state = report.get("timeline", 0), report.get("replication_state", report["state"])
     return {
         "role": "leader" if leads else "replica",
         "epoch": timeline,
         "label": f"timeline {timeline}" if leads else state,
         "state": state,
-        "synchronous": bool(said.get("sync_standby") or said.get("quorum_standby")),
+        "synchronous": bool(report.get("sync_standby") or report.get("quorum_standby")),
     }
 
 
@@ -219,9 +221,9 @@ class PostgresCluster(EtcdCluster):
 
     def _check_installed(self) -> None:
         super()._check_installed()
-        self._tools = tools_beside(program("postgres", self.programs))
+        self._tools = tools_directory(program("postgres", self.programs))
         program("patroni")
-        if os.name == "posix" and os.geteuid() == 0 and shutil.which(ORDINARY[0]) is None:
+        if os.name == "posix" and os.geteuid() == 0 and shutil.which(AS_ORDINARY_USER[0]) is None:
             raise EngineUnavailable(
                 "PostgreSQL refuses to run as root, and `unshare` (from util-linux) isn't "
                 "available to run it as another user. Log in as an ordinary user and try again."
@@ -232,9 +234,9 @@ class PostgresCluster(EtcdCluster):
         # Patroni crashes on startup if the etcd members haven't agreed on a version yet.
         for port in self._port.values():
             self._wait_for(lambda port=port: "not_decided" not in get(port, "/version")[1])  # type: ignore[misc]
-        self._database_proxy = {n: self.doors.open(n, p) for n, p in self._database_port.items()}
-        self._rest_proxy = {n: self.doors.open(n, p) for n, p in self._rest_port.items()}
-        self._store_proxies = [self.doors.open(name, port) for name, port in self._port.items()]
+        self._database_proxy = {n: self.proxies.open(n, p) for n, p in self._database_port.items()}
+        self._rest_proxy = {n: self.proxies.open(n, p) for n, p in self._rest_port.items()}
+        self._store_proxies = [self.proxies.open(name, port) for name, port in self._port.items()]
         self._launch(self.databases)
 
     def _start(self, name: NodeId, state: str = "new") -> None:
@@ -243,9 +245,9 @@ class PostgresCluster(EtcdCluster):
             return
         folder = self.members.folder[name]
         (folder / "patroni.json").write_text(json.dumps(self._configuration(name, folder)))
-        ordinary = ORDINARY if os.geteuid() == 0 else ()
-        places = [place for place in sys.path if place]  # this interpreter's import path
-        run = f"import sys; sys.path[:] = {places}; from patroni.__main__ import main; main()"
+        ordinary = AS_ORDINARY_USER if os.geteuid() == 0 else ()
+        paths = [path for path in sys.path if path]  # this interpreter's import path
+        run = f"import sys; sys.path[:] = {paths}; from patroni.__main__ import main; main()"
         self.members.start(name, [*ordinary, sys.executable, "-c", run, "patroni.json"])
 
     def _configuration(self, name: NodeId, folder: Path) -> dict[str, Any]:
@@ -281,8 +283,8 @@ class PostgresCluster(EtcdCluster):
                 "bin_dir": str(self._tools),
                 "pgpass": str(folder / "pgpass"),
                 "authentication": {
-                    who: {"username": "postgres", "password": self.password}
-                    for who in ("superuser", "replication", "rewind")
+                    user: {"username": "postgres", "password": self.password}
+                    for user in ("superuser", "replication", "rewind")
                 },
                 "parameters": {"unix_socket_directories": ""},
                 "pg_hba": [
@@ -292,10 +294,10 @@ class PostgresCluster(EtcdCluster):
             },
         }
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         if name in self.stores:
-            return {**super()._look(name), "role": "store"}
-        return shown(json.loads(get(self._rest_port[name], "/patroni")[1]))
+            return {**super()._status(name), "role": "store"}
+        return status_from_patroni(json.loads(get(self._rest_port[name], "/patroni")[1]))
 
     def _ready(self) -> bool:
         """Return whether there is one primary and every replica is streaming from it.
@@ -303,8 +305,8 @@ class PostgresCluster(EtcdCluster):
         A replica that is merely running may have no data yet. In synchronous mode, Patroni must
         also have chosen a synchronous standby, because Patroni won't promote a replica until then.
         """
-        seen = [self._look(name) for name in self.databases]
-        replicas = [one for one in seen if one["role"] != "leader"]
+        seen = [self._status(name) for name in self.databases]
+        replicas = [status for status in seen if status["role"] != "leader"]
         if len(replicas) != len(seen) - 1 or any(r["state"] != "streaming" for r in replicas):
             return False
         if self._settings["synchronous_mode"] and not any(r["synchronous"] for r in replicas):
@@ -319,5 +321,5 @@ class PostgresCluster(EtcdCluster):
 
     def _session(self, client: Caller) -> PostgresSession:  # type: ignore[override]
         names = [client.at] if client.at else list(self.databases)
-        ports = {n: self.doors.open(n, self._database_port[n], client.id) for n in names}
+        ports = {n: self.proxies.open(n, self._database_port[n], client.id) for n in names}
         return PostgresSession(ports, self.password)

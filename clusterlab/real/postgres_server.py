@@ -15,8 +15,8 @@ from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.real.members import ENVIRONMENT, Members
 from clusterlab.real.ports import HOST, free_port
-from clusterlab.real.postgres import ORDINARY, _connected, _result
-from clusterlab.real.programs import INSTALL, found, program, version
+from clusterlab.real.postgres import AS_ORDINARY_USER, _connect_to_primary, _result
+from clusterlab.real.programs import INSTALL, find_program, program, version
 
 LIMIT_S = 60.0
 """How long the server may take to start, or to run a statement that isn't waiting for a lock."""
@@ -28,10 +28,10 @@ def why_unavailable() -> str | None:
     """Return the reason why PostgreSQL can't run here, or None if it can."""
     if IN_BROWSER:
         return NO_PROCESSES
-    server = found("postgres")
+    server = find_program("postgres")
     if not server or not (server.resolve().parent / "initdb").exists() or not find_spec("psycopg"):
         return f"PostgreSQL or its Python driver is not installed. To fix this, {INSTALL}."
-    if os.geteuid() == 0 and shutil.which(ORDINARY[0]) is None:
+    if os.geteuid() == 0 and shutil.which(AS_ORDINARY_USER[0]) is None:
         return "PostgreSQL refuses to run as root. Log in as an ordinary user and try again."
     return None
 
@@ -58,23 +58,23 @@ class PostgresServer:
     def _start(self, server: Path) -> None:
         folder = self._members.folder["db"]
         (folder / "password").write_text(self._password)
-        user = ORDINARY if os.geteuid() == 0 else ()
+        user = AS_ORDINARY_USER if os.geteuid() == 0 else ()
         create = "-D data -U postgres -A scram-sha-256 --pwfile password -E UTF8 --no-sync"
         command = [*user, str(server.parent / "initdb"), *create.split()]
-        made = subprocess.run(
+        result = subprocess.run(
             command, cwd=folder, env=ENVIRONMENT, capture_output=True, text=True, check=False
         )
-        if made.returncode:
-            raise EngineUnavailable(f"PostgreSQL's initdb failed: {made.stderr.strip()}")
+        if result.returncode:
+            raise EngineUnavailable(f"PostgreSQL's initdb failed: {result.stderr.strip()}")
         address = ["-h", HOST, "-p", str(self._port), "-k", ""]
         settings = ["-c", "fsync=off", "-c", f"deadlock_timeout={DEADLOCK_TIMEOUT_MS}ms"]
         self._members.start("db", [*user, server, "-D", "data", *address, *settings])
 
     def _connect(self) -> Any:
         end = time.monotonic() + LIMIT_S
-        while (connection := _connected(self._port, self._password, end)) is None:
-            if self._members.ended("db") or time.monotonic() > end:
-                log = self._members.last_words("db")
+        while (connection := _connect_to_primary(self._port, self._password, end)) is None:
+            if self._members.has_exited("db") or time.monotonic() > end:
+                log = self._members.last_log_line("db")
                 raise EngineUnavailable(f"PostgreSQL isn't accepting connections: {log}")
             time.sleep(0.05)
         return connection

@@ -12,7 +12,7 @@ from clusterlab.real.clients import Refused
 from clusterlab.real.ports import HOST, is_closed
 
 
-class Line:
+class RespConnection:
     """A connection to one server, with support for reconnecting.
 
     Only one thread may use the connection at a time.
@@ -45,9 +45,9 @@ class Line:
             OSError: If no reply arrives.
         """
         self.open(limit_s)
-        return self.say(*command, limit_s=limit_s)
+        return self.ask_connected(*command, limit_s=limit_s)
 
-    def say(self, *command: object, limit_s: float = 1.0) -> Any:
+    def ask_connected(self, *command: object, limit_s: float = 1.0) -> Any:
         """Like `ask`, but if the connection is closed, raise OSError instead of reconnecting."""
         if self._socket is None:
             raise ConnectionResetError("the connection is closed")
@@ -60,10 +60,10 @@ class Line:
 
     def close(self) -> None:
         """Close the connection if it is open."""
-        for one in (self._file, self._socket):
-            if one is not None:
+        for stream in (self._file, self._socket):
+            if stream is not None:
                 with contextlib.suppress(OSError):
-                    one.close()
+                    stream.close()
         self._file = self._socket = None
 
     def _send(self, *command: object) -> Any:
@@ -71,9 +71,9 @@ class Line:
         parts = [str(part).encode() for part in command]
         packed = b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
         self._socket.sendall(b"*%d\r\n%s" % (len(parts), packed))
-        return self._answer()
+        return self._read_reply()
 
-    def _answer(self) -> Any:
+    def _read_reply(self) -> Any:
         assert self._file is not None
         line = self._file.readline()
         if not line.endswith(b"\r\n"):
@@ -89,7 +89,7 @@ class Line:
         if count < 0:
             return None
         if kind == b"*":
-            return [self._answer() for _ in range(count)]
+            return [self._read_reply() for _ in range(count)]
         text = self._file.read(count + 2)
         if len(text) < count + 2:
             raise ConnectionResetError("the server closed the connection")

@@ -8,9 +8,9 @@ submit jobs to the cluster.
 The daemons run as the current user. If the system uses cgroup v2, you need Slurm 24.11 or later.
 Older versions must create a systemd scope at startup, and only root can do that.
 
-The timeouts are much shorter than usual. An unresponsive machine is marked down after `silence_s`
-(Slurm's default is 300 s), and a requeued job can restart after `again_s` (Slurm's default is 120
-s).
+The timeouts are much shorter than usual. An unresponsive machine is marked down after
+`node_timeout_s` (Slurm's default is 300 s), and a requeued job can restart after `requeue_delay_s`
+(Slurm's default is 120 s).
 """
 
 from __future__ import annotations
@@ -27,24 +27,25 @@ from typing import Any, ClassVar
 
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.real.clients import Caller, Refused, Session
 from clusterlab.real.cluster import ServerCluster
 from clusterlab.real.members import ENVIRONMENT
 from clusterlab.real.ports import HOST, free_port
-from clusterlab.real.programs import found, version
+from clusterlab.real.programs import find_program, version
 
 CONTROLLER: NodeId = "ctl"
 PROGRAMS = ("slurmctld", "slurmd", "sbatch", "munged")
 INSTALL = "run `sudo apt install slurmctld slurmd slurm-client` on Debian or Ubuntu"
-ANSWER_S = 30
-LOOK_S = 1.0
+COMMAND_TIMEOUT_S = 30
+QUERY_INTERVAL_S = 1.0
 """The minimum interval between queries to the controller. Each query spawns two processes."""
 COLUMNS = {"JobID": 12, "State": 16, "RestartCnt": 10, "Reason": 40, "NodeList": 200}
 """The job fields to request from `squeue`, and the column width for each."""
 LABELS = {"begun anew": "requeues", "waits for": "reason"}
 """The column headings in the table of jobs."""
-OVER = ("COMPLETED", "FAILED", "CANCELLED", "TIMEOUT")
+FINAL_STATES = ("COMPLETED", "FAILED", "CANCELLED", "TIMEOUT")
 CONF = """\
 ClusterName=lab
 SlurmctldHost=localhost({host})
@@ -52,7 +53,7 @@ SlurmctldPort={port}
 SlurmUser={user}
 SlurmdUser={user}
 AuthType=auth/munge
-AuthInfo=socket={munge},cred_expire={again_s}
+AuthInfo=socket={munge},cred_expire={requeue_delay_s}
 CredType=cred/munge
 CommunicationParameters=NoInAddrAny,NoCtldInAddrAny
 ProctrackType=proctrack/pgid
@@ -66,7 +67,7 @@ StateSaveLocation={root}/{controller}/state
 SlurmctldPidFile={root}/{controller}/slurmctld.pid
 SlurmdSpoolDir={root}/%n/spool
 SlurmdPidFile={root}/%n/slurmd.pid
-SlurmdTimeout={silence_s}
+SlurmdTimeout={node_timeout_s}
 MessageTimeout=2
 KillWait=1
 # Keep finished jobs for 30 days. 0 should mean forever, but Slurm 22.05 turns it into 2 s.
@@ -95,10 +96,10 @@ def check_hostname() -> None:
     except OSError:
         addresses = set()
     if addresses != {HOST}:
-        found = f"resolves to {', '.join(sorted(addresses))}" if addresses else "doesn't resolve"
+        detail = f"resolves to {', '.join(sorted(addresses))}" if addresses else "doesn't resolve"
         raise EngineUnavailable(
             f"Slurm listens on the address of this computer's hostname, which must be {HOST}, but "
-            f"{hostname!r} {found}. In /etc/hosts, replace the entry for {hostname} with the line "
+            f"{hostname!r} {detail}. In /etc/hosts, replace the entry for {hostname} with the line "
             f"`{HOST} {hostname}`."
         )
 
@@ -137,11 +138,11 @@ class SlurmSession(Session):
             raise Refused(f"this client has no operation {operation!r}")
         end = time.monotonic() + limit_s
         number = self._cluster.submit(operation.machines, operation.for_s)
-        while time.monotonic() < end and not self.over:
+        while time.monotonic() < end and not self.is_crashed:
             state = str(self._cluster.jobs().rows.get(f"job {number}", {}).get("state"))
-            if state in OVER:
+            if state in FINAL_STATES:
                 return state
-            time.sleep(LOOK_S / 2)
+            time.sleep(QUERY_INTERVAL_S / 2)
         raise TimeoutError
 
 
@@ -152,8 +153,8 @@ class SlurmCluster(ServerCluster):
 
     Args:
         size: The number of machines.
-        silence_s: How long a machine can be unresponsive before it is marked down.
-        again_s: How long a requeued job waits before it can restart.
+        node_timeout_s: How long a machine can be unresponsive before it is marked down.
+        requeue_delay_s: How long a requeued job waits before it can restart.
     """
 
     system: ClassVar[str] = "slurm"
@@ -162,24 +163,25 @@ class SlurmCluster(ServerCluster):
         "controller."
     )
 
+    @aliases(silence_s="node_timeout_s", again_s="requeue_delay_s")
     def __init__(
-        self, size: int = 3, *, silence_s: int = 5, again_s: int = 5, **common: Any
+        self, size: int = 3, *, node_timeout_s: int = 5, requeue_delay_s: int = 5, **common: Any
     ) -> None:
         self.machines = tuple(f"n{i}" for i in range(1, size + 1))
         self._port = {name: free_port() for name in (CONTROLLER, *self.machines)}
-        self._settings = {"silence_s": silence_s, "again_s": again_s}
-        self._asking = threading.Lock()
-        self._seen: tuple[float, Table, dict[NodeId, str]] = (0.0, Table({}), {})
+        self._settings = {"node_timeout_s": node_timeout_s, "requeue_delay_s": requeue_delay_s}
+        self._query_lock = threading.Lock()
+        self._cached_snapshot: tuple[float, Table, dict[NodeId, str]] = (0.0, Table({}), {})
         self._busy: dict[NodeId, tuple[int, str]] = {}
         """For each machine, the running job's number and restart count."""
         super().__init__((CONTROLLER, *self.machines), **common)
 
     def _check_installed(self) -> None:
-        self._program = {name: found(name) for name in PROGRAMS}
-        lacking = [name for name, path in self._program.items() if path is None]
-        if lacking:
+        self._program = {name: find_program(name) for name in PROGRAMS}
+        absent = [name for name, path in self._program.items() if path is None]
+        if absent:
             raise EngineUnavailable(
-                f"Slurm is missing {' and '.join(lacking)}. To fix this, {INSTALL}."
+                f"Slurm is missing {' and '.join(absent)}. To fix this, {INSTALL}."
             )
         check_hostname()
         self._cgroup_settings = cgroup_settings(version(Path(str(self._program["slurmd"]))))
@@ -196,8 +198,9 @@ class SlurmCluster(ServerCluster):
         """Start a Slurm daemon, along with the munge daemon that authenticates its requests."""
         folder = self.members.folder[name]
         lines = [
-            f"NodeName={one} NodeHostname=localhost NodeAddr={HOST} Port={self._port[one]} CPUs=1"
-            for one in self.machines
+            f"NodeName={machine} NodeHostname=localhost NodeAddr={HOST} Port={self._port[machine]} "
+            "CPUs=1"
+            for machine in self.machines
         ]
         conf = CONF.format(
             host=HOST, port=self._port[CONTROLLER], user=os.getuid(),
@@ -234,19 +237,19 @@ class SlurmCluster(ServerCluster):
             RuntimeError: If the command fails. The exception contains Slurm's message.
         """
         self._check_running()
-        path = found(command)
+        path = find_program(command)
         if path is None:
             raise ScenarioError(f"There is no command {command!r}. Try squeue, sinfo or scontrol.")
         conf = self.members.folder[CONTROLLER] / "slurm.conf"
         env = {**ENVIRONMENT, "HOME": str(self._home), "SLURM_CONF": str(conf)}
-        asked = [str(path), *arguments]
+        command_line = [str(path), *arguments]
         try:
             output = subprocess.run(
-                asked, capture_output=True, text=True, cwd=self._home, env=env, check=False,
-                timeout=ANSWER_S,
+                command_line, capture_output=True, text=True, cwd=self._home, env=env, check=False,
+                timeout=COMMAND_TIMEOUT_S,
             )  # fmt: skip
         except subprocess.TimeoutExpired:
-            raise RuntimeError(f"{command} didn't finish within {ANSWER_S} s.") from None
+            raise RuntimeError(f"{command} didn't finish within {COMMAND_TIMEOUT_S} s.") from None
         if output.returncode:
             raise RuntimeError(output.stderr.strip() or f"{command} failed")
         return output.stdout
@@ -278,10 +281,10 @@ class SlurmCluster(ServerCluster):
         return self._snapshot()[1]
 
     def _snapshot(self) -> tuple[Table, dict[NodeId, str]]:
-        """Return the controller's view of all jobs and machines, cached for up to LOOK_S."""
-        with self._asking:
-            at_s, jobs, states = self._seen
-            if time.monotonic() - at_s > LOOK_S:
+        """Return the controller's view of all jobs and machines, which is cached briefly."""
+        with self._query_lock:
+            at_s, jobs, states = self._cached_snapshot
+            if time.monotonic() - at_s > QUERY_INTERVAL_S:
                 form = ",".join(f"{name}:{width}" for name, width in COLUMNS.items())
                 output = self.ask("squeue", "--noheader", "--states=all", f"--Format={form}")
                 rows = sorted(map(_cells, output.splitlines()), key=lambda row: int(row[0]))
@@ -289,23 +292,23 @@ class SlurmCluster(ServerCluster):
                     {
                         f"job {number}": {
                             "state": state, "machines": " ".join(_names(nodes)),
-                            "begun anew": int(again), "waits for": "" if why == "None" else why,
+                            "begun anew": int(restarts), "waits for": "" if why == "None" else why,
                         }
-                        for number, state, again, why, nodes in rows
+                        for number, state, restarts, why, nodes in rows
                     },
                     LABELS,
                 )  # fmt: skip
                 lines = self.ask("sinfo", "--noheader", "--Node", "--format=%N %T").splitlines()
                 states = dict(line.split()[:2] for line in lines)
                 self._record_jobs(rows)
-                self._seen = time.monotonic(), jobs, states
+                self._cached_snapshot = time.monotonic(), jobs, states
             return jobs, states
 
     def _record_jobs(self, rows: list[list[str]]) -> None:
         """Record in the trace when each machine starts and finishes a job, for use in charts."""
         busy = {
-            name: (int(number), again)
-            for number, state, again, _, nodes in rows
+            name: (int(number), restarts)
+            for number, state, restarts, _, nodes in rows
             if state == "RUNNING"
             for name in _names(nodes)
         }
@@ -320,7 +323,7 @@ class SlurmCluster(ServerCluster):
                 self._record(name, "note", {"name": "task begins", "data": job[0]})
         self._busy = busy
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         jobs, states = self._snapshot()
         if name == CONTROLLER:
             waiting = jobs.column("state").count("PENDING")
@@ -331,7 +334,7 @@ class SlurmCluster(ServerCluster):
 
     def _ready(self) -> bool:
         """Return whether all machines are idle."""
-        self._seen = (0.0, *self._seen[1:])
+        self._cached_snapshot = (0.0, *self._cached_snapshot[1:])
         return set(self._snapshot()[1].items()) == {(name, "idle") for name in self.machines}
 
     def _session(self, _: Caller) -> SlurmSession:
@@ -340,10 +343,10 @@ class SlurmCluster(ServerCluster):
 
 def _cells(line: str) -> list[str]:
     """Split a line of `squeue` output into its columns."""
-    cells, place = [], 0
+    cells, offset = [], 0
     for width in COLUMNS.values():
-        cells.append(line[place : place + width].strip())
-        place += width
+        cells.append(line[offset : offset + width].strip())
+        offset += width
     return cells
 
 

@@ -23,11 +23,11 @@ from clusterlab.real.ports import HOST
 T = TypeVar("T")
 
 CHUNK = 1 << 16
-FindCaller = Callable[[int, int], "NodeId | None"]
+FindSource = Callable[[int, int], "NodeId | None"]
 """Identifies the node that opened a connection, given the source port and the proxy's port."""
 
 
-class Doors:
+class TcpProxies:
     """All of a cluster's TCP proxies, served by a single thread.
 
     Args:
@@ -35,13 +35,13 @@ class Doors:
         caller: Identifies the node that connected to a shared proxy.
     """
 
-    def __init__(self, switch: Switch, caller: FindCaller) -> None:
+    def __init__(self, switch: Switch, caller: FindSource) -> None:
         self._switch = switch
-        self._caller = caller
+        self._find_source = caller
         self._loop = asyncio.new_event_loop()
         self._changed = asyncio.Event()
         self._servers: list[asyncio.Server] = []
-        self._lines: set[asyncio.Task[None]] = set()
+        self._connections: set[asyncio.Task[None]] = set()
         self._thread = threading.Thread(
             target=self._loop.run_forever, name="clusterlab-proxies", daemon=True
         )
@@ -59,14 +59,14 @@ class Doors:
         async def start() -> int:
             def welcome(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
                 task = self._loop.create_task(self._serve(member, port, caller, reader, writer))
-                self._lines.add(task)
-                task.add_done_callback(self._lines.discard)
+                self._connections.add(task)
+                task.add_done_callback(self._connections.discard)
 
             server = await asyncio.start_server(welcome, HOST, 0, backlog=256)
             self._servers.append(server)
             return int(server.sockets[0].getsockname()[1])
 
-        return self._do(start())
+        return self._run_on_loop(start())
 
     def apply(self, fault: Fault) -> None:
         """Apply a network fault or a heal, and release any traffic that is no longer blocked."""
@@ -76,7 +76,7 @@ class Doors:
             changed, self._changed = self._changed, asyncio.Event()
             changed.set()
 
-        self._do(change())
+        self._run_on_loop(change())
 
     def close(self) -> None:
         """Close all proxies and stop the thread."""
@@ -91,12 +91,12 @@ class Doors:
             await asyncio.sleep(0.01)  # let the event loop finish closing the sockets
 
         if self._thread.is_alive():
-            self._do(end())
+            self._run_on_loop(end())
             self._loop.call_soon_threadsafe(self._loop.stop)
             self._thread.join(timeout=5)
             self._loop.close()
 
-    def _do(self, work: Coroutine[Any, Any, T]) -> T:
+    def _run_on_loop(self, work: Coroutine[Any, Any, T]) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(10)
 
     # --- called on the proxy thread ---
@@ -112,16 +112,18 @@ class Doors:
         ends = [writer]
         try:
             if caller is None:
-                theirs, ours = (writer.get_extra_info(n)[1] for n in ("peername", "sockname"))
-                caller = await asyncio.to_thread(self._caller, theirs, ours)
+                source_port, target_port = (
+                    writer.get_extra_info(n)[1] for n in ("peername", "sockname")
+                )
+                caller = await asyncio.to_thread(self._find_source, source_port, target_port)
             # A TCP handshake needs packets to flow in both directions.
             await self._until_open(caller, member)
             await self._until_open(member, caller)
             to_member, from_member = await asyncio.open_connection(HOST, port)
             ends.append(from_member)
             async with asyncio.TaskGroup() as both:
-                both.create_task(self._carry(reader, from_member, caller, member))
-                both.create_task(self._carry(to_member, writer, member, caller))
+                both.create_task(self._forward(reader, from_member, caller, member))
+                both.create_task(self._forward(to_member, writer, member, caller))
             for end in ends:
                 end.close()
         except* (OSError, RuntimeError):
@@ -135,7 +137,7 @@ class Doors:
         while src is not None and dst is not None and self._switch.cut(src, dst):
             await self._changed.wait()
 
-    async def _carry(
+    async def _forward(
         self,
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,

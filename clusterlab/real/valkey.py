@@ -16,14 +16,14 @@ from typing import Any, ClassVar
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.real.clients import Caller, Console, Refused, Session
-from clusterlab.real.cluster import ServerCluster, holds
+from clusterlab.real.clients import AdminConnection, Caller, Refused, Session
+from clusterlab.real.cluster import ServerCluster, is_true
 from clusterlab.real.ports import HOST, free_port
 from clusterlab.real.programs import program
-from clusterlab.real.resp import Line
+from clusterlab.real.resp import RespConnection
 
 SLOTS = 16_384
-SILENCE_S = 1.0
+CONNECT_TIMEOUT_S = 1.0
 """How long a client waits for a connection."""
 
 
@@ -41,59 +41,67 @@ class ValkeySession(Session):
     """Follows redirects, and fails over to the next server if a server doesn't respond."""
 
     def __init__(
-        self, doors: Mapping[NodeId, int], known: Mapping[int, NodeId], wait: int, password: str
+        self,
+        proxy_ports: Mapping[NodeId, int],
+        known: Mapping[int, NodeId],
+        wait: int,
+        password: str,
     ) -> None:
-        self._proxy_ports = doors
+        self._proxy_ports = proxy_ports
         self._known = known
         """Maps each advertised port to a member's name."""
         self._wait = wait
-        self._at = next(iter(doors))
-        self._lines = {name: Line(port, password) for name, port in doors.items()}
-        self.lines = self._lines.values()
+        self._current = next(iter(proxy_ports))
+        self._connections = {
+            name: RespConnection(port, password) for name, port in proxy_ports.items()
+        }
+        self.connections = self._connections.values()
 
     def execute(self, operation: Message, limit_s: float) -> Any:
         """Run a Put or Get. An unanswered read is retried, because it has no side effects."""
         end = time.monotonic() + limit_s
         refusal = "no server responded"
-        while not self.over and time.monotonic() < end:
+        while not self.is_crashed and time.monotonic() < end:
             # While a slot is migrating, its old owner sends ASK, which redirects one request only.
             asks = refusal.startswith("ASK ")
             try:
-                line = self._lines[self._redirect_target(refusal) if asks else self._at]
-                line.open(min(SILENCE_S, end - time.monotonic()))
-                if self.over:  # the client crashed while connecting
+                connection = self._connections[
+                    self._redirect_target(refusal) if asks else self._current
+                ]
+                connection.open(min(CONNECT_TIMEOUT_S, end - time.monotonic()))
+                if self.is_crashed:  # the client crashed while connecting
                     break
                 if asks:
-                    line.say("ASKING")
-                return self._ask(line, operation)
+                    connection.ask_connected("ASKING")
+                return self._ask(connection, operation)
             except Refused as error:
                 refusal = str(error)
                 if refusal.startswith("MOVED "):
-                    self._at = self._redirect_target(refusal)
+                    self._current = self._redirect_target(refusal)
                 elif not refusal.startswith("ASK "):
-                    self._turn()
+                    self._next_server()
             except OSError:
-                self._turn()
+                self._next_server()
                 if not isinstance(operation, Get):
                     raise
         raise Refused(refusal)
 
-    def _ask(self, line: Line, operation: Message) -> Any:
+    def _ask(self, connection: RespConnection, operation: Message) -> Any:
         match operation:
             case Get(key=key):
-                found = line.say("GET", key)
+                found = connection.ask_connected("GET", key)
                 return None if found is None else json.loads(found)
             case Put(key=key, value=value):
-                line.say("SET", key, json.dumps(value))
-                if self._wait and (have := self._copies(line)) < self._wait:
+                connection.ask_connected("SET", key, json.dumps(value))
+                if self._wait and (have := self._replica_count(connection)) < self._wait:
                     raise TimeoutError(f"only {have} of {self._wait} replicas have the write")
                 return None
         raise Refused(f"this client has no operation {operation!r}")
 
-    def _copies(self, line: Line) -> int:
+    def _replica_count(self, connection: RespConnection) -> int:
         """Return how many replicas have this connection's writes. WAIT is per connection."""
         try:
-            return int(line.say("WAIT", self._wait, 500))
+            return int(connection.ask_connected("WAIT", self._wait, 500))
         except Refused as refusal:  # only WAIT was refused; the write has happened
             raise TimeoutError(str(refusal)) from refusal
 
@@ -101,9 +109,9 @@ class ValkeySession(Session):
         """Return the target of a MOVED or ASK redirect, such as `MOVED 3999 127.0.0.1:6381`."""
         return self._known[int(refusal.split()[2].rpartition(":")[2])]
 
-    def _turn(self) -> None:
+    def _next_server(self) -> None:
         names = list(self._proxy_ports)
-        self._at = names[(names.index(self._at) + 1) % len(names)]
+        self._current = names[(names.index(self._current) + 1) % len(names)]
         time.sleep(0.01)
 
 
@@ -136,8 +144,8 @@ class ValkeyCluster(ServerCluster):
         **common: Any,
     ) -> None:
         self.masters = [f"m{i}" for i in range(1, size + 1)]
-        letters = [""] if replicas == 1 else [chr(ord("a") + i) for i in range(replicas)]
-        self._master = {f"r{m[1:]}{x}": m for x in letters for m in self.masters}
+        suffixes = [""] if replicas == 1 else [chr(ord("a") + i) for i in range(replicas)]
+        self._master = {f"r{m[1:]}{x}": m for x in suffixes for m in self.masters}
         names = [*self.masters, *self._master]
         self._timeout_ms, self._options = node_timeout_ms, options
         self._port = {name: free_port() for name in names}
@@ -149,9 +157,11 @@ class ValkeyCluster(ServerCluster):
         self._program = program("valkey-server", self.programs)
 
     def _start_all(self) -> None:
-        self._proxy = {name: self.doors.open(name, port) for name, port in self._port.items()}
-        self._bus_proxy = {n: self.doors.open(n, port) for n, port in self._bus_port.items()}
-        self._consoles |= {n: Console(Line(p, self.password)) for n, p in self._port.items()}
+        self._proxy = {name: self.proxies.open(name, port) for name, port in self._port.items()}
+        self._bus_proxy = {n: self.proxies.open(n, port) for n, port in self._bus_port.items()}
+        self._admin_connections |= {
+            n: AdminConnection(RespConnection(p, self.password)) for n, p in self._port.items()
+        }
         super()._start_all()
         for name in self.servers:
             self._wait_for(partial(self.ask, name, "PING"))
@@ -205,7 +215,7 @@ class ValkeyCluster(ServerCluster):
             return
         self._meet(name, others[0])
         if not slots:
-            self._wait_for(lambda: self._replicate(name, self._barest_master(others)))
+            self._wait_for(lambda: self._replicate(name, self._master_without_replica(others)))
 
     def _replicate(self, name: NodeId, master: NodeId) -> bool:
         """Make a server a replica.
@@ -214,11 +224,11 @@ class ValkeyCluster(ServerCluster):
         """
         return bool(self.ask(name, "CLUSTER", "REPLICATE", self._ids[master]))
 
-    def _barest_master(self, names: list[NodeId]) -> NodeId:
+    def _master_without_replica(self, names: list[NodeId]) -> NodeId:
         """Return a master that has no replica. If every master has a replica, return any master."""
-        seen = {name: self._look(name) for name in names}
-        copied = [one["copies"] for one in seen.values()]
-        masters = [name for name, one in seen.items() if one["role"] == "master"]
+        seen = {name: self._status(name) for name in names}
+        copied = [status["copies"] for status in seen.values()]
+        masters = [name for name, status in seen.items() if status["role"] == "master"]
         return min(masters, key=lambda master: master in copied)
 
     def _forget_server(self, name: NodeId, others: list[NodeId]) -> list[tuple[int, int]]:
@@ -230,13 +240,13 @@ class ValkeyCluster(ServerCluster):
             ScenarioError: If none of the lost server's replicas takes over. Promotion needs a
                 majority of masters.
         """
-        gone = self._ids[name]
+        lost_id = self._ids[name]
 
         def has_no_replicas() -> bool:
-            return all(gone not in self._nodes(other)[0] for other in others)
+            return all(lost_id not in self._nodes(other)[0] for other in others)
 
         try:
-            self.run_until(partial(holds, has_no_replicas), 5 * self._timeout_ms + 5_000)
+            self.run_until(partial(is_true, has_no_replicas), 5 * self._timeout_ms + 5_000)
         except LimitReached as error:
             raise ScenarioError(
                 f"{name} has lost its data, so it must join as a new server, but no replica has "
@@ -245,10 +255,10 @@ class ValkeyCluster(ServerCluster):
             ) from error
         slots = []
         for other in others:
-            known = next((one for one in self._nodes(other) if one[0] == gone), None)
+            known = next((node for node in self._nodes(other) if node[0] == lost_id), None)
             if known is not None:  # a server that just rejoined may not know the lost server
                 slots = _ranges(known)
-                self.ask(other, "CLUSTER", "FORGET", gone)
+                self.ask(other, "CLUSTER", "FORGET", lost_id)
         return slots
 
     def _nodes(self, name: NodeId) -> list[list[str]]:
@@ -261,11 +271,11 @@ class ValkeyCluster(ServerCluster):
 
     def _knows(self, name: NodeId, *ids: str) -> bool:
         known = str(self.ask(name, "CLUSTER", "NODES"))
-        return all(one in known for one in ids)
+        return all(node_id in known for node_id in ids)
 
     def ask(self, name: NodeId, *command: Any) -> Any:
         """Send any command to one server, bypassing network faults, as in `ask("m1", "INFO")`."""
-        return self._consoles[name].ask(*command)
+        return self._admin_connections[name].ask(*command)
 
     def master_of(self, key: str) -> NodeId | None:
         """Return the master that owns a key's slot.
@@ -287,19 +297,19 @@ class ValkeyCluster(ServerCluster):
         """
         return next(key for key in map(str, itertools.count()) if self.master_of(key) == master)
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
-        mine = self._nodes(name)[0]
-        _, _, flags, master, _, _, epoch, _, *slots = mine
+    def _status(self, name: NodeId) -> dict[str, Any]:
+        own = self._nodes(name)[0]
+        _, _, flags, master, _, _, epoch, _, *slots = own
         serves = "cluster_state:ok" in str(self.ask(name, "CLUSTER", "INFO"))
         copies = "master_link_status:up" in str(self.ask(name, "INFO", "replication"))
         leads = "master" in flags
-        of = next((other for other, one in self._ids.items() if one == master), "")
+        of = next((other for other, node_id in self._ids.items() if node_id == master), "")
         label = f"slots {' '.join(slots) or 'none'}" if leads else f"replica of {of}"
         return {
             "role": "master" if leads else "replica",
             "epoch": int(epoch),
             "label": label if serves else f"{label}; cluster down",
-            "slots": _ranges(mine),
+            "slots": _ranges(own),
             "copies": of,
             "serves": serves,
             "copying": leads or copies,
@@ -307,18 +317,18 @@ class ValkeyCluster(ServerCluster):
 
     def _ready(self) -> bool:
         """Return whether every server accepts requests and every replica is replicating."""
-        seen = [self._look(name) for name in self.servers]
-        return all(one["serves"] and one["copying"] for one in seen)
+        seen = [self._status(name) for name in self.servers]
+        return all(status["serves"] and status["copying"] for status in seen)
 
     def _session(self, client: Caller) -> ValkeySession:
         names = [client.at] if client.at else []
         names += [name for name in self.servers if name not in names]
-        proxy_ports = {name: self.doors.open(name, self._port[name], client.id) for name in names}
+        proxy_ports = {name: self.proxies.open(name, self._port[name], client.id) for name in names}
         known = {port: name for name, port in self._proxy.items()}
         return ValkeySession(proxy_ports, known, getattr(client, "wait", 0), self.password)
 
 
 def _ranges(node: list[str]) -> list[tuple[int, int]]:
     """Return the slot ranges in a `CLUSTER NODES` line, except migrating slots (`[93->-...]`)."""
-    slots = [one.split("-") for one in node[8:] if not one.startswith("[")]
-    return [(int(one[0]), int(one[-1])) for one in slots]
+    slots = [slots.split("-") for slots in node[8:] if not slots.startswith("[")]
+    return [(int(slot[0]), int(slot[-1])) for slot in slots]

@@ -7,7 +7,7 @@ from clusterlab.core.errors import BadFault, OperationFailed, OperationUnknown
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.experiments.real.fifty_faults import CassandraFiftyFaults
 from clusterlab.real import RealCluster
-from clusterlab.real.cassandra.client import Line
+from clusterlab.real.cassandra.client import CqlConnection
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.real.clients import Refused
 
@@ -40,7 +40,7 @@ class TestOneCluster:
     def test_only_the_clusters_password_works(self, cluster):
         assert cluster.ask("n1", "SELECT role FROM system_auth.roles") == [{"role": "root"}]
         with pytest.raises(Refused, match="incorrect"):
-            Line(cluster._client_port["n1"], "wrong").open(10)
+            CqlConnection(cluster._client_port["n1"], "wrong").open(10)
 
     def test_values_survive_a_round_trip(self, cluster):
         value = {"b": [1, "it's é"], "a": None}

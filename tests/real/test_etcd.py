@@ -8,7 +8,7 @@ from clusterlab import Client, Put, Raft, watch
 from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError
 from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.real import EtcdClient, EtcdCluster
-from clusterlab.real.etcd import Gateway, packed
+from clusterlab.real.etcd import Gateway, encode_base64
 
 pytestmark = [pytest.mark.real, pytest.mark.slow]
 
@@ -118,7 +118,7 @@ def test_a_client_of_the_protocols_does_the_same_work_here(etcd: EtcdCluster) ->
 def test_whoever_has_no_password_gets_nothing(etcd: EtcdCluster) -> None:
     stranger = Gateway(etcd._port["n1"], {})
     with pytest.raises(RuntimeError, match="user name is empty"):
-        stranger.ask("/kv/range", {"key": packed("x")})
+        stranger.ask("/kv/range", {"key": encode_base64("x")})
     stranger.close()
 
 

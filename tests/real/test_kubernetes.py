@@ -13,9 +13,9 @@ from clusterlab.core.history import Apply
 from clusterlab.core.spec import Read
 from clusterlab.real import KubernetesCluster, programs
 from clusterlab.real.kubernetes import Api, ApiError, manifests
-from clusterlab.real.kubernetes.cluster import phase_of, port_of, short
+from clusterlab.real.kubernetes.cluster import phase_of, port_of, short_name
 from clusterlab.real.kubernetes.containers import Pod
-from clusterlab.real.kubernetes.kubelet import Machine
+from clusterlab.real.kubernetes.kubelet import Kubelet
 
 LIMIT_S = 60
 needs_servers = pytest.mark.skipif(
@@ -84,8 +84,8 @@ def test_a_pod_says_of_a_command_that_is_not_there(make: Callable[..., Pod]) -> 
 
 
 def test_pods_are_told_in_few_words() -> None:
-    assert short("web-7d4b9c5f6-x2x4k") == "web-x2x4k"
-    assert short("db-0") == "db-0"
+    assert short_name("web-7d4b9c5f6-x2x4k") == "web-x2x4k"
+    assert short_name("db-0") == "db-0"
     running = {"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}]}
     assert phase_of({"metadata": {}, "status": running}) == "running, not ready"
     assert phase_of({"metadata": {"deletionTimestamp": "now"}, "status": running}) == "terminating"
@@ -120,10 +120,10 @@ def test_a_machine_that_is_cut_off_runs_its_pods_on_and_reports_later(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     api = FakeApi()
-    machine = Machine(api, "n1", 1, 5, {})  # type: ignore[arg-type]
+    machine = Kubelet(api, "n1", 1, 5, {})  # type: ignore[arg-type]
     thing = manifests.single_pod("db-0", "db") | {"status": {}}
     thing["metadata"] |= {"uid": "first", "namespace": "default"}
-    machine.obey([thing])
+    machine.reconcile([thing])
     (first,) = machine.pods.values()
     wait_for(lambda: first.ready, "its start")
     machine.report()
@@ -135,7 +135,7 @@ def test_a_machine_that_is_cut_off_runs_its_pods_on_and_reports_later(
     machine.report()
     api.cut = False
     # Meanwhile the pod was deleted by force, and a new one has its name.
-    machine.obey([{**thing, "metadata": {**thing["metadata"], "uid": "second"}}])
+    machine.reconcile([{**thing, "metadata": {**thing["metadata"], "uid": "second"}}])
     first.join(LIMIT_S)
     second = machine.pods["second"]
     wait_for(lambda: second.ready, "the new one")

@@ -17,7 +17,7 @@ from clusterlab.real.clients import Refused
 from clusterlab.real.haproxy import WebSession
 from clusterlab.real.kubernetes import Api, ApiError
 from clusterlab.real.kubernetes.control_plane import make_certificate
-from clusterlab.real.ports import HOST, HttpLine
+from clusterlab.real.ports import HOST, HttpConnection
 
 pytestmark = pytest.mark.skipif(
     bool(programs.missing("openssl")), reason="openssl is not installed: it makes certificates."
@@ -110,7 +110,7 @@ def test_after_a_handshake_that_failed_another_is_tried() -> None:
         threading.Thread(
             target=lambda: [listener.accept()[0].close() for _ in "12"], daemon=True
         ).start()
-        line = HttpLine(listener.getsockname()[1], ssl.create_default_context())
+        line = HttpConnection(listener.getsockname()[1], ssl.create_default_context())
         for _ in range(2):
             with pytest.raises((ssl.SSLError, ConnectionError)):
                 line.open(60)

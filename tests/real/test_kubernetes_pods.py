@@ -9,7 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.real import KubernetesCluster
 from clusterlab.real.kubernetes import containers, manifests
 from clusterlab.real.kubernetes.containers import UNSUPPORTED, Pod
-from clusterlab.real.kubernetes.kubelet import Machine
+from clusterlab.real.kubernetes.kubelet import Kubelet
 from clusterlab.real.kubernetes.pod_spec import unsupported_features
 
 LIMIT_S = 60
@@ -50,8 +50,8 @@ def run(tmp_path, monkeypatch):
     pods = []
 
     def start(pod) -> Pod:
-        node = Machine(None, "n1", 1, 5, {})
-        node.obey([pod])
+        node = Kubelet(None, "n1", 1, 5, {})
+        node.reconcile([pod])
         pods.extend(node.pods.values())
         return pods[-1]
 

@@ -13,7 +13,7 @@ import pytest
 
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.real import RealCluster, programs
-from clusterlab.real.members import Members, holds
+from clusterlab.real.members import Members, has_socket
 
 # A server that leaves another one behind, as PostgreSQL outlives what has started it.
 SLEEPER = ["/bin/sh", "-c", "(sleep 600 &); sleep 600"]
@@ -67,8 +67,8 @@ def test_a_member_is_all_that_works_in_its_folder() -> None:
         members.kill("a")
         assert members.processes("a") == []
         assert len(members.processes("b")) == 3
-        assert members.ended("a")
-        assert not members.ended("b")
+        assert members.has_exited("a")
+        assert not members.has_exited("b")
     finally:
         members.stop()
     assert not members.root.exists()
@@ -78,9 +78,9 @@ def test_a_server_hears_nothing_of_the_shell() -> None:
     members = Members(["a"])
     try:
         members.start("a", [sys.executable, "-c", "import os; print(sorted(os.environ))"])
-        while not members.ended("a"):
+        while not members.has_exited("a"):
             time.sleep(0.01)
-        assert members.last_words("a") == str(["HOME", "LC_ALL", "PATH", "TMPDIR", "TZ"])
+        assert members.last_log_line("a") == str(["HOME", "LC_ALL", "PATH", "TMPDIR", "TZ"])
     finally:
         members.stop()
 
@@ -90,7 +90,7 @@ def test_a_missing_server_is_a_sentence_that_says_what_to_install(
 ) -> None:
     with pytest.raises(EngineUnavailable, match="Set `programs` to the directory"):
         RealCluster("etcd", programs=tmp_path)
-    monkeypatch.setattr(programs, "found", lambda name: None)
+    monkeypatch.setattr(programs, "find_program", lambda name: None)
     with pytest.raises(EngineUnavailable, match="etcd is not installed"):
         RealCluster("etcd")
 
@@ -106,4 +106,4 @@ def test_a_socket_is_found_while_other_files_are_closed(monkeypatch: pytest.Monk
     files = Path.iterdir
     monkeypatch.setattr(Path, "iterdir", lambda self: iter([self / "closed", *files(self)]))
     with socket.socket() as one:
-        assert holds(psutil.Process(), os.fstat(one.fileno()).st_ino)
+        assert has_socket(psutil.Process(), os.fstat(one.fileno()).st_ino)

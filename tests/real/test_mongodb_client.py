@@ -10,7 +10,7 @@ import pytest
 from clusterlab.core.spec import CompareAndSet, Get, KeyValue, Put
 from clusterlab.real import GetWith, PutWith, mongodb_client
 from clusterlab.real.clients import Refused
-from clusterlab.real.mongodb_client import MongodbSession, checked
+from clusterlab.real.mongodb_client import MongodbSession, check_reply
 
 pytest.importorskip("bson", reason="pymongo is not installed: run 'make setup EXTRAS=real'.")
 
@@ -42,14 +42,14 @@ class Members:
             if name == "hello":
                 leads = self.port == members.primary
                 return {"isWritablePrimary": leads, "primary": f"at {members.primary}"}
-            return checked(members.says[self.port]())
+            return check_reply(members.says[self.port]())
 
         def close(self) -> None:
             pass
 
 
 def session(members: Members, monkeypatch: pytest.MonkeyPatch) -> MongodbSession:
-    monkeypatch.setattr(mongodb_client, "Line", members.line)
+    monkeypatch.setattr(mongodb_client, "MongodbConnection", members.line)
     doors = {f"n{i}": i for i in (1, 2, 3)}
     return MongodbSession(doors, {f"at {i}": f"n{i}" for i in (1, 2, 3)}, (None, None, 3), "")
 

@@ -15,7 +15,7 @@ def nothing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Hide all installed servers; returns the folder into which `install` would put them."""
     for module in (programs, install):
         monkeypatch.setattr(module, "SERVERS", tmp_path)
-    monkeypatch.setattr(programs, "HIDDEN", ())
+    monkeypatch.setattr(programs, "DEBIAN_DIRECTORIES", ())
     monkeypatch.setattr(programs, "WHEELS", {})
     monkeypatch.setenv("PATH", "")
     return tmp_path
@@ -34,9 +34,9 @@ def test_what_was_installed_for_the_labs_comes_before_what_the_system_has(
 ) -> None:
     monkeypatch.setenv("PATH", str(nothing / "system"))
     systems = program_in(nothing / "system", "etcd")
-    assert programs.found("etcd") == systems
+    assert programs.find_program("etcd") == systems
     ours = program_in(nothing / "bin", "etcd")
-    assert programs.found("etcd") == ours
+    assert programs.find_program("etcd") == ours
 
 
 def test_redis_does_for_valkey_and_tells_its_version(nothing: Path) -> None:
@@ -50,16 +50,16 @@ def test_the_tools_of_postgresql_are_where_a_link_leads(tmp_path: Path) -> None:
     link = tmp_path / "postgres"
     link.symlink_to(server)
     with pytest.raises(EngineUnavailable, match="15/bin is missing initdb, pg_basebackup"):
-        postgres.tools_beside(link)
+        postgres.tools_directory(link)
     for tool in postgres.TOOLS:
         program_in(server.parent, tool)
-    assert postgres.tools_beside(link) == server.parent
+    assert postgres.tools_directory(link) == server.parent
 
 
 @pytest.mark.parametrize("key", ["sync_standby", "quorum_standby"])
 def test_patroni_calls_a_synchronous_replica_by_two_names(key: str) -> None:
     said = {"state": "running", "role": "replica", "replication_state": "streaming", key: True}
-    assert postgres.shown(said)["synchronous"]
+    assert postgres.status_from_patroni(said)["synchronous"]
 
 
 def test_on_macos_haproxy_comes_from_homebrew(

@@ -14,7 +14,7 @@ from clusterlab.real import HaproxyCluster, PostgresCluster, ValkeyCluster
 from clusterlab.real.clients import Caller, Refused
 from clusterlab.real.postgres import PostgresSession
 from clusterlab.real.programs import missing
-from clusterlab.real.resp import Line
+from clusterlab.real.resp import RespConnection
 from clusterlab.real.slurm import INSTALL, PROGRAMS, Batch, SlurmCluster
 
 
@@ -25,7 +25,7 @@ def test_a_dead_server_gets_no_requests_once_its_check_has_failed() -> None:
     with HaproxyCluster(3, check="inter 100ms fall 2 rise 2", options=redispatch) as cluster:
         assert {cluster.invoke("c1", Read()) for _ in range(6)} == {"w1", "w2", "w3"}
         cluster.kill("w1")
-        cluster.run_until(lambda: cluster.verdicts()["w1"] == "DOWN", what="the verdict")
+        cluster.run_until(lambda: cluster.server_health()["w1"] == "DOWN", what="the verdict")
         assert {cluster.invoke("c1", Read()) for _ in range(6)} == {"w2", "w3"}
         cluster.restart("w1")
         cluster.run_until(lambda: cluster.invoke("c1", Read()) == "w1", what="its return")
@@ -47,7 +47,7 @@ def test_a_database_that_dies_is_replaced_and_keeps_what_it_confirmed() -> None:
             assert _capabilities(server) == 0, "root's rights are gone"
         stranger = PostgresSession(cluster._database_port, "guessed")
         stranger.connect()
-        assert stranger._line is None
+        assert stranger._connection is None
         cluster.add_client(Caller("writer", workload=lambda n: Put("x", n), every_ms=5))
         cluster.run(500)
         server.kill()
@@ -102,7 +102,7 @@ def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() 
             master: [master] for master in keys
         }
         with pytest.raises(Refused, match="WRONGPASS"):
-            Line(cluster._port["m1"], "guessed").ask("GET", "x")
+            RespConnection(cluster._port["m1"], "guessed").ask("GET", "x")
 
 
 @pytest.mark.real

@@ -11,12 +11,12 @@ import pytest
 from clusterlab.core.faults import Heal, Isolate, Link, Partition
 from clusterlab.core.network import Network, Switch
 from clusterlab.real.ports import HOST
-from clusterlab.real.tcp_proxies import Doors
+from clusterlab.real.tcp_proxies import TcpProxies
 
 
 @pytest.fixture
-def doors() -> Iterator[Doors]:
-    doors = Doors(Switch(Network(delay_ms=(0, 0))), lambda theirs, ours: "found")
+def doors() -> Iterator[TcpProxies]:
+    doors = TcpProxies(Switch(Network(delay_ms=(0, 0))), lambda theirs, ours: "found")
     yield doors
     doors.close()
 
@@ -63,7 +63,9 @@ def say(line: socket.socket, text: bytes, limit_s: float) -> bytes | None:
     ],
     ids=["isolate", "partition", "there", "back"],
 )
-def test_a_cut_holds_bytes_and_healing_lets_them_go(doors: Doors, echo: int, cut: object) -> None:
+def test_a_cut_holds_bytes_and_healing_lets_them_go(
+    doors: TcpProxies, echo: int, cut: object
+) -> None:
     with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
         assert say(line, b"one", 60) == b"one"
         doors.apply(cut)  # type: ignore[arg-type]
@@ -72,7 +74,9 @@ def test_a_cut_holds_bytes_and_healing_lets_them_go(doors: Doors, echo: int, cut
         assert say(line, b"", 60) == b"two"
 
 
-def test_a_new_connection_hangs_behind_a_cut_and_is_not_refused(doors: Doors, echo: int) -> None:
+def test_a_new_connection_hangs_behind_a_cut_and_is_not_refused(
+    doors: TcpProxies, echo: int
+) -> None:
     doors.apply(Isolate("n1"))
     with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
         assert say(line, b"one", 0.2) is None
@@ -80,7 +84,7 @@ def test_a_new_connection_hangs_behind_a_cut_and_is_not_refused(doors: Doors, ec
         assert say(line, b"", 60) == b"one"
 
 
-def test_a_slow_link_delays_one_way_and_keeps_the_order(doors: Doors, echo: int) -> None:
+def test_a_slow_link_delays_one_way_and_keeps_the_order(doors: TcpProxies, echo: int) -> None:
     doors.apply(Link("c1", "n1", delay_ms=(100, 150)))
     with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
         begun = time.monotonic()
@@ -93,13 +97,13 @@ def test_a_slow_link_delays_one_way_and_keeps_the_order(doors: Doors, echo: int)
         assert time.monotonic() - begun >= 0.1
 
 
-def test_who_is_at_an_open_door_is_found_out(doors: Doors, echo: int) -> None:
+def test_who_is_at_an_open_door_is_found_out(doors: TcpProxies, echo: int) -> None:
     doors.apply(Isolate("found"))
     with socket.create_connection((HOST, doors.open("n1", echo))) as line:
         assert say(line, b"one", 0.2) is None
 
 
-def test_a_server_that_has_ended_breaks_the_connection(doors: Doors) -> None:
+def test_a_server_that_has_ended_breaks_the_connection(doors: TcpProxies) -> None:
     with socket.create_server((HOST, 0)) as server:
         port = server.getsockname()[1]
     with socket.create_connection((HOST, doors.open("n1", port, "c1"))) as line:

@@ -59,7 +59,9 @@ class KubernetesDeadMachine(OnKubernetes):
         story.say(f"{victim} crashes while running {', '.join(cluster.running(victim))}")
         died_ms = cluster.now_ms
         cluster.kill(victim)
-        cluster.run_until(lambda: victim in cluster.silent(), what="the node to be marked NotReady")
+        cluster.run_until(
+            lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
+        )
         noticed_s = (cluster.now_ms - died_ms) / 1000
         story.say(f"after {noticed_s:.1f} s, the node is marked NotReady")
         cluster.run_until(lambda: cluster.ready("web") == 3, what="a replacement web pod")
@@ -162,7 +164,7 @@ class KubernetesNoMajority(OnKubernetes):
         ended_ms = cluster.now_ms
         for name in self.victims(cluster):
             cluster.restart(name)
-        cluster.run_until(cluster.answers, what="the API server")
+        cluster.run_until(cluster.is_api_ready, what="the API server")
         cluster.api.patch("deployments", "web", {"spec": {"replicas": 5}})
         cluster.run_until_ready(web=5)
         story.say("the control plane is back, and the Deployment scales to five pods")

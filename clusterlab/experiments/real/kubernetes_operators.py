@@ -106,7 +106,7 @@ class KubernetesController(OnKubernetes):
             victim = home_of(cluster, "mine-2")
             cluster.kill(victim)
             cluster.run_until(
-                lambda: victim in cluster.silent(), what="the node to be marked NotReady"
+                lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
             )
             cluster.run_until(lambda: cluster.phase("mine-2") == "terminating", what="eviction")
             cluster.api.delete("pods", "mine-2", gracePeriodSeconds=0)

@@ -72,7 +72,7 @@ def exception_for(code: int, message: str, info: Any, *, conditional: bool) -> E
     return Refused(message) if code in REJECTED else RuntimeError(message)
 
 
-class Line:
+class CqlConnection:
     """A connection to one node. Only one thread may use it at a time."""
 
     def __init__(self, port: int, password: str) -> None:
@@ -159,18 +159,18 @@ class Line:
 class CassandraSession(Session):
     """Sends operations to one coordinator, and moves on to the next if that one fails."""
 
-    def __init__(self, lines: Mapping[NodeId, Line], write: str, read: str) -> None:
-        self._lines = list(lines.values())
-        self.lines = tuple(self._lines)
+    def __init__(self, connections: Mapping[NodeId, CqlConnection], write: str, read: str) -> None:
+        self._connections = list(connections.values())
+        self.connections = tuple(self._connections)
         self._write, self._read = write, read
 
     def execute(self, operation: Message, limit_s: float) -> Any:
         """Run a Put, Get or CompareAndSet. After a timeout, the outcome is unknown."""
         end = time.monotonic() + limit_s
         query, values, level = self._statement(operation)
-        line = self._connect(end)
+        connection = self._connect(end)
         try:
-            rows = line.ask(query, values, level, end - time.monotonic())
+            rows = connection.ask(query, values, level, end - time.monotonic())
         except Exception:
             self._next_coordinator()
             raise
@@ -178,24 +178,24 @@ class CassandraSession(Session):
             return rows[0]["[applied]"]
         return json.loads(rows[0]["value"]) if rows and rows[0]["value"] else None
 
-    def _connect(self, end: float) -> Line:
+    def _connect(self, end: float) -> CqlConnection:
         """Return an open connection. Nothing has been sent yet, so trying again is safe."""
         problem = "no time was left"
-        while not self.over and (left_s := end - time.monotonic()) > 0:
-            line = self._lines[0]
+        while not self.is_crashed and (left_s := end - time.monotonic()) > 0:
+            connection = self._connections[0]
             try:
-                line.open(min(CONNECT_S, left_s) if len(self._lines) > 1 else left_s)
+                connection.open(min(CONNECT_S, left_s) if len(self._connections) > 1 else left_s)
             except OSError as error:
                 problem = str(error)
                 self._next_coordinator()
                 time.sleep(0.02)
             else:
-                if not self.over:
-                    return line
+                if not self.is_crashed:
+                    return connection
         raise Refused(f"could not connect to a coordinator: {problem}")
 
     def _next_coordinator(self) -> None:
-        self._lines.append(self._lines.pop(0))
+        self._connections.append(self._connections.pop(0))
 
     def _statement(self, operation: Message) -> tuple[str, list[str | None], str]:
         """Return an operation's query, the query's values and the consistency level."""

@@ -21,8 +21,8 @@ from clusterlab.real.cassandra.client import (
     TABLE,
     WRITE_LEVELS,
     CassandraSession,
+    CqlConnection,
     GetAt,
-    Line,
     PutAt,
     Rows,
     level_problem,
@@ -118,8 +118,8 @@ class CassandraCluster(ServerCluster):
         if problem := level_problem(level, tuple(LEVELS)):
             raise ScenarioError(f"{problem}.")
         try:
-            with closing(Line(self._client_port[name], self.password)) as line:
-                return line.ask(query, (), level, limit_s)
+            with closing(CqlConnection(self._client_port[name], self.password)) as connection:
+                return connection.ask(query, (), level, limit_s)
         except Refused as error:
             raise OperationFailed(f"Cassandra rejected the statement: {error}") from None
         except (RuntimeError, OSError) as error:
@@ -161,8 +161,8 @@ class CassandraCluster(ServerCluster):
             same_schema = len({state.get("schema") for state in states}) == 1
             return same_schema and all(set(state.get("up", ())) == group for state in states)
 
-        what = "the failure detectors to notice the change"
-        self.run_until(lambda: all(map(agrees, groups)), 1000 * self.start_limit_s, what)
+        description = "the failure detectors to notice the change"
+        self.run_until(lambda: all(map(agrees, groups)), 1000 * self.start_limit_s, description)
 
     def shut_down(self, name: NodeId) -> None:
         """Stop a node gracefully, so that it flushes its data and notifies its peers."""
@@ -226,7 +226,7 @@ class CassandraCluster(ServerCluster):
     def _start_all(self) -> None:
         node_settings.create_keystore(self._files, self.members.root, self.password)
         for name, port in self._storage_port.items():
-            self._proxy_port[name] = self.doors.open(name, port)
+            self._proxy_port[name] = self.proxies.open(name, port)
         super()._start_all()
         self._wait_for(self._ready)
         replication = {"class": "SimpleStrategy", "replication_factor": min(len(self.servers), 3)}
@@ -262,7 +262,7 @@ class CassandraCluster(ServerCluster):
         connected = all(len(status["live"]) == len(self.servers) for status in statuses)
         return connected and len({status["schema"] for status in statuses}) == 1
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         status = self._admin(name, "status", limit_s=1.0)
         up = [node for node, port in self._proxy_port.items() if port in status["live"]]
         down = [node for node in self.servers if node not in up]
@@ -278,9 +278,11 @@ class CassandraCluster(ServerCluster):
 
     def _session(self, client: Caller) -> CassandraSession:
         names = [client.at] if client.at else self.servers
-        ports = {name: self.doors.open(name, self._client_port[name], client.id) for name in names}
-        lines = {name: Line(port, self.password) for name, port in ports.items()}
-        return CassandraSession(lines, *self._levels)
+        ports = {
+            name: self.proxies.open(name, self._client_port[name], client.id) for name in names
+        }
+        connections = {name: CqlConnection(port, self.password) for name, port in ports.items()}
+        return CassandraSession(connections, *self._levels)
 
 
 def label(rows: Mapping[str, str], down: list[NodeId]) -> str:

@@ -71,17 +71,17 @@ def _install(files: Installation, scratch: Path) -> None:
     classes, classpath = scratch / "classes", os.pathsep.join(map(str, files.jars()))
     _run(files, files.jdk / "bin/javac", "-proc:none", "-cp", classpath, "-d", classes, LAUNCHER)
     _run(files, files.jdk / "bin/jar", "--create", "--file", files.launcher, "-C", classes, ".")
-    _say("Starting Cassandra once, to make later starts faster ...")
+    _print_progress("Starting Cassandra once, to make later starts faster ...")
     files.archive.unlink(missing_ok=True)
     _create_archive(files, scratch / files.archive.name)
     files.stamp.write_text(fingerprint())
-    _say(f"Cassandra {version()} is installed in {files.home}.")
+    _print_progress(f"Cassandra {version()} is installed in {files.home}.")
 
 
 def _write_lock(files: Installation, scratch: Path) -> None:
     _install_tools(files, scratch)
-    found = checksums(_download(files, scratch))
-    LOCK.write_text(LOCK_HEADER + "".join(f"{found[name]}  {name}\n" for name in sorted(found)))
+    actual = checksums(_download(files, scratch))
+    LOCK.write_text(LOCK_HEADER + "".join(f"{actual[name]}  {name}\n" for name in sorted(actual)))
 
 
 def _install_tools(files: Installation, scratch: Path) -> None:
@@ -93,7 +93,7 @@ def _install_tools(files: Installation, scratch: Path) -> None:
 
 def _download(files: Installation, scratch: Path) -> Path:
     """Download the jars into a new directory, and return it."""
-    _say("Downloading Cassandra with Maven ...")
+    _print_progress("Downloading Cassandra with Maven ...")
     shutil.copy(HERE / "pom.xml", scratch)  # Maven writes next to this file
     _run(
         files, files.tools / "bin/mvn", "--batch-mode", "--quiet", "--strict-checksums",
@@ -142,7 +142,7 @@ def _run(files: Installation, program: Path, *arguments: str | Path) -> None:
         raise EngineUnavailable(f"{program.name} failed. Fix the error above, and try again.")
 
 
-def _say(text: str) -> None:
+def _print_progress(text: str) -> None:
     sys.stdout.write(f"{text}\n")
     sys.stdout.flush()
 

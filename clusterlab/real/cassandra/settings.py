@@ -20,7 +20,7 @@ KEYSTORE = "../keystore.p12"
 """The cluster's TLS key, relative to a node's directory. Nodes accept only peers that have it."""
 NEVER_MS = 10**12
 
-SMALL = {
+SMALL_NODE_SETTINGS = {
     "commitlog_segment_size": "8MiB",
     "commitlog_total_space": "64MiB",
     "memtable_heap_space": "32MiB",
@@ -46,7 +46,7 @@ JVM = (
     "-XX:+UnlockDiagnosticVMOptions",
     "-XX:+AllowArchivingWithJavaAgent",
 )
-OPENED = (
+OPENED_PACKAGES = (
     *(f"java.base/{package}" for package in (
         "java.io", "java.lang", "java.lang.module", "java.lang.ref", "java.lang.reflect",
         "java.math", "java.net", "java.nio", "java.util", "java.util.concurrent",
@@ -140,7 +140,7 @@ def configuration(
             "truststore_password": password,
         },
         "crypto_provider": [{"class_name": "org.apache.cassandra.security.JREProvider"}],
-        **SMALL,
+        **SMALL_NODE_SETTINGS,
     }
 
 
@@ -173,7 +173,7 @@ def command(
         *JVM,
         *([f"-XX:SharedArchiveFile={files.archive}"] if files.archive.exists() else []),
         f"-javaagent:{agent}",
-        *(f"--add-opens={package}=ALL-UNNAMED" for package in OPENED),
+        *(f"--add-opens={package}=ALL-UNNAMED" for package in OPENED_PACKAGES),
         *(f"-D{name}={value}" for name, value in properties.items()),
         *options,
         "-cp",

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias
 from urllib.parse import quote, urlencode
 
-from clusterlab.real.ports import NO_ANSWER, HttpLine
+from clusterlab.real.ports import NO_ANSWER, HttpConnection
 
 Object: TypeAlias = dict[str, Any]
 """A Kubernetes object, such as a pod, a node or a deployment."""
@@ -29,7 +29,7 @@ GROUPS = {
 
 The types are in the plural form that `kubectl get` uses.
 """
-HOME = {kind: group for group, kinds in GROUPS.items() for kind in kinds.split()}
+GROUP_OF = {kind: group for group, kinds in GROUPS.items() for kind in kinds.split()}
 WITHOUT_NAMESPACE = ("namespaces", "nodes")
 JSON = "application/json"
 MERGE = "application/strategic-merge-patch+json"
@@ -60,9 +60,9 @@ class Api:
     def __init__(self, port: int, token: str, certificate: str, limit_s: float = 5.0) -> None:
         self.port, self.limit_s = port, limit_s
         self._token = token
-        self._security = ssl.create_default_context(cafile=certificate)
-        self._mine = threading.local()
-        self._lines: set[HttpLine] = set()
+        self._ssl_context = ssl.create_default_context(cafile=certificate)
+        self._thread_local = threading.local()
+        self._connections: set[HttpConnection] = set()
         self._closed = False
 
     # --- requests ---
@@ -79,27 +79,27 @@ class Api:
     def _headers(self, form: str) -> dict[str, str]:
         return {"Authorization": f"Bearer {self._token}", "Content-Type": form}
 
-    def connect(self) -> HttpLine:
+    def connect(self) -> HttpConnection:
         """Return this thread's open connection. Raise OSError if the server is unreachable."""
-        if not hasattr(self._mine, "line"):
-            self._mine.line = self._new_line()
-        line: HttpLine = self._mine.line
-        line.open(self.limit_s)
+        if not hasattr(self._thread_local, "connection"):
+            self._thread_local.connection = self._new_connection()
+        connection: HttpConnection = self._thread_local.connection
+        connection.open(self.limit_s)
         if self._closed:
-            line.close()
+            connection.close()
             raise ConnectionAbortedError("this client was closed")
-        return line
+        return connection
 
-    def _new_line(self) -> HttpLine:
-        line = HttpLine(self.port, self._security)
-        self._lines.add(line)
-        return line
+    def _new_connection(self) -> HttpConnection:
+        connection = HttpConnection(self.port, self._ssl_context)
+        self._connections.add(connection)
+        return connection
 
     def close(self) -> None:
         """Permanently close the connections of all threads."""
         self._closed = True
-        for line in tuple(self._lines):
-            line.close()
+        for connection in tuple(self._connections):
+            connection.close()
 
     # --- objects ---
 
@@ -120,8 +120,8 @@ class Api:
         self, kind: str, labels: str = "", fields: str = "", namespace: str | None = "default"
     ) -> list[Object]:
         """List objects, as in `list("pods", "app=web")`. Use namespace=None for all namespaces."""
-        found = self.ask("GET", _listing(kind, labels, fields, namespace))
-        return list(found["items"])
+        listing = self.ask("GET", _listing(kind, labels, fields, namespace))
+        return list(listing["items"])
 
     def create(self, thing: Object) -> Object:
         """Create an object. Raise ApiError with status 409 if the name is already taken."""
@@ -169,35 +169,35 @@ class Api:
         while going():
             try:
                 data = self.ask("GET", listing)
-                known = {_name(one, namespace): one for one in data["items"]}
+                known = {_name(item, namespace): item for item in data["items"]}
                 yield dict(known)
                 version = data["metadata"]["resourceVersion"]
                 for change in self._watch(f"{listing}&watch=1&resourceVersion={version}"):
-                    thing = change["object"]
+                    obj = change["object"]
                     if change["type"] == "ERROR":
                         break  # the server no longer has the history since that version
                     if change["type"] == "DELETED":
-                        known.pop(_name(thing, namespace), None)
+                        known.pop(_name(obj, namespace), None)
                     else:
-                        known[_name(thing, namespace)] = thing
+                        known[_name(obj, namespace)] = obj
                     yield dict(known)
             except (ApiError, ValueError, *NO_ANSWER):
                 time.sleep(0.2)
 
     def _watch(self, path: str) -> Iterator[Object]:
-        line = self._new_line()
+        connection = self._new_connection()
         try:
-            line.open(self.limit_s)
-            asked = f"{path}&timeoutSeconds={WATCH_S}"
-            answer = line.send("GET", asked, headers=self._headers(JSON))
+            connection.open(self.limit_s)
+            url = f"{path}&timeoutSeconds={WATCH_S}"
+            answer = connection.send("GET", url, headers=self._headers(JSON))
             if answer.status >= 400:
                 _parse_response(answer.status, answer.read().decode(errors="replace"))
-            line.connection.sock.settimeout(2 * WATCH_S)
+            connection.connection.sock.settimeout(2 * WATCH_S)
             while not self._closed and (text := answer.readline()):
                 yield json.loads(text)
         finally:
-            line.close()
-            self._lines.discard(line)
+            connection.close()
+            self._connections.discard(connection)
 
 
 def path_of(kind: str, name: str = "", namespace: str | None = "default") -> str:
@@ -206,32 +206,32 @@ def path_of(kind: str, name: str = "", namespace: str | None = "default") -> str
     >>> path_of("pods", "web-0")
     '/api/v1/namespaces/default/pods/web-0'
     """
-    if kind not in HOME:
-        raise ValueError(f"There is no kind {kind!r}. Choose from {', '.join(sorted(HOME))}.")
+    if kind not in GROUP_OF:
+        raise ValueError(f"There is no kind {kind!r}. Choose from {', '.join(sorted(GROUP_OF))}.")
     inside = "" if kind in WITHOUT_NAMESPACE or namespace is None else f"/namespaces/{namespace}"
-    return f"{HOME[kind]}{inside}/{kind}" + (f"/{quote(name, safe='')}" if name else "")
+    return f"{GROUP_OF[kind]}{inside}/{kind}" + (f"/{quote(name, safe='')}" if name else "")
 
 
-def address(thing: Mapping[str, Any]) -> tuple[str, str, str]:
+def address(obj: Mapping[str, Any]) -> tuple[str, str, str]:
     """Return an object's kind, name and namespace, such as `("pods", "web-0", "default")`."""
-    about = thing["metadata"]
-    kind = f"{thing['kind'].lower()}s"
+    about = obj["metadata"]
+    kind = f"{obj['kind'].lower()}s"
     return kind, about.get("name", ""), about.get("namespace", "default")
 
 
-def is_well(thing: Mapping[str, Any]) -> bool:
+def is_ready(obj: Mapping[str, Any]) -> bool:
     """Return whether a node or pod has the Ready condition."""
-    data = thing.get("status", {}).get("conditions") or ()
-    return any(one["type"] == "Ready" and one["status"] == "True" for one in data)
+    data = obj.get("status", {}).get("conditions") or ()
+    return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in data)
 
 
 def _listing(kind: str, labels: str, fields: str, namespace: str | None) -> str:
-    asked = {"labelSelector": labels, "fieldSelector": fields}
-    return f"{path_of(kind, '', namespace)}?{urlencode(asked)}"
+    selectors = {"labelSelector": labels, "fieldSelector": fields}
+    return f"{path_of(kind, '', namespace)}?{urlencode(selectors)}"
 
 
-def _name(thing: Object, namespace: str | None) -> str:
-    about = thing["metadata"]
+def _name(obj: Object, namespace: str | None) -> str:
+    about = obj["metadata"]
     return f"{about['namespace']}/{about['name']}" if namespace is None else str(about["name"])
 
 

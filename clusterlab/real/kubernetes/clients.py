@@ -36,7 +36,7 @@ class KubernetesSession(Session):
     """Keeps one connection to the API server, and opens a new connection for each pod request."""
 
     def __init__(self, api: Api, choose: Callable[[], int]) -> None:
-        self._api, self._choose, self.lines = api, choose, (api,)
+        self._api, self._choose, self.connections = api, choose, (api,)
 
     def execute(self, operation: Message, limit_s: float) -> Any:
         """Send a Read to a pod and return the pod's name. Other operations go to the API server."""
@@ -54,17 +54,17 @@ class KubernetesSession(Session):
             case Get(key=key):
                 return value_in(self._find(key))
             case Put(key=key, value=value):
-                if not self._do(self._api.apply, _map(key, value)):
+                if not self._write(self._api.apply, _config_map(key, value)):
                     raise Refused("another client wrote the key concurrently")
                 return None
             case CompareAndSet(key=key, expected=expected, new=new):
-                return self._exchange(key, expected, new, time.monotonic() + limit_s)
+                return self._compare_and_set(key, expected, new, time.monotonic() + limit_s)
             case Apply(name=name):
-                for thing in (manifests.service(name), manifests.of(operation)):
-                    self._do(self._api.apply, thing)
+                for obj in (manifests.service(name), manifests.from_operation(operation)):
+                    self._write(self._api.apply, obj)
                 return None
             case ForceDelete(pod=pod):
-                self._do(lambda name: self._api.delete("pods", name, gracePeriodSeconds=0), pod)
+                self._write(lambda name: self._api.delete("pods", name, gracePeriodSeconds=0), pod)
                 return None
         raise Refused(f"this client has no operation {operation!r}")
 
@@ -76,30 +76,30 @@ class KubernetesSession(Session):
         except NO_ANSWER as error:  # a read has no effect
             raise Refused(f"no answer: {error}") from error
 
-    def _exchange(self, key: str, expected: Any, new: Any, end: float) -> bool:
+    def _compare_and_set(self, key: str, expected: Any, new: Any, end: float) -> bool:
         """Compare and set using optimistic concurrency control.
 
         If the object changes between the read and the write, retry.
         """
         while time.monotonic() < end:
-            there = self._find(key)
-            if value_in(there) != expected:
+            current = self._find(key)
+            if value_in(current) != expected:
                 return False
-            if there is None:
-                change = _map(key, new)
-                if self._do(self._api.create, change):
+            if current is None:
+                change = _config_map(key, new)
+                if self._write(self._api.create, change):
                     return True
             else:
-                there["data"]["value"] = json.dumps(new)
-                change = {"kind": "ConfigMap", "apiVersion": "v1", **there}
-                if self._do(self._api.replace, change):
+                current["data"]["value"] = json.dumps(new)
+                change = {"kind": "ConfigMap", "apiVersion": "v1", **current}
+                if self._write(self._api.replace, change):
                     return True
         raise Refused("other clients kept changing the key")
 
-    def _do(self, write: Callable[[T], Object], thing: T) -> bool:
+    def _write(self, write: Callable[[T], Object], obj: T) -> bool:
         """Perform a write. Return False if it conflicts with another client's write."""
         try:
-            write(thing)
+            write(obj)
         except ApiError as error:
             if error.status == 409:
                 return False
@@ -109,13 +109,13 @@ class KubernetesSession(Session):
         return True
 
 
-def _map(key: str, value: Any) -> Object:
+def _config_map(key: str, value: Any) -> Object:
     data = {"value": json.dumps(value)}
     return {
         "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": key}, "data": data
     }  # fmt: skip
 
 
-def value_in(thing: Object | None) -> Any:
+def value_in(config_map: Object | None) -> Any:
     """Return the value stored in a ConfigMap, or None if the ConfigMap doesn't exist."""
-    return None if thing is None else json.loads(thing["data"]["value"])
+    return None if config_map is None else json.loads(config_map["data"]["value"])

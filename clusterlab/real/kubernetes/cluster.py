@@ -16,10 +16,10 @@ from clusterlab.core.history import Returned
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Message, NodeId
 from clusterlab.real.clients import Caller, Session
-from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_well
+from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_ready
 from clusterlab.real.kubernetes.clients import KubernetesClient, KubernetesSession, Pods
 from clusterlab.real.kubernetes.containers import UNSUPPORTED
-from clusterlab.real.kubernetes.control_plane import API, CONTROLLERS, ControlPlane
+from clusterlab.real.kubernetes.control_plane import API, CONTROLLERS, ControlPlaneCluster
 from clusterlab.real.kubernetes.pod_spec import unsupported_features
 from clusterlab.real.members import ENVIRONMENT
 from clusterlab.real.ports import NO_ANSWER
@@ -33,7 +33,7 @@ LABELS = {
     "nothing": "not listed",
 }
 """The text to display in the table of pods."""
-USUAL_GRACE_S, USUAL_TOLERATION_S = 50, 300
+DEFAULT_GRACE_S, DEFAULT_TOLERATION_S = 50, 300
 """Kubernetes' default delays for handling an unresponsive node.
 
 The node is marked not ready after the first delay, and its pods are evicted after the second.
@@ -42,7 +42,7 @@ UNHEALTHY_ZONE = 0.55
 """The fraction of unreachable nodes at which a small cluster stops evicting pods."""
 
 
-class KubernetesCluster(ControlPlane):
+class KubernetesCluster(ControlPlaneCluster):
     """Nodes n1, n2, ... and a control plane: etcd, API server, controllers and scheduler.
 
     It also takes the arguments of `ServerCluster`.
@@ -66,25 +66,25 @@ class KubernetesCluster(ControlPlane):
 
     # --- inspection ---
 
-    def _look(self, name: NodeId) -> dict[str, Any]:
+    def _status(self, name: NodeId) -> dict[str, Any]:
         if name in self.stores:
-            return {**super()._look(name), "role": "store"}
+            return {**super()._status(name), "role": "store"}
         if name in self.machines:
-            return self._look_at_machine(name)
+            return self._node_status(name)
         if name == API:
-            self._learn()
+            self._refresh()
             return {"role": "API server", "epoch": 0, "label": ""}
         self._loops[name].ask("GET", "/healthz")
-        label = f"node timeout {self.grace_s} s (default {USUAL_GRACE_S}) · "
+        label = f"node timeout {self.grace_s} s (default {DEFAULT_GRACE_S}) · "
         if is_eviction_paused(len(self._unready), len(self.machines)):
             label += "eviction paused: too many nodes down"
         else:
-            label += f"eviction ≥ {self.toleration_s} s (default {USUAL_TOLERATION_S})"
+            label += f"eviction ≥ {self.toleration_s} s (default {DEFAULT_TOLERATION_S})"
         return {"role": "loop", "epoch": 0, "label": label if name == CONTROLLERS else ""}
 
-    def _look_at_machine(self, name: NodeId) -> dict[str, Any]:
+    def _node_status(self, name: NodeId) -> dict[str, Any]:
         running = self.running(name)
-        names = " ".join(short(pod) for pod in running)
+        names = " ".join(short_name(pod) for pod in running)
         prefix = "NotReady; " if name in self._unready else ""
         return {
             "role": "machine",
@@ -134,7 +134,7 @@ class KubernetesCluster(ControlPlane):
         Raises ScenarioError if one of the required pods uses a feature that the nodes don't
         support.
         """
-        what = " and ".join(
+        description = " and ".join(
             f"{count} ready {app} pod{'s' * (count != 1)}" for app, count in pods.items()
         )
 
@@ -144,7 +144,7 @@ class KubernetesCluster(ControlPlane):
                 self._check_supported(app)
             return not missing
 
-        self.run_until(all_ready, limit_ms, what)
+        self.run_until(all_ready, limit_ms, description)
 
     def _check_supported(self, app: str) -> None:
         """Raise ScenarioError if the app's latest spec was rejected, since waiting won't help."""
@@ -169,37 +169,37 @@ class KubernetesCluster(ControlPlane):
             return False
         return bool(unsupported_features(owner["spec"].get("template", owner)["spec"]))
 
-    def _learn(self) -> None:
+    def _refresh(self) -> None:
         """Refresh the readiness of the nodes and the routes of the services.
 
         The routes, which kube-proxy would normally maintain, are refreshed at most once per second.
         """
-        self._unready = self.silent()
+        self._unready = self.unready_nodes()
         if time.monotonic() - self._routes_s > 1:
             routes: dict[str, Pods] = {}
             for part in self.api.list("endpointslices"):
                 service = part["metadata"]["labels"]["kubernetes.io/service-name"]
                 routes.setdefault(service, []).extend(
-                    (one["nodeName"], one["addresses"][0])
-                    for one in part["endpoints"] or ()
-                    if one["conditions"].get("ready")
+                    (endpoint["nodeName"], endpoint["addresses"][0])
+                    for endpoint in part["endpoints"] or ()
+                    if endpoint["conditions"].get("ready")
                 )
             self._routes, self._routes_s = routes, time.monotonic()
 
     def pods(self) -> Table:
         """Return a table that compares each pod's reported status with its actual process."""
         rows: dict[str, dict[str, Any]] = {}
-        lives = {name: self.running(name) for name in self.machines}
+        running = {name: self.running(name) for name in self.machines}
         for pod in self._list_pods():
             name, machine = pod["metadata"]["name"], pod["spec"].get("nodeName", "")
-            here = lives.get(machine, {}).pop(name, None)
+            process_state = running.get(machine, {}).pop(name, None)
             status = phase_of(pod)
             if pod["status"].get("reason") == UNSUPPORTED:
                 status += f": {pod['status']['message']}"
             rows[f"{name} on {machine or 'no machine'}"] = {
-                "API server says": status, "its process": "runs" if here else "does not run"
+                "API server says": status, "its process": "runs" if process_state else "does not run"
             }  # fmt: skip
-        for machine, others in lives.items():
+        for machine, others in running.items():
             for name in others:
                 rows[f"{name} on {machine}"] = {
                     "API server says": "nothing", "its process": "runs"
@@ -237,9 +237,9 @@ class KubernetesCluster(ControlPlane):
     def crash(self, pod: str) -> None:
         """Kill a pod's process to simulate an application crash."""
         for machine in self.machines:
-            if found := self.running(machine).get(pod):
+            if entry := self.running(machine).get(pod):
                 self._record(machine, "note", {"name": "crash", "data": pod})
-                os.kill(found["pid"], signal.SIGKILL)
+                os.kill(entry["pid"], signal.SIGKILL)
                 return
         raise ScenarioError(f"No node is running a pod {pod!r}. Use `cluster.pods()` to list them.")
 
@@ -258,7 +258,7 @@ class KubernetesCluster(ControlPlane):
 
     def _session(self, client: Caller) -> Session:  # type: ignore[override]
         api = Api(
-            self.doors.open(API, self._control_port[API], client.id),
+            self.proxies.open(API, self._control_port[API], client.id),
             self._tokens["admin"],
             str(self._certificate),
         )
@@ -272,7 +272,7 @@ class KubernetesCluster(ControlPlane):
                 raise LookupError(f"the service {service} has no ready pods")
             machine, address = random.choice(pods)
             if address not in proxy_ports:
-                proxy_ports[address] = self.doors.open(machine, port_of(address), client.id)
+                proxy_ports[address] = self.proxies.open(machine, port_of(address), client.id)
             return proxy_ports[address]
 
         return KubernetesSession(api, choose)
@@ -301,7 +301,7 @@ def port_of(address: str) -> int:
     return int(high) * 256 + int(low)
 
 
-def short(pod: str) -> str:
+def short_name(pod: str) -> str:
     """Remove the template hash from a pod's name: `web-7d4b9c5f6-x2x4k` becomes `web-x2x4k`."""
     parts = pod.split("-")
     return f"{'-'.join(parts[:-2])}-{parts[-1]}" if len(parts) > 2 else pod
@@ -312,4 +312,4 @@ def phase_of(pod: Object | Mapping[str, Any]) -> str:
     if pod["metadata"].get("deletionTimestamp"):
         return "terminating"
     phase = str(pod["status"].get("phase", "Pending")).lower()
-    return phase if phase != "running" or is_well(pod) else "running, not ready"
+    return phase if phase != "running" or is_ready(pod) else "running, not ready"

@@ -70,14 +70,14 @@ class Pod(threading.Thread):
 
     def __init__(
         self,
-        thing: Object,
+        manifest: Object,
         folder: Path,
         number: int,
         settings: Mapping[str, str],
         changed: Callable[[], None],
     ) -> None:
-        self.thing, self.folder, self.changed = thing, folder, changed
-        metadata, self.spec = thing["metadata"], thing["spec"]
+        self.manifest, self.folder, self.changed = manifest, folder, changed
+        metadata, self.spec = manifest["metadata"], manifest["spec"]
         super().__init__(name=metadata["name"], daemon=True)
         self.uid, self.namespace = metadata["uid"], metadata["namespace"]
         self.container = self.spec["containers"][0]
@@ -142,7 +142,7 @@ class Pod(threading.Thread):
         message = f"clusterlab's nodes don't support {', '.join(features)}"
         self._log(message)
         # A ReplicaSet replaces failed pods in a tight loop, so its pods stay Pending instead.
-        is_replaced = self.policy == "Always" and self.thing["metadata"].get("ownerReferences")
+        is_replaced = self.policy == "Always" and self.manifest["metadata"].get("ownerReferences")
         phase = "Pending" if is_replaced else "Failed"
         self._update(self.container, phase, _waiting(UNSUPPORTED, message=message))
 
@@ -284,7 +284,7 @@ class Pod(threading.Thread):
 
     def _variables(self, container: Object) -> dict[str, str]:
         defaults = {**self.settings, "POD_NAME": self.name, "PORT": str(self.port)}
-        pod = {**self.thing, "status": {"podIP": self.address}}
+        pod = {**self.manifest, "status": {"podIP": self.address}}
         return pod_spec.environment(container, pod, defaults)
 
     def _expand(self, container: Object, *command: str) -> list[str]:
@@ -315,7 +315,7 @@ class Pod(threading.Thread):
             return {
                 "phase": self.phase,
                 **(waiting if is_rejected else {}),
-                "startTime": self.thing.get("status", {}).get("startTime", self._created_at),
+                "startTime": self.manifest.get("status", {}).get("startTime", self._created_at),
                 "podIP": self.address,
                 # This list is merged by default, but a pod may have only one IPv4 address, and its
                 # address changes when the node restarts.

@@ -9,23 +9,24 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
-from clusterlab.real.clients import Console
+from clusterlab.real.clients import AdminConnection
 from clusterlab.real.etcd import EtcdCluster, Gateway
-from clusterlab.real.kubernetes.api import Api, ApiError, is_well
+from clusterlab.real.kubernetes.api import Api, ApiError, is_ready
 from clusterlab.real.ports import HOST, NO_ANSWER, free_port
 from clusterlab.real.programs import program
 
 API, CONTROLLERS, SCHEDULER = "api", "controllers", "scheduler"
 CONTROL: tuple[NodeId, ...] = (API, CONTROLLERS, SCHEDULER)
 SERVERS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
-LOOPS = (
+CONTROL_LOOPS = (
     *("deployment", "replicaset", "statefulset", "daemonset", "job", "disruption"),
     *("endpointslice", "node-lifecycle", "taint-eviction", "pod-garbage-collector"),
     *("garbage-collector", "namespace"),
 )
 SHORTEST_GRACE_S = 2
-AGAIN = ("/bin/sh", "-c", 'while :; do "$@"; sleep 0.5; done', "again")
+RESTART_LOOP = ("/bin/sh", "-c", 'while :; do "$@"; sleep 0.5; done', "again")
 """Restarts a component whenever it exits.
 
 Components exit if etcd or the API server is unavailable.
@@ -61,12 +62,15 @@ def make_certificate(openssl: Path, folder: Path) -> None:
     command += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"]
     command += ["-subj", "/CN=clusterlab", "-addext", f"subjectAltName=IP:{HOST}"]
     command += ["-keyout", folder / "key", "-out", folder / "cert"]
-    made = subprocess.run(command, capture_output=True, text=True, check=False)
-    if made.returncode:
-        raise EngineUnavailable(f"{openssl} could not create a certificate: {made.stderr.strip()}")
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    if result.returncode:
+        raise EngineUnavailable(
+            f"{openssl} could not create a certificate: {result.stderr.strip()}"
+        )
 
 
-class ControlPlane(EtcdCluster):
+@aliases(answers="is_api_ready", silent="unready_nodes")
+class ControlPlaneCluster(EtcdCluster):
     """Starts and configures all the components of a `KubernetesCluster`."""
 
     system: ClassVar[str] = "kubernetes"
@@ -86,7 +90,7 @@ class ControlPlane(EtcdCluster):
         self.grace_s, self.toleration_s = grace_s, toleration_s
         self._control_port = {name: free_port() for name in CONTROL}
         keys = ("cert-file=../cert", "key-file=../key", "trusted-ca-file=../cert")
-        options = [f"--{kind}{one}" for kind in ("", "peer-") for one in keys]
+        options = [f"--{kind}{key}" for kind in ("", "peer-") for key in keys]
         options += ["--client-cert-auth", "--peer-client-cert-auth", "--unsafe-no-fsync"]
         if grace_s < SHORTEST_GRACE_S or toleration_s < 0:
             raise ScenarioError(
@@ -113,8 +117,8 @@ class ControlPlane(EtcdCluster):
     def _start_all(self) -> None:
         self._make_keys()
         super()._start_all()
-        self._store_proxies = [self.doors.open(name, port) for name, port in self._port.items()]
-        self._api_proxy = self.doors.open(API, self._control_port[API])
+        self._store_proxies = [self.proxies.open(name, port) for name, port in self._port.items()]
+        self._api_proxy = self.proxies.open(API, self._control_port[API])
         for name in (CONTROLLERS, SCHEDULER):
             self._write_configuration(name, self._api_proxy)
         self.configuration = self._write_configuration("admin", self._control_port[API])
@@ -124,8 +128,8 @@ class ControlPlane(EtcdCluster):
             name: Api(self._control_port[name], "", str(self._certificate), 1.0)
             for name in (CONTROLLERS, SCHEDULER)
         }
-        self._consoles |= {API: Console(self.api)}
-        self._consoles |= {name: Console(api) for name, api in self._loops.items()}
+        self._admin_connections |= {API: AdminConnection(self.api)}
+        self._admin_connections |= {name: AdminConnection(api) for name, api in self._loops.items()}
         self.access = self.members.root / "access.json"
         """A file with the API server's port and credentials.
 
@@ -133,7 +137,7 @@ class ControlPlane(EtcdCluster):
         """
         self.access.write_text(json.dumps(self._access("operator")))
         self._launch([API])
-        self._wait_for(self.answers)
+        self._wait_for(self.is_api_ready)
         self._launch([CONTROLLERS, SCHEDULER, *self.machines])
 
     def _make_keys(self) -> None:
@@ -152,14 +156,15 @@ class ControlPlane(EtcdCluster):
         }
         self._tokens = {name: secrets.token_hex(16) for name in users}
         lines = [
-            f'{self._tokens[one]},{user},{one},"{group}"' for one, (user, group) in users.items()
+            f'{self._tokens[token]},{user},{token},"{group}"'
+            for token, (user, group) in users.items()
         ]
         (root / "tokens").write_text("\n".join(lines) + "\n")
 
     def _gateway(self, port: int) -> Gateway:
         return Gateway(port, {}, keys=self._security)
 
-    def _protect(self) -> None:
+    def _enable_auth(self) -> None:
         """Do nothing, because client certificates already protect etcd."""
 
     def _write_configuration(self, user: str, port: int) -> Path:
@@ -194,7 +199,7 @@ class ControlPlane(EtcdCluster):
             }
             flags = common | (self._api_flags() if name == API else self._loop_flags(name))
             arguments = [f"--{key}={value}" for key, value in flags.items()]
-            self.members.start(name, [*AGAIN, self._servers[name], *arguments])
+            self.members.start(name, [*RESTART_LOOP, self._servers[name], *arguments])
 
     def _api_flags(self) -> dict[str, Any]:
         return {
@@ -217,17 +222,17 @@ class ControlPlane(EtcdCluster):
         }
 
     def _loop_flags(self, name: NodeId) -> dict[str, Any]:
-        who = f"../{name}.kubeconfig"
+        kubeconfig = f"../{name}.kubeconfig"
         flags = {
-            "kubeconfig": who,
-            "authentication-kubeconfig": who,
-            "authorization-kubeconfig": who,
+            "kubeconfig": kubeconfig,
+            "authentication-kubeconfig": kubeconfig,
+            "authorization-kubeconfig": kubeconfig,
             "authentication-skip-lookup": "true",
             "leader-elect": "false",  # each component has only one instance
         }
         if name == CONTROLLERS:
             flags |= {
-                "controllers": ",".join(f"{one}-controller" for one in LOOPS),
+                "controllers": ",".join(f"{loop}-controller" for loop in CONTROL_LOOPS),
                 "node-monitor-period": "500ms",
                 "node-monitor-grace-period": f"{self.grace_s}s",
             }
@@ -249,7 +254,7 @@ class ControlPlane(EtcdCluster):
         (self.members.folder[name] / "settings.json").write_text(json.dumps(settings))
         self.members.start(name, lean_python("kubelet", "settings.json"))
 
-    def answers(self) -> bool:
+    def is_api_ready(self) -> bool:
         """Return whether the API server reports that it and its dependencies are ready."""
         try:
             self.api.ask("GET", "/readyz")
@@ -257,12 +262,12 @@ class ControlPlane(EtcdCluster):
             return False
         return True
 
-    def silent(self) -> set[NodeId]:
+    def unready_nodes(self) -> set[NodeId]:
         """Return the nodes that the API server considers not ready."""
-        return {node["metadata"]["name"] for node in self.api.list("nodes") if not is_well(node)}
+        return {node["metadata"]["name"] for node in self.api.list("nodes") if not is_ready(node)}
 
     def _ready(self) -> bool:
         """Return whether all nodes are registered and ready, and the controllers are running."""
         for name in (CONTROLLERS, SCHEDULER):
-            self._look(name)
-        return len(self.api.list("nodes")) == len(self.machines) and not self.silent()
+            self._status(name)
+        return len(self.api.list("nodes")) == len(self.machines) and not self.unready_nodes()

@@ -18,17 +18,17 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_well
+from clusterlab.real.kubernetes.api import Api, ApiError, Object, is_ready
 from clusterlab.real.kubernetes.containers import Pod, now
 from clusterlab.real.ports import NO_ANSWER
 
 LEASES = "kube-node-lease"
-ROOM = {"cpu": "4", "memory": "8Gi", "pods": "110"}
-SEEN = Path("pods.json")
+CAPACITY = {"cpu": "4", "memory": "8Gi", "pods": "110"}
+PODS_FILE = Path("pods.json")
 """A file that lists this node's pods, so that the view can show them during a partition."""
 
 
-class Machine:
+class Kubelet:
     """A node, which runs until its process exits.
 
     Args:
@@ -47,9 +47,9 @@ class Machine:
         self.pods: dict[str, Pod] = {}
         self._reported: dict[str, Object] = {}
         # These pods may have started before the node crashed, without the API server knowing.
-        listed = json.loads(SEEN.read_text()) if SEEN.exists() else []
+        listed = json.loads(PODS_FILE.read_text()) if PODS_FILE.exists() else []
         self._started_before = {pod["uid"] for pod in listed}
-        self._to_show, self._to_report = threading.Event(), threading.Event()
+        self._pods_file_due, self._report_due = threading.Event(), threading.Event()
 
     def run(self) -> None:
         """Send heartbeats, run the assigned pods and report their status."""
@@ -57,13 +57,13 @@ class Machine:
         for work in (self._heartbeat, self._watch_pods, self._report_all):
             threading.Thread(target=work, daemon=True).start()
         while True:
-            self._show()
-            self._to_show.wait()
-            self._to_show.clear()
+            self._write_pods_file()
+            self._pods_file_due.wait()
+            self._pods_file_due.clear()
 
     def _changed(self) -> None:
-        self._to_show.set()
-        self._to_report.set()
+        self._pods_file_due.set()
+        self._report_due.set()
 
     # --- heartbeats ---
 
@@ -92,9 +92,9 @@ class Machine:
                 "leaseDurationSeconds": max(1, int(self.lease_s)),
             },
         }
-        for thing in (node, lease):
+        for obj in (node, lease):
             try:
-                self.api.create(thing)
+                self.api.create(obj)
             except ApiError as error:
                 if error.status != 409:  # 409 means that the node is already registered
                     raise
@@ -103,42 +103,42 @@ class Machine:
     def _renew(self) -> None:
         moment = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         self.api.patch("leases", self.name, {"spec": {"renewTime": moment}}, LEASES)
-        if not is_well(self.api.get("nodes", self.name)):
+        if not is_ready(self.api.get("nodes", self.name)):
             self._report_ready()
 
     def _report_ready(self) -> None:
         ready = {"type": "Ready", "status": "True", "reason": "KubeletReady"}
         ready |= {"lastHeartbeatTime": now(), "lastTransitionTime": now()}
-        status = {"capacity": ROOM, "allocatable": ROOM, "conditions": [ready]}
+        status = {"capacity": CAPACITY, "allocatable": CAPACITY, "conditions": [ready]}
         self.api.patch("nodes", self.name, {"status": status}, part="/status")
 
     # --- running assigned pods ---
 
     def _watch_pods(self) -> None:
-        mine = f"spec.nodeName={self.name}"
-        for pods in self.api.follow("pods", fields=mine, namespace=None):
-            self.obey(pods.values())
+        selector = f"spec.nodeName={self.name}"
+        for pods in self.api.follow("pods", fields=selector, namespace=None):
+            self.reconcile(pods.values())
 
-    def obey(self, things: Iterable[Object]) -> None:
+    def reconcile(self, manifests: Iterable[Object]) -> None:
         """Reconcile the node, so that it runs exactly the given pods."""
-        wanted = {thing["metadata"]["uid"]: thing for thing in things}
-        for uid, thing in wanted.items():
-            self._see(uid, thing)
+        wanted = {manifest["metadata"]["uid"]: manifest for manifest in manifests}
+        for uid, manifest in wanted.items():
+            self._reconcile_pod(uid, manifest)
         for uid, pod in list(self.pods.items()):
             if uid not in wanted:  # the pod or this node was force-deleted
-                pod.end(pod.thing["spec"].get("terminationGracePeriodSeconds", 30))
+                pod.end(pod.manifest["spec"].get("terminationGracePeriodSeconds", 30))
 
-    def _see(self, uid: str, thing: Object) -> None:
-        pod, about = self.pods.get(uid), thing["metadata"]
+    def _reconcile_pod(self, uid: str, manifest: Object) -> None:
+        pod, about = self.pods.get(uid), manifest["metadata"]
         if pod is None:
-            if thing["status"].get("phase") in ("Succeeded", "Failed"):
+            if manifest["status"].get("phase") in ("Succeeded", "Failed"):
                 return
             folder = Path("pods", about["name"] + "-" + uid[:4]).absolute()
             folder.mkdir(parents=True, exist_ok=True)
-            pod = Pod(thing, folder, self.number, self.environment, self._changed)
-            pod.interrupted = uid in self._started_before or _has_started(thing)
+            pod = Pod(manifest, folder, self.number, self.environment, self._changed)
+            pod.interrupted = uid in self._started_before or _has_started(manifest)
             if pod.policy != "Never":
-                pod.restarts = _restarts(thing)
+                pod.restarts = _restarts(manifest)
             self.pods[uid] = pod
             if about.get("deletionTimestamp"):  # the pod's process ended when this node crashed
                 pod.gone = True
@@ -147,7 +147,7 @@ class Machine:
             pod.start()
         if about.get("deletionTimestamp"):
             pod.end(about.get("deletionGracePeriodSeconds") or 0)
-        if not _agrees(thing, pod.status()):
+        if not _has_reported_readiness(manifest, pod.status()):
             self._reported.pop(uid, None)
             self._changed()
 
@@ -155,8 +155,8 @@ class Machine:
 
     def _report_all(self) -> None:
         while True:
-            self._to_report.wait(1)  # repeat reports, in case a report was lost
-            self._to_report.clear()
+            self._report_due.wait(1)  # repeat reports, in case a report was lost
+            self._report_due.clear()
             self.report()
 
     def report(self) -> None:
@@ -186,9 +186,9 @@ class Machine:
             self.pods.pop(pod.uid, None)
             self._reported.pop(pod.uid, None)
             shutil.rmtree(pod.folder, ignore_errors=True)
-            self._to_show.set()
+            self._pods_file_due.set()
 
-    def _show(self) -> None:
+    def _write_pods_file(self) -> None:
         seen = [
             {
                 "name": pod.name, "uid": pod.uid, "port": pod.port, "restarts": pod.restarts,
@@ -198,42 +198,42 @@ class Machine:
             for pod in list(self.pods.values())
             if not pod.gone
         ]  # fmt: skip
-        part = SEEN.with_suffix(".part")
+        part = PODS_FILE.with_suffix(".part")
         part.write_text(json.dumps(seen))
-        part.replace(SEEN)
+        part.replace(PODS_FILE)
 
 
-def _restarts(thing: Object) -> int:
+def _restarts(manifest: Object) -> int:
     """The restart count to report for a pod after this node has crashed.
 
     If the pod had a running process, that process ended in the crash.
     """
-    statuses = thing["status"].get("containerStatuses") or ()
-    was_running = thing["status"].get("phase") == "Running"
+    statuses = manifest["status"].get("containerStatuses") or ()
+    was_running = manifest["status"].get("phase") == "Running"
     return sum(status["restartCount"] + was_running for status in statuses)
 
 
-def _has_started(thing: Object) -> bool:
+def _has_started(manifest: Object) -> bool:
     """Whether the API server knows that one of the pod's containers has started."""
     return any(
         "waiting" not in status["state"]
         for kind in ("initContainerStatuses", "containerStatuses")
-        for status in thing["status"].get(kind) or ()
+        for status in manifest["status"].get(kind) or ()
     )
 
 
-def _agrees(thing: Object, status: Object) -> bool:
+def _has_reported_readiness(manifest: Object, status: Object) -> bool:
     """Whether the API server's copy of a pod has the readiness that this node last reported."""
 
-    def ready(one: Object) -> Any:
-        conditions = one.get("conditions") or ()
+    def ready(status: Object) -> Any:
+        conditions = status.get("conditions") or ()
         return next((c["status"] for c in conditions if c["type"] == "Ready"), None)
 
-    return bool(ready(thing["status"]) == ready(status))
+    return bool(ready(manifest["status"]) == ready(status))
 
 
 def main() -> None:
     """Run a node. The last command-line argument is the path of its JSON settings file."""
     settings = json.loads(Path(sys.argv[-1]).read_text())
     to = {name: settings.pop(name) for name in ("port", "token", "certificate", "limit_s")}
-    Machine(Api(**to), **settings).run()
+    Kubelet(Api(**to), **settings).run()

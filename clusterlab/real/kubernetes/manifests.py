@@ -63,11 +63,13 @@ def _owner(kind: str, name: str, replicas: int, about: Object, fields: Object) -
     return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
-def of(asked: Apply) -> Object:
+def from_operation(operation: Apply) -> Object:
     """Convert an Apply operation to a manifest whose pods have an HTTP readiness probe."""
-    make = stateful_set if asked.kind == "StatefulSet" else deployment
+    make = stateful_set if operation.kind == "StatefulSet" else deployment
     probe = http_get("/", 1)
-    return make(asked.name, asked.replicas, env={"VERSION": asked.version}, readinessProbe=probe)
+    return make(
+        operation.name, operation.replicas, env={"VERSION": operation.version}, readinessProbe=probe
+    )
 
 
 def service(name: str) -> Object:
@@ -92,6 +94,6 @@ def http_get(path: str, failures: int = 3) -> Object:
 
 def single_pod(name: str, app: str, **fields: Any) -> Object:
     """Return a standalone pod, which only a controller of your own would recreate."""
-    made = pod(app, **fields)
-    made["metadata"]["name"] = name
-    return {"apiVersion": "v1", "kind": "Pod", **made}
+    template = pod(app, **fields)
+    template["metadata"]["name"] = name
+    return {"apiVersion": "v1", "kind": "Pod", **template}

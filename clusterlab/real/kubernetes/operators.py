@@ -65,7 +65,7 @@ class Election:
     def try_once(self) -> bool:
         """Acquire or renew the lease, unless another candidate holds a valid lease."""
         moment = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-        mine = {
+        claim = {
             "holderIdentity": self.identity,
             "leaseDurationSeconds": max(1, int(self.lease_s)),
             "renewTime": moment,
@@ -74,7 +74,7 @@ class Election:
             current = self.api.find("leases", LEASE)
             if current is None:
                 about = {"kind": "Lease", "metadata": {"name": LEASE}}
-                self.api.create({**about, "spec": {**mine, "leaseTransitions": 0}})
+                self.api.create({**about, "spec": {**claim, "leaseTransitions": 0}})
                 return True
             spec = current["spec"]
             if spec != self._seen:
@@ -83,7 +83,7 @@ class Election:
             if not holds and time.monotonic() < self._seen_at + self.lease_s:
                 return False
             changes = spec.get("leaseTransitions", 0) + (not holds)
-            current["spec"] = {**spec, **mine, "leaseTransitions": changes}
+            current["spec"] = {**spec, **claim, "leaseTransitions": changes}
             self.api.replace({**current, "kind": "Lease"})  # fails if another candidate wrote first
         except (ApiError, *NO_ANSWER):
             return False

@@ -34,16 +34,16 @@ def unsupported_features(spec: Object) -> list[str]:
     ... )
     ['livenessProbe.grpc']
     """
-    found = [name for name in UNSUPPORTED_IN_POD if spec.get(name)]
+    features = [name for name in UNSUPPORTED_IN_POD if spec.get(name)]
     if len(spec["containers"]) > 1:
-        found.append("more than one container")
+        features.append("more than one container")
     for container in spec["containers"]:
-        found += _unsupported_in(container)
+        features += _unsupported_in(container)
     for container in spec.get("initContainers", ()):
-        found += (f"initContainers.{name}" for name in _unsupported_in(container))
+        features += (f"initContainers.{name}" for name in _unsupported_in(container))
         if not (container.get("command") or container.get("args")):
-            found.append("an init container without a command")
-    return list(dict.fromkeys(found))
+            features.append("an init container without a command")
+    return list(dict.fromkeys(features))
 
 
 def _unsupported_in(container: Object) -> Iterator[str]:

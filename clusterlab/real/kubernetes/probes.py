@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import closing
 
 from clusterlab.real.kubernetes.api import Object
-from clusterlab.real.ports import HOST, NO_ANSWER, HttpLine
+from clusterlab.real.ports import HOST, NO_ANSWER, HttpConnection
 
 
 class Probe:
@@ -53,7 +53,7 @@ def answers_http(port: int, action: Object, timeout_s: float) -> bool:
     headers = {header["name"]: header["value"] for header in action.get("httpHeaders", ())}
     path = "/" + action.get("path", "").removeprefix("/")
     try:
-        with closing(HttpLine(port)) as connection:
+        with closing(HttpConnection(port)) as connection:
             connection.open(timeout_s)
             return connection.ask("GET", path, headers=headers)[0] < 400
     except (*NO_ANSWER, ValueError):  # ValueError: a header that can't be sent
