@@ -34,7 +34,7 @@ from clusterlab.core.errors import BadValue, ClusterlabError, error_location
 from clusterlab.core.node import Message, Node, NodeId, handle_event
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import status_reader
-from clusterlab.core.values import change
+from clusterlab.core.values import diff
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.exercises.state_outside_nodes import SharedState
@@ -76,7 +76,7 @@ def _difference(old: Any, new: Any) -> list[Any]:
     """Return how many items of a list or tuple to keep and what follows, or None and `new`."""
     if type(old) is not type(new) or type(new) not in (list, tuple):
         return [None, new]
-    keep, items = change(tuple(old), tuple(new))
+    keep, items = diff(tuple(old), tuple(new))
     return [keep, list(items)]
 
 
