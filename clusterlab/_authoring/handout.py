@@ -16,8 +16,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from clusterlab._authoring.answers import made, solution
 from clusterlab._authoring.release import as_text, release
+from clusterlab._authoring.solutions import load_answer
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, has_files, read_text
 from clusterlab.exercises.catalog import exercises_in, labs, questions
@@ -209,10 +209,10 @@ def _try_as_student(draft: Path, course: Course) -> None:
 def _main(draft: Path, solutions: Path) -> None:
     for name, exercise in exercises_in(use_course(draft)).items():
         if isinstance(exercise, Exercise):
-            verdict = examine(exercise, made(*solution(name, solutions)))
+            verdict = examine(exercise, load_answer(name, solutions))
             if not verdict["passed"]:
                 sys.exit(f"The solution of {name} doesn't pass there: {verdict['sentence']}")
-            starter = made(*solution(name, draft / "labs"))
+            starter = load_answer(name, draft / "labs")
             if not unwritten(exercise, starter) and examine(exercise, starter)["passed"]:
                 sys.exit(
                     f"The starter code of {name} already passes. Put the solution in the notebook "

@@ -61,12 +61,12 @@ class Behavior(NamedTuple):
     """The nodes' fields in every state that is reachable within that many steps."""
 
 
-class _EndlessError(BaseException):
+class _CpuLimitError(BaseException):
     """A mutant has used up its CPU time."""
 
 
 def _stop(*_: Any) -> None:
-    raise _EndlessError
+    raise _CpuLimitError
 
 
 def candidates(protocol: str) -> Iterator[Bug]:
@@ -83,28 +83,30 @@ def candidates(protocol: str) -> Iterator[Bug]:
         swap = re.fullmatch(r"\w+\.(\w+)  ->  \w+\.(\w+)", change)
         is_mistyped = swap and types.get(swap[1], "str") != types.get(swap[2], "str")
         if not is_mistyped and not re.search(r"list\(|[-+] 0\b|\b1 \*|// 1\b", change):
-            changed.append(ast.unparse(ast.fix_missing_locations(_Tidy().visit(ast.parse(text)))))
+            changed.append(
+                ast.unparse(ast.fix_missing_locations(_Simplifier().visit(ast.parse(text))))
+            )
     for text in dict.fromkeys(changed):
         if text != source and not _POINTLESS.search(text) and not _ABSURD.search(text):
             yield Bug(protocol, model=0, steps=0, edits=[edit_between(source, text)])
 
 
-class _Tidy(ast.NodeTransformer):
+class _Simplifier(ast.NodeTransformer):
     """Removes what would give a mutation away: `pass`, `if True` and repeated statements."""
 
     def generic_visit(self, node: ast.AST) -> ast.AST:
         super().generic_visit(node)
         for name in ("body", "orelse"):
             if isinstance(block := getattr(node, name, None), list):
-                setattr(node, name, _tidy_block(block))
+                setattr(node, name, _simplify_block(block))
         if isinstance(node, ast.FunctionDef | ast.For | ast.While) and not node.body:
             node.body = [ast.Pass()]
         return node
 
 
-def _tidy_block(block: list[ast.stmt]) -> list[ast.stmt]:
+def _simplify_block(block: list[ast.stmt]) -> list[ast.stmt]:
     flat = [
-        one for item in block for one in (item.body if isinstance(item, ast.Module) else [item])
+        item for item in block for item in (item.body if isinstance(item, ast.Module) else [item])
     ]
     result: list[ast.stmt] = []
     for statement, following in zip(flat, [*flat[1:], None], strict=False):
@@ -113,7 +115,7 @@ def _tidy_block(block: list[ast.stmt]) -> list[ast.stmt]:
             continue
         moved = ast.dump(following) if following else ""
         body, otherwise = (
-            [one for one in branch if ast.dump(one) != moved]
+            [item for item in branch if ast.dump(item) != moved]
             for branch in (statement.body, statement.orelse)
         )
         if isinstance(statement.test, ast.Constant):
@@ -202,7 +204,7 @@ def _confirmed(bug: Bug, expected: set[str] | None) -> Behavior | None:
             return None
         signal.setitimer(signal.ITIMER_PROF, MUTANT_CPU_S)
         return behavior(buggy)
-    except (ClusterlabError, _EndlessError):
+    except (ClusterlabError, _CpuLimitError):
         return None
     finally:
         signal.setitimer(signal.ITIMER_PROF, 0)

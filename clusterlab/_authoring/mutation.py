@@ -19,7 +19,7 @@ import textwrap
 from collections.abc import Callable, Iterator
 from typing import NamedTuple, TypeAlias
 
-SHORT = 60
+QUOTE_MAX = 60
 """The maximum length of the code quoted in a mutant's description."""
 
 COMPARISONS: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
@@ -54,9 +54,9 @@ def mutants(source: str) -> Iterator[Mutant]:
     for number, node in enumerate(ast.walk(tree)):
         for change, replacement in _changes(node, tree):
             changed = copy.deepcopy(tree)
-            place = next(one for at, one in enumerate(ast.walk(changed)) if at == number)
+            target = next(item for index, item in enumerate(ast.walk(changed)) if index == number)
             text = ast.unparse(
-                ast.fix_missing_locations(_Replace(place, replacement).visit(changed))
+                ast.fix_missing_locations(_Replace(target, replacement).visit(changed))
             )
             if text not in seen:
                 seen.add(text)
@@ -64,16 +64,16 @@ def mutants(source: str) -> Iterator[Mutant]:
 
 
 class _Replace(ast.NodeTransformer):
-    def __init__(self, place: ast.AST, replacement: ast.AST) -> None:
-        self._place = place
+    def __init__(self, target: ast.AST, replacement: ast.AST) -> None:
+        self._target = target
         self._replacement = replacement
 
     def visit(self, node: ast.AST) -> ast.AST:
-        return self._replacement if node is self._place else super().generic_visit(node)
+        return self._replacement if node is self._target else super().generic_visit(node)
 
 
 def _changes(node: ast.AST, tree: ast.AST) -> Iterator[Change]:
-    for kind, changes in _KINDS.items():
+    for kind, changes in _OPERATORS.items():
         if isinstance(node, kind):
             for replacement in changes(node, tree):
                 if isinstance(replacement, ast.Module):
@@ -85,10 +85,10 @@ def _changes(node: ast.AST, tree: ast.AST) -> Iterator[Change]:
 
 def _short(node: ast.AST) -> str:
     text = " ".join(ast.unparse(node).split())
-    return text if len(text) <= SHORT else f"{text[: SHORT - 3]}..."
+    return text if len(text) <= QUOTE_MAX else f"{text[: QUOTE_MAX - 3]}..."
 
 
-def _parsed(text: str) -> ast.AST:
+def _expression(text: str) -> ast.AST:
     return ast.parse(text, mode="eval").body
 
 
@@ -104,13 +104,13 @@ def _delete(node: ast.stmt, _: ast.AST) -> Iterator[ast.AST]:
 def _unconditional(node: ast.If, _: ast.AST) -> Iterator[ast.AST]:
     """Yield changes that force a condition or run one statement of a branch unconditionally."""
     for branch in (node.body, node.orelse):
-        for one in branch:
-            if isinstance(one, ast.Assign | ast.Expr | ast.AugAssign):
-                yield ast.Module([copy.deepcopy(node), copy.deepcopy(one)], [])
+        for item in branch:
+            if isinstance(item, ast.Assign | ast.Expr | ast.AugAssign):
+                yield ast.Module([copy.deepcopy(node), copy.deepcopy(item)], [])
     yield copy.deepcopy(ast.If(ast.Constant(value=True), node.body, node.orelse))
 
 
-def _returns(node: ast.Return, _: ast.AST) -> Iterator[ast.AST]:
+def _without_return(node: ast.Return, _: ast.AST) -> Iterator[ast.AST]:
     if node.value is None:
         yield ast.Pass()
 
@@ -118,33 +118,33 @@ def _returns(node: ast.Return, _: ast.AST) -> Iterator[ast.AST]:
 # --- conditions ----------------------------------------------------------------------------------
 
 
-def _compared(node: ast.Compare, _: ast.AST) -> Iterator[ast.AST]:
+def _change_comparison(node: ast.Compare, _: ast.AST) -> Iterator[ast.AST]:
     if len(node.ops) != 1:
         return
     for other in COMPARISONS.get(type(node.ops[0]), ()):
         yield ast.Compare(node.left, [other()], node.comparators)
     sides = (node.left, node.comparators[0])
-    pairs = [one for one in sides if isinstance(one, ast.Tuple)]
+    pairs = [item for item in sides if isinstance(item, ast.Tuple)]
     # Compare only one item of each pair, or compare both items in reverse order.
     if len(pairs) == 2:
-        for at in range(len(pairs[0].elts)):
-            yield ast.Compare(pairs[0].elts[at], node.ops, [pairs[1].elts[at]])
-        left, right = (ast.Tuple(one.elts[::-1], ast.Load()) for one in pairs)
+        for index in range(len(pairs[0].elts)):
+            yield ast.Compare(pairs[0].elts[index], node.ops, [pairs[1].elts[index]])
+        left, right = (ast.Tuple(item.elts[::-1], ast.Load()) for item in pairs)
         yield ast.Compare(left, node.ops, [right])
     elif len(pairs) == 1 and isinstance(node.ops[0], ast.In | ast.NotIn):
-        for at in range(len(pairs[0].elts)):
-            rest = ast.Tuple([e for i, e in enumerate(pairs[0].elts) if i != at], ast.Load())
+        for index in range(len(pairs[0].elts)):
+            rest = ast.Tuple([e for i, e in enumerate(pairs[0].elts) if i != index], ast.Load())
             yield ast.Compare(node.left, node.ops, [rest])
 
 
-def _joined(node: ast.BoolOp, _: ast.AST) -> Iterator[ast.AST]:
+def _change_condition(node: ast.BoolOp, _: ast.AST) -> Iterator[ast.AST]:
     yield ast.BoolOp(ast.Or() if isinstance(node.op, ast.And) else ast.And(), node.values)
-    for at in range(len(node.values)):
-        rest = [one for i, one in enumerate(node.values) if i != at]
+    for index in range(len(node.values)):
+        rest = [item for i, item in enumerate(node.values) if i != index]
         yield rest[0] if len(rest) == 1 else ast.BoolOp(node.op, rest)
 
 
-def _chosen(node: ast.IfExp, _: ast.AST) -> Iterator[ast.AST]:
+def _pick_branch(node: ast.IfExp, _: ast.AST) -> Iterator[ast.AST]:
     yield node.body
     yield node.orelse
 
@@ -159,35 +159,35 @@ def _other_field(node: ast.Attribute, tree: ast.AST) -> Iterator[ast.AST]:
     """
     if not isinstance(node.ctx, ast.Load) or not isinstance(node.value, ast.Name):
         return
-    called = {id(one.func) for one in ast.walk(tree) if isinstance(one, ast.Call)}
+    called = {id(item.func) for item in ast.walk(tree) if isinstance(item, ast.Call)}
     if id(node) in called:
         return
     used = {
-        one.attr
-        for one in ast.walk(tree)
-        if isinstance(one, ast.Attribute)
-        and isinstance(one.value, ast.Name)
-        and one.value.id == node.value.id
-        and id(one) not in called
+        item.attr
+        for item in ast.walk(tree)
+        if isinstance(item, ast.Attribute)
+        and isinstance(item.value, ast.Name)
+        and item.value.id == node.value.id
+        and id(item) not in called
     }
     for attr in sorted(used - {node.attr}):
         yield ast.Attribute(node.value, attr, ast.Load())
 
 
-def _called(node: ast.Call, _: ast.AST) -> Iterator[ast.AST]:
+def _change_call(node: ast.Call, _: ast.AST) -> Iterator[ast.AST]:
     name = ast.unparse(node.func)
     if name in ("max", "min"):
         items = ast.unparse(node.args[0])
         yield ast.Call(
             ast.Name("min" if name == "max" else "max", ast.Load()), node.args, node.keywords
         )
-        yield _parsed(f"list({items})[0]")
-        yield _parsed(f"list({items})[-1]")
+        yield _expression(f"list({items})[0]")
+        yield _expression(f"list({items})[-1]")
         if node.keywords:
             yield ast.Call(node.func, node.args, [])
     elif name.endswith("has_quorum"):
         for number in (1, 2, 3):
-            yield _parsed(f"len({ast.unparse(node.args[0])}) >= {number}")
+            yield _expression(f"len({ast.unparse(node.args[0])}) >= {number}")
     elif name == "sorted":
         yield node.args[0]
 
@@ -199,24 +199,24 @@ def _other_constant(node: ast.Constant, _: ast.AST) -> Iterator[ast.AST]:
         yield from (ast.Constant(node.value + 1), ast.Constant(node.value - 1))
 
 
-def _calculated(node: ast.BinOp, _: ast.AST) -> Iterator[ast.AST]:
+def _change_arithmetic(node: ast.BinOp, _: ast.AST) -> Iterator[ast.AST]:
     yield node.left
     if isinstance(node.op, ast.Add | ast.Sub):
         other = ast.Sub() if isinstance(node.op, ast.Add) else ast.Add()
         yield ast.BinOp(node.left, other, node.right)
 
 
-_KINDS: dict[type[ast.AST], Callable[..., Iterator[ast.AST]]] = {
+_OPERATORS: dict[type[ast.AST], Callable[..., Iterator[ast.AST]]] = {
     ast.Assign: _delete,
     ast.AugAssign: _delete,
     ast.Expr: _delete,
     ast.If: _unconditional,
-    ast.Return: _returns,
-    ast.Compare: _compared,
-    ast.BoolOp: _joined,
-    ast.IfExp: _chosen,
+    ast.Return: _without_return,
+    ast.Compare: _change_comparison,
+    ast.BoolOp: _change_condition,
+    ast.IfExp: _pick_branch,
     ast.Attribute: _other_field,
-    ast.Call: _called,
+    ast.Call: _change_call,
     ast.Constant: _other_constant,
-    ast.BinOp: _calculated,
+    ast.BinOp: _change_arithmetic,
 }

@@ -80,7 +80,7 @@ def as_text(notebook: dict[str, Any]) -> str:
     )
 
 
-def _add_end(lab: dict[str, Any], text: str) -> None:
+def _append_next_steps(lab: dict[str, Any], text: str) -> None:
     """Append text to the last cell, or to a new cell if that is code. Then add the course map."""
     if lab["cells"][-1]["cell_type"] == "code":
         cell = {"cell_type": "markdown", "id": "and-now", "metadata": {}, "source": ""}
@@ -89,14 +89,20 @@ def _add_end(lab: dict[str, Any], text: str) -> None:
     lab["cells"].append(MAP_CELL)
 
 
-def _end(path: Path, found: list[Path]) -> str:
+def _next_steps(path: Path, notebooks: list[Path]) -> str:
     """The text at the end of a lab, with a link to the next lab."""
     number = path.stem[:2]
-    after = next_lab(number) if number in WAYS[0].labs else None
-    to = next((one for one in found if after and one.stem.startswith(after)), None)
-    go_on = f"Continue with **[{_title(to)}](../{to.parent.name}/{to.name})**." if to else ""
+    next_number = next_lab(number) if number in WAYS[0].labs else None
+    next_path = next(
+        (item for item in notebooks if next_number and item.stem.startswith(next_number)), None
+    )
+    link = (
+        f"Continue with **[{_title(next_path)}](../{next_path.parent.name}/{next_path.name})**."
+        if next_path
+        else ""
+    )
     course_map = "The course map below shows your progress and opens any lab."
-    return f"\n\n## Next steps\n\n{go_on} {course_map}"
+    return f"\n\n## Next steps\n\n{link} {course_map}"
 
 
 def _title(path: Path) -> str:
@@ -105,11 +111,14 @@ def _title(path: Path) -> str:
     return _text(first).partition("\n")[0].removeprefix("# ")
 
 
-def map_of_labs(text: str, found: list[Path]) -> str:
+def with_learning_paths(text: str, notebooks: list[Path]) -> str:
     """Insert the suggested paths through the labs into the text of `labs/README.md`."""
-    links = {path.stem[:2]: f"[{path.stem[:2]}]({path.parent.name}/{path.name})" for path in found}
+    links = {
+        path.stem[:2]: f"[{path.stem[:2]}]({path.parent.name}/{path.name})" for path in notebooks
+    }
     lines = [
-        f"- **{way.title}:** {', '.join(links.get(one, one) for one in way.labs)}." for way in WAYS
+        f"- **{way.title}:** {', '.join(links.get(item, item) for item in way.labs)}."
+        for way in WAYS
     ]
     begin, end = "<!-- ways -->\n", "\n<!-- end of ways -->"
     return re.sub(f"(?s){begin}.*{end}", lambda _: begin + "\n".join(lines) + end, text)
@@ -118,8 +127,8 @@ def map_of_labs(text: str, found: list[Path]) -> str:
 def labs_from(solutions: Path) -> dict[Path, str]:
     """Return the contents of every generated file, keyed by its path within `labs/`."""
     paths = sorted(solutions.glob("*/*.ipynb"))
-    found = [path for path in paths if ".ipynb_checkpoints" not in path.parts]
-    if not found:
+    notebooks = [path for path in paths if ".ipynb_checkpoints" not in path.parts]
+    if not notebooks:
         raise ScenarioError(
             f"There are no notebooks in {solutions}. Run this in the project's root folder."
         )
@@ -133,15 +142,17 @@ def labs_from(solutions: Path) -> dict[Path, str]:
         terms = glossary.headings(texts[Path(GLOSSARY)])
     if (page := solutions.with_name("docs") / PROJECT).exists():
         texts[Path(PROJECT)] = glossary.for_labs(page.read_text(encoding="utf-8-sig"))
-    for path in found:
+    for path in notebooks:
         lab = release(json.loads(path.read_text(encoding="utf-8-sig")))
         for cell in lab["cells"]:
             cell["source"] = glossary.link_key_terms(cell["source"], terms)
-        _add_end(lab, _end(path, found))
+        _append_next_steps(lab, _next_steps(path, notebooks))
         texts[path.relative_to(solutions)] = as_text(lab)
     readme = solutions.with_name("labs") / "README.md"
     if readme.exists():
-        texts[Path(readme.name)] = map_of_labs(readme.read_text(encoding="utf-8-sig"), found)
+        texts[Path(readme.name)] = with_learning_paths(
+            readme.read_text(encoding="utf-8-sig"), notebooks
+        )
     return texts
 
 
@@ -161,7 +172,7 @@ def unlisted(solutions: Path) -> Iterator[str]:
 def stale(solutions: Path, labs: Path) -> list[Path]:
     """The labs that differ from their solution, are missing, or have no solution."""
     wanted = labs_from(solutions)
-    there = {
+    existing = {
         path.relative_to(labs)
         for path in (*labs.glob("*/*.ipynb"), *labs.glob(f"*/{FIGURES}"))
         if ".ipynb_checkpoints" not in path.parts
@@ -171,7 +182,7 @@ def stale(solutions: Path, labs: Path) -> list[Path]:
         for path, text in wanted.items()
         if not (labs / path).exists() or (labs / path).read_text(encoding="utf-8-sig") != text
     ]
-    return sorted([*differing, *(there - set(wanted))])
+    return sorted([*differing, *(existing - set(wanted))])
 
 
 def main(arguments: list[str] | None = None) -> int:

@@ -30,27 +30,29 @@ def wrong_variants(
 ) -> Iterator[tuple[str, Answer]]:
     """Yield wrong variants of correct answers, each as a description and a class."""
     solution = make(source)
-    used = {ast.unparse(one) for one in ast.walk(ast.parse(source))}
+    used = {ast.unparse(item) for item in ast.walk(ast.parse(source))}
     names = [name for name in solution._durable if f"self.{name}" in used]
-    yield from _forgetful(solution, names or solution._durable[:1])  # or an inherited field
-    for one in others:
-        own = annotated_names(one)
-        yield from _forgetful(one, [name for name in one._durable if name in own])
+    yield from _with_volatile_field(
+        solution, names or solution._durable[:1]
+    )  # or an inherited field
+    for item in others:
+        own = annotated_names(item)
+        yield from _with_volatile_field(item, [name for name in item._durable if name in own])
     for mutant in _hard_coded(source, calls):
         yield mutant.change, make(mutant.source)
 
 
-def _forgetful(answer: Answer, names: Iterable[str]) -> Iterator[tuple[str, Answer]]:
+def _with_volatile_field(answer: Answer, names: Iterable[str]) -> Iterator[tuple[str, Answer]]:
     """For each of these fields, yield a subclass in which that field is volatile."""
     for name in names:
         body = {name: _redeclared(answer.__dataclass_fields__[name], "volatile")}
         yield (
             f"{answer.__name__}: {name} is volatile",
-            _derived(answer, {**body, "__annotations__": {name: object}}),
+            _subclass(answer, {**body, "__annotations__": {name: object}}),
         )
 
 
-def with_memory(exercise: Exercise, answer: Answer) -> Iterator[Answer]:
+def with_own_state(exercise: Exercise, answer: Answer) -> Iterator[Answer]:
     """Yield a subclass that keeps its own copies of the base class's fields, if it has any.
 
     The subclass ignores the values in the original fields. That is still correct, as long as the
@@ -59,36 +61,36 @@ def with_memory(exercise: Exercise, answer: Answer) -> Iterator[Answer]:
     base = exercise.base
     others = {name for cls in base.__mro__ for name in _changed_by(cls, exercise.writes)}
     fields = [f for f in dataclasses.fields(base) if not f.init and f.name not in others]
-    acts = set(exercise.writes) - set(exercise.questions)
-    if acts and fields:
+    handlers = set(exercise.writes) - set(exercise.questions)
+    if handlers and fields:
         names = [field.name for field in fields]
-        body = {name: _remembering(getattr(answer, name), names) for name in acts}
+        body = {name: _using_own_state(getattr(answer, name), names) for name in handlers}
         own = {f"own_{field.name}": _redeclared(field, field.metadata["kind"]) for field in fields}
-        yield _derived(answer, {**body, **own, "__annotations__": dict.fromkeys(own, object)})
+        yield _subclass(answer, {**body, **own, "__annotations__": dict.fromkeys(own, object)})
 
 
 @dataclasses.dataclass
-class Heard:
+class CallLog:
     """A learner-defined object that a node stores in a field."""
 
-    heard: list[int] = dataclasses.field(default_factory=list)
+    calls: list[int] = dataclasses.field(default_factory=list)
 
 
-def counting(answer: Answer) -> Answer:
+def with_counters(answer: Answer) -> Answer:
     """Return a subclass with extra fields that count messages and timers but affect nothing."""
 
-    def counts(method: Callable[..., Any]) -> Callable[..., Any]:
+    def counted(method: Callable[..., Any]) -> Callable[..., Any]:
         @functools.wraps(method)
         def run(self: Node, *arguments: Any) -> Any:
             self.own_count += 1  # type: ignore[attr-defined]
-            self.own_record.heard.append(1)  # type: ignore[attr-defined]
+            self.own_record.calls.append(1)  # type: ignore[attr-defined]
             return method(self, *arguments)
 
         return run
 
-    methods = {name: counts(getattr(answer, name)) for name in ("on_message", "on_timer")}
-    own = {"own_count": durable(0), "own_record": volatile(Heard())}
-    return _derived(answer, {**methods, **own, "__annotations__": dict.fromkeys(own, object)})
+    methods = {name: counted(getattr(answer, name)) for name in ("on_message", "on_timer")}
+    own = {"own_count": durable(0), "own_record": volatile(CallLog())}
+    return _subclass(answer, {**methods, **own, "__annotations__": dict.fromkeys(own, object)})
 
 
 def _redeclared(field: dataclasses.Field[Any], kind: str) -> Any:
@@ -96,7 +98,7 @@ def _redeclared(field: dataclasses.Field[Any], kind: str) -> Any:
     return (durable if kind == "durable" else volatile)(factory())
 
 
-def _remembering(method: Callable[..., Any], names: Iterable[str]) -> Callable[..., Any]:
+def _using_own_state(method: Callable[..., Any], names: Iterable[str]) -> Callable[..., Any]:
     @functools.wraps(method)
     def run(self: Node, *arguments: Any) -> Any:
         for name in names:
@@ -109,7 +111,17 @@ def _remembering(method: Callable[..., Any], names: Iterable[str]) -> Callable[.
     return run
 
 
-CHANGES = ("add", "append", "clear", "discard", "insert", "pop", "remove", "setdefault", "update")
+MUTATING_METHODS = (
+    "add",
+    "append",
+    "clear",
+    "discard",
+    "insert",
+    "pop",
+    "remove",
+    "setdefault",
+    "update",
+)
 
 
 def _changed_by(cls: type, without: Iterable[str]) -> Iterator[str]:
@@ -123,7 +135,7 @@ def _changed_by(cls: type, without: Iterable[str]) -> Iterator[str]:
             changed: Any
             for node in ast.walk(method):
                 if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
-                    changed = node.func.attr in CHANGES and node.func.value
+                    changed = node.func.attr in MUTATING_METHODS and node.func.value
                 elif isinstance(node, ast.Subscript):
                     changed = isinstance(node.ctx, ast.Store | ast.Del) and node.value
                 else:
@@ -132,18 +144,18 @@ def _changed_by(cls: type, without: Iterable[str]) -> Iterator[str]:
                     yield changed.attr
 
 
-def colliding(answer: Answer, base: type[Node]) -> Iterator[tuple[str, Answer]]:
+def with_name_clashes(answer: Answer, base: type[Node]) -> Iterator[tuple[str, Answer]]:
     """Yield subclasses that each override a method that the base class needs.
 
     Each subclass is paired with the name of that method.
     """
-    functions = [name for name, one in vars(base).items() if isinstance(one, types.FunctionType)]
+    functions = [name for name, item in vars(base).items() if isinstance(item, types.FunctionType)]
     own = [name for name in functions if name.isalpha() and name not in vars(answer)]
     for name in ("note", *sorted(own, key=len)[:1]):
-        yield name, _derived(answer, {name: lambda self, *_: self.id})
+        yield name, _subclass(answer, {name: lambda self, *_: self.id})
 
 
-def _derived(answer: Answer, body: dict[str, Any]) -> Answer:
+def _subclass(answer: Answer, body: dict[str, Any]) -> Answer:
     return type(answer.__name__, (answer,), {"__module__": answer.__module__, **body})
 
 
@@ -151,8 +163,8 @@ def _hard_coded(source: str, calls: Iterable[Call]) -> Iterator[Mutant]:
     """Yield mutants that each hard-code a variable or attribute to its most frequent value."""
     calls = list(calls)
     tree = ast.parse(source)
-    for function in (one for one in ast.walk(tree) if isinstance(one, ast.FunctionDef)):
-        for path in sorted({ast.unparse(one) for one in ast.walk(function) if _is_path(one)}):
+    for function in (item for item in ast.walk(tree) if isinstance(item, ast.FunctionDef)):
+        for path in sorted({ast.unparse(item) for item in ast.walk(function) if _is_path(item)}):
             values = Counter(
                 value
                 for call in calls
@@ -179,7 +191,7 @@ def _values(path: str, function: ast.FunctionDef, call: Call) -> Iterator[str]:
 
     Only numbers and strings are yielded.
     """
-    names = [one.arg for one in function.args.args]
+    names = [item.arg for item in function.args.args]
     given = call.arguments if call.node is None else (call.node, *call.arguments)
     try:
         value = eval(path, {}, dict(zip(names, given, strict=False)))

@@ -134,7 +134,7 @@ def _test(options: argparse.Namespace) -> int:
     from clusterlab._authoring import answers
 
     course = _load(options.course)
-    return answers.try_course(course, options.names, verbose=options.verbose)
+    return answers.check_course(course, options.names, verbose=options.verbose)
 
 
 def _build(options: argparse.Namespace) -> int:

@@ -3,9 +3,9 @@ import inspect
 import pytest
 
 from clusterlab import Acceptor, Proposer, Raft, check_exercise
-from clusterlab._authoring.answers import solution
 from clusterlab._authoring.mutation import mutants
-from clusterlab._authoring.variants import counting
+from clusterlab._authoring.solutions import solution
+from clusterlab._authoring.variants import with_counters
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import answers, exercises, mistakes
 from clusterlab.exercises.evaluation import evaluate
@@ -146,6 +146,6 @@ def test_notebooks_import_the_names_that_feedback_suggests(name):
 )
 def test_an_unused_counter_does_not_fail_an_answer(name):
     right, _ = answers(name)
-    verdict = evaluate(exercises()[name], counting(right[0]), lambda _: None)
+    verdict = evaluate(exercises()[name], with_counters(right[0]), lambda _: None)
     stop_watchdog()
     assert verdict["passed"], verdict["sentence"]

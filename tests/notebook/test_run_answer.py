@@ -11,7 +11,7 @@ from clusterlab import (
     run_answer,
     show,
 )
-from clusterlab._authoring.answers import solution
+from clusterlab._authoring.solutions import solution
 from clusterlab.core.spec import Put
 from clusterlab.exercises import Demo, Exercise, check
 from clusterlab.exercises.catalog import exercises, find_exercise
