@@ -269,7 +269,7 @@ def run(options: argparse.Namespace) -> int:
         return BAD_ARGUMENTS if isinstance(error, ScenarioError) else CRASHED
 
 
-def _say(text: str) -> None:
+def _print(text: str) -> None:
     sys.stdout.write(f"{text}\n")
     sys.stdout.flush()
 
@@ -311,7 +311,7 @@ def _test(options: argparse.Namespace) -> int:
             result += f", but not with the official settings (you changed {', '.join(changed)})"
         if report.load and report.load.is_overloaded:
             result += ". The tester was overloaded, so test again on a quieter machine"
-        _say(f"\nChallenge {name}: {result}.")
+        _print(f"\nChallenge {name}: {result}.")
     _follow_up(report, options.store, shrinks=options.shrink)
     return code
 
@@ -321,21 +321,21 @@ def _run_until_failure(plans: Iterable[Plan], store: Path, *, strict: bool) -> t
 
     for number, plan in enumerate(plans):
         if number:
-            _say("")
+            _print("")
         if plan.challenge:
-            _say(f"Challenge {plan.challenge}, {challenges.CHALLENGES[plan.challenge].title}:")
-            _say(f"  {shlex.join(flags_for(plan.options))}")
-        report = run_plan(plan, store, _say)
-        _say_saved(report)
+            _print(f"Challenge {plan.challenge}, {challenges.CHALLENGES[plan.challenge].title}:")
+            _print(f"  {shlex.join(flags_for(plan.options))}")
+        report = run_plan(plan, store, _print)
+        _print_saved(report)
         if code := report.exit_code(strict=strict):
             break
     return code, report
 
 
-def _say_saved(report: Report) -> None:
+def _print_saved(report: Report) -> None:
     assert report.folder is not None
     names = ", ".join(sorted(path.name for path in report.folder.iterdir()))
-    _say(f"\nSaved in {report.folder}: {names}")
+    _print(f"\nSaved in {report.folder}: {names}")
 
 
 def _command(action: str, report: Report, store: Path) -> str:
@@ -348,17 +348,17 @@ def _follow_up(report: Report, store: Path, *, shrinks: bool) -> None:
     if report.strict.violation is None or report.folder is None:
         return
     from clusterlab.maelstrom.plan import load_plan
-    from clusterlab.maelstrom.shrinking import obstacle
+    from clusterlab.maelstrom.shrinking import why_not_shrinkable
 
     plan = load_plan(report.folder)
-    if reason := obstacle(plan):
+    if reason := why_not_shrinkable(plan):
         if shrinks:
-            _say(reason)
+            _print(reason)
     elif shrinks:
-        _say("")
+        _print("")
         _shrink_plan(plan, store, SHRINK_TIME_S)
     elif not plan.is_shrunk:
-        _say(f"To find a small case that fails, run:\n  {_command('shrink', report, store)}")
+        _print(f"To find a small case that fails, run:\n  {_command('shrink', report, store)}")
 
 
 def _saved_plan(options: argparse.Namespace) -> Plan:
@@ -368,7 +368,7 @@ def _saved_plan(options: argparse.Namespace) -> Plan:
     plan = load_plan(options.folder or options.store / "latest")
     if options.bin is not None:
         plan = replace(plan, command=find_command([options.bin, *plan.command[1:]]))
-    _say(f"The program is {shlex.join(plan.command)}")
+    _print(f"The program is {shlex.join(plan.command)}")
     return plan
 
 
@@ -393,11 +393,13 @@ def _shrink(options: argparse.Namespace) -> int:
 def _shrink_plan(plan: Plan, store: Path, limit_s: float) -> int:
     from clusterlab.maelstrom.shrinking import shrink_plan
 
-    report = shrink_plan(plan, store, _say, limit_s)
+    report = shrink_plan(plan, store, _print, limit_s)
     if report is None:
         return UNKNOWN
-    _say_saved(report)
-    _say(f"To run this case again, for example after a fix:\n  {_command('rerun', report, store)}")
+    _print_saved(report)
+    _print(
+        f"To run this case again, for example after a fix:\n  {_command('rerun', report, store)}"
+    )
     return 0
 
 
@@ -406,8 +408,8 @@ def _serve(_: argparse.Namespace) -> int:
     replays = sorted(found, key=lambda path: path.parent.name)[-10:]
     if not replays:
         raise ScenarioError("There are no replays in the folder store. Run a test first.")
-    _say("Replays need no server. Open one of these in a browser (the latest is last):")
-    _say("\n".join(f"  {path.absolute().as_uri()}" for path in replays))
+    _print("Replays need no server. Open one of these in a browser (the latest is last):")
+    _print("\n".join(f"  {path.absolute().as_uri()}" for path in replays))
     return 0
 
 
@@ -415,7 +417,7 @@ def _check(options: argparse.Namespace) -> int:
     from clusterlab.maelstrom.report import check_history
 
     report = check_history(options.file, **{"workload": Options.workload, **_settings(options)})
-    _say(str(report))
+    _print(str(report))
     return report.exit_code(strict=options.strict)
 
 
@@ -430,8 +432,8 @@ def _new(options: argparse.Namespace) -> int:
         if not build:
             (folder / program).chmod(0o755)
     test = f"clusterlab maelstrom test -w echo --bin ./{program} --node-count 1 --time-limit 5"
-    _say(f"Created {folder}. In that folder, run:")
-    _say("\n".join(f"  {line}" for line in (build, test) if line))
+    _print(f"Created {folder}. In that folder, run:")
+    _print("\n".join(f"  {line}" for line in (build, test) if line))
     return 0
 
 

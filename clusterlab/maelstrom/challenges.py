@@ -70,7 +70,7 @@ def challenge_name(text: str) -> str:
     """
     name = text.strip().removeprefix("#").lower()
     if name not in CHALLENGES:
-        parts = [one for one in CHALLENGES if name and one.startswith(name)]
+        parts = [challenge for challenge in CHALLENGES if name and challenge.startswith(name)]
         raise ScenarioError(
             f"--challenge can't be {text!r}. Choose from: {', '.join(parts or CHALLENGES)}."
         )

@@ -14,7 +14,7 @@ from clusterlab.maelstrom.wire import DEFINITE, ERRORS, Body, Shape, is_integer,
 
 INVALID_REPLY = "invalid-reply"
 
-Failures: TypeAlias = Literal["all", "definite", "none"]
+FailurePolicy: TypeAlias = Literal["all", "definite", "none"]
 """Which errors Maelstrom records as failures. The others have an unknown outcome."""
 
 
@@ -26,7 +26,7 @@ class RequestError(Exception):
         self.is_definite = is_definite
 
 
-class Recorder:
+class HistoryRecorder:
     """The history of a test, which all of its clients append to."""
 
     def __init__(self, nodes: Nodes) -> None:
@@ -52,7 +52,12 @@ class Client:
     """A client. After an unknown outcome it continues under a new process number, as in Jepsen."""
 
     def __init__(
-        self, number: int, nodes: Nodes, recorder: Recorder, options: Options, process: int = 0
+        self,
+        number: int,
+        nodes: Nodes,
+        recorder: HistoryRecorder,
+        options: Options,
+        process: int = 0,
     ) -> None:
         self.number, self.process = number, process or number
         self.name, self.node = f"c{number}", nodes.names[number % len(nodes.names)]
@@ -68,7 +73,7 @@ class Client:
         value: Any,
         action: Callable[[Op], Awaitable[Any]],
         *,
-        failures: Failures = "definite",
+        failures: FailurePolicy = "definite",
     ) -> Op:
         """Run one operation and record it.
 
@@ -109,19 +114,19 @@ class Client:
         request, future = self._nodes.router.request(self.name, self.node, body, self._timeout_s)
         packet = await future
         if packet is None:
-            raise self._timeout(request, kind, sent_ms)
+            raise self._timeout_error(request, kind, sent_ms)
         reply: Body = packet.body
-        if packet.line.count(b"[") + packet.line.count(b"{") > MAX_DEPTH and _is_deep(reply):
-            flaw: str | None = f"it is nested more than {MAX_DEPTH} levels deep"
+        if packet.line.count(b"[") + packet.line.count(b"{") > MAX_DEPTH and _is_too_deep(reply):
+            defect: str | None = f"it is nested more than {MAX_DEPTH} levels deep"
         elif reply.get("type") == "error":
             code = reply["code"] if is_integer(reply.get("code")) else None
             name = ERRORS.get(code, "unknown") if code is not None else "unknown"
             raise RequestError(name, reply.get("text"), is_definite=code in DEFINITE)
         else:
-            flaw = reply_problem(kind, reply, shape)
-        if flaw:
-            problem = f"sent an invalid reply to {kind}: {flaw}"
-            if self._is_first(INVALID_REPLY, kind):
+            defect = reply_problem(kind, reply, shape)
+        if defect:
+            problem = f"sent an invalid reply to {kind}: {defect}"
+            if self._is_first_occurrence(INVALID_REPLY, kind):
                 self._warn(problem, packet.line)
             raise RequestError(INVALID_REPLY, f"{self.node} {problem}")
         return reply
@@ -133,7 +138,7 @@ class Client:
         fields: Body,
         shape: Shape | None = None,
         *,
-        failures: Failures = "definite",
+        failures: FailurePolicy = "definite",
     ) -> Op:
         """Perform an operation that is one request. If `shape` has a key, that is the result."""
 
@@ -143,25 +148,25 @@ class Client:
 
         return await self.perform(f, value, action, failures=failures)
 
-    def _timeout(self, request: Packet, kind: str, sent_ms: float) -> RequestError:
+    def _timeout_error(self, request: Packet, kind: str, sent_ms: float) -> RequestError:
         """Return the error for a missing reply, and warn about it unless it's nothing new."""
         problem = f"didn't reply to {kind} within {self._timeout_s:g} s"
         outage = self._recorder.outages.since(sent_ms, self.node)
         is_up = self._nodes.members[self.node].health == "up"
         if is_up and (hint := self._nodes.missing_reply_hint(request)):
-            if self._is_first("hint", kind):
+            if self._is_first_occurrence("hint", kind):
                 self._warn(f"{problem}. {hint}", request.line)
         elif is_up and not outage:
-            if self._is_first(TIMEOUT, "without a fault"):
+            if self._is_first_occurrence(TIMEOUT, "without a fault"):
                 self._warn(problem, request.line)
-        elif is_up and self._is_first(TIMEOUT, "during a fault"):
+        elif is_up and self._is_first_occurrence(TIMEOUT, "during a fault"):
             self._nodes.setup.warn(
                 f"{self.node} {problem} {outage}. That is normal for a node that has to wait for "
                 "others. The report counts all timeouts."
             )
         return RequestError(TIMEOUT, f"{self.node} {problem} {outage}".rstrip())
 
-    def _is_first(self, error: str, detail: str) -> bool:
+    def _is_first_occurrence(self, error: str, detail: str) -> bool:
         is_first = (error, detail) not in self._recorder.warned
         self._recorder.warned.add((error, detail))
         return is_first
@@ -171,10 +176,12 @@ class Client:
             self._nodes.setup.warn(process.describe(problem, line))
 
 
-def _is_deep(value: Any) -> bool:
+def _is_too_deep(value: Any) -> bool:
     level = [value]
     for _ in range(MAX_DEPTH - 2):
-        groups = (one.values() if type(one) is dict else one for one in level)
+        groups = (
+            container.values() if type(container) is dict else container for container in level
+        )
         level = [item for group in groups for item in group if type(item) in (dict, list)]
         if not level:
             return False

@@ -16,14 +16,14 @@ _DROPPED = {
 }
 
 
-class Clue(NamedTuple):
+class Evidence(NamedTuple):
     """One line of an explanation. `seq` is the event that it describes, if there is only one."""
 
     seq: int | None
     text: str
 
 
-class Recording:
+class RecordedRun:
     """A finished trace, and the text of its messages, keyed by the `seq` of their send events."""
 
     def __init__(self, trace: Trace, lines: Mapping[int, bytes]) -> None:
@@ -50,30 +50,30 @@ class Recording:
             and event.data["src"] not in self.clients
         )
 
-    def message(self, event: TraceEvent) -> Clue:
+    def message(self, event: TraceEvent) -> Evidence:
         """Describe a message, and why it was dropped if it was."""
         src, dest = event.data.get("src", event.node), event.data.get("dst", event.node)
         text = f"{src} -> {dest} {printable(to_json(self.body(event)), 110)}"
-        fate = f", {_DROPPED[event.data['why']]}" if event.kind == "drop" else ""
-        return Clue(event.seq, text + fate)
+        suffix = f", {_DROPPED[event.data['why']]}" if event.kind == "drop" else ""
+        return Evidence(event.seq, text + suffix)
 
-    def drops(self, events: list[TraceEvent]) -> Iterator[Clue]:
+    def drops(self, events: list[TraceEvent]) -> Iterator[Evidence]:
         """Describe dropped messages, and the partition that dropped the first one."""
         first = events[0]
         why, link = first.data["why"], {"src": first.data["src"], "dst": first.node}
         for fault in reversed(self.events[: first.seq]):
             if why == fault.kind == "partition":
                 sides = " | ".join(" ".join(group) for group in fault.data["groups"])
-                yield Clue(fault.seq, f"the network was partitioned: {printable(sides, 110)}")
+                yield Evidence(fault.seq, f"the network was partitioned: {printable(sides, 110)}")
                 break
             if why == "blocked" and fault.kind == "link" and link.items() <= fault.data.items():
-                yield Clue(
+                yield Evidence(
                     fault.seq, "a partition blocked the link from {src} to {dst}".format(**link)
                 )
                 break
         yield from map(self.message, events)
 
-    def crashes(self, start: int, end: int, nodes: Collection[str]) -> list[Clue]:
+    def crashes(self, start: int, end: int, nodes: Collection[str]) -> list[Evidence]:
         """Describe the first crashes of some nodes."""
         events = (e for e in self.events[start:end] if e.kind == "kill" and e.node in nodes)
-        return [Clue(event.seq, f"{event.node} was killed") for event in events][:2]
+        return [Evidence(event.seq, f"{event.node} was killed") for event in events][:2]

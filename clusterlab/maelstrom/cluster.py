@@ -26,20 +26,21 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.history import Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.maelstrom.clues import Clue
+from clusterlab.maelstrom.clues import Evidence
 from clusterlab.maelstrom.explain import Explainer
-from clusterlab.maelstrom.nodes import Nodes, Setup
+from clusterlab.maelstrom.nodes import Nodes, NodeSetup
 from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.process import Limits, find_command
 from clusterlab.maelstrom.report import Report, check_ops
 from clusterlab.maelstrom.session import Session
-from clusterlab.maelstrom.wire import DEFINITE, MISMATCH, NO_SUCH_KEY, Body, is_integer, show
-from clusterlab.maelstrom.workloads.base import Findings
+from clusterlab.maelstrom.wire import DEFINITE, MISMATCH, NO_SUCH_KEY, Body, is_integer, short_json
+from clusterlab.maelstrom.workloads.base import CheckResults
 
 T = TypeVar("T")
 Command: TypeAlias = str | os.PathLike[str] | Sequence[str | os.PathLike[str]]
@@ -132,14 +133,14 @@ class ProgramCluster(BaseCluster):
             raise EngineUnavailable(
                 NO_PROCESSES if IN_BROWSER else "Running programs needs Linux, macOS or WSL."
             )
-        words = find_command(command)
+        arguments = find_command(command)
         size: dict[str, Any] = {"node_count": nodes} if isinstance(nodes, int) else {"nodes": nodes}
         names = Options(init_timeout=init_timeout, **size).node_ids
         seed = Random().getrandbits(32) if seed is None else seed
         super().__init__(map(Program, names), network=network or Network((0, 0)), seed=seed)
         self.trace.nodes = ()  # programs have no fields to show
         self.stopped = False
-        self.clues: list[Clue] = []
+        self.clues: list[Evidence] = []
         """The events that explain the first problem that `check` found."""
         self._random = Random(seed)
         self._requests: list[Body] = []
@@ -152,8 +153,8 @@ class ProgramCluster(BaseCluster):
             data, log_folder = engine.folder.path / "data", Path(logs or engine.folder.path)
             data.mkdir()
             log_folder.mkdir(parents=True, exist_ok=True)
-            setup = Setup(words, data, log_folder, limits or Limits(), init_timeout, warn)
-            self._nodes = engine.nodes = self._do(
+            setup = NodeSetup(arguments, data, log_folder, limits or Limits(), init_timeout, warn)
+            self._nodes = engine.nodes = self._call_on_loop(
                 Nodes, self.trace, self.network, self._random, setup
             )
             self._wait(self._nodes.start())
@@ -174,7 +175,7 @@ class ProgramCluster(BaseCluster):
             self._check_running()
         return future.result()
 
-    def _do(self, function: Callable[..., T], *arguments: Any) -> T:
+    def _call_on_loop(self, function: Callable[..., T], *arguments: Any) -> T:
         async def call() -> T:
             return function(*arguments)
 
@@ -195,8 +196,8 @@ class ProgramCluster(BaseCluster):
         return self._nodes.router.now_ms
 
     def _run_to(self, until_ms: float) -> None:
-        what = f"{until_ms - self.now_ms:,.0f} ms of cluster time"
-        self.run_until(lambda: self.now_ms >= until_ms, float("inf"), what)
+        description = f"{until_ms - self.now_ms:,.0f} ms of cluster time"
+        self.run_until(lambda: self.now_ms >= until_ms, float("inf"), description)
 
     def run_until(
         self,
@@ -243,14 +244,14 @@ class ProgramCluster(BaseCluster):
 
     def _apply(self, fault: faults.Fault) -> bool:
         on_node = isinstance(fault, faults.Kill | faults.Restart | faults.Pause | faults.Resume)
-        on_network = isinstance(fault, faults.LinkFault | faults.Heal | faults.MessageFault)
-        is_possible = fault.affected_node in self.servers if on_node else on_network
+        is_network_fault = isinstance(fault, faults.LinkFault | faults.Heal | faults.MessageFault)
+        is_possible = fault.affected_node in self.servers if on_node else is_network_fault
         if not is_possible or getattr(fault, "effects", None) is not None:
             raise BadFault(
                 f"{fault!r} can't be injected into a cluster of programs. You can kill, restart, "
                 "pause and resume its nodes, and use any network fault."
             )
-        changed = self._do(self._nodes.apply, fault)
+        changed = self._call_on_loop(self._nodes.apply, fault)
         if changed and isinstance(fault, faults.Restart):
             self._wait(self._nodes.wait_until_started(fault.node))
         return changed
@@ -274,12 +275,12 @@ class ProgramCluster(BaseCluster):
         reply = self._wait(self._exchange(self._nodes.members[node].client, node, body, limit_ms))
         if reply is None:
             raise OperationUnknown(
-                f"{node} didn't reply to {show(body)} within {limit_ms:,.0f} ms. The request may "
-                f"or may not have taken effect. To see the node's log, call state({node!r})."
+                f"{node} didn't reply to {short_json(body)} within {limit_ms:,.0f} ms. The request "
+                f"may or may not have taken effect. To see the node's log, call state({node!r})."
             )
         if reply.get("type") == "error":
             error = OperationFailed if _is_definite(reply) else OperationUnknown
-            raise error(f"{node} replied to {show(body)} with {show(reply, 200)}.")
+            raise error(f"{node} replied to {short_json(body)} with {short_json(reply, 200)}.")
         return reply
 
     async def _exchange(self, client: str, node: str, body: Body, limit_ms: float) -> Body | None:
@@ -302,16 +303,18 @@ class ProgramCluster(BaseCluster):
     ) -> Any:
         """Run a `Put`, `Get` or `CompareAndSet` as a lin-kv request. Client c0 uses node n0."""
         if client[:1] == "c" and client[1:].isdecimal():
-            self._do(self._nodes.router.join, client)
+            self._call_on_loop(self._nodes.router.join, client)
         check_name(client, sorted(self._nodes.router.clients), "client")
         return super().invoke(client, operation, limit_ms)
 
     def _invoke(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         body, record = _request_for(operation), self._nodes.router.record
         server = self.servers[int(node[1:]) % len(self.servers)]
-        self._do(record, node, "invoke", {"operation": operation})
+        self._call_on_loop(record, node, "invoke", {"operation": operation})
         result = _result_of(operation, self._wait(self._exchange(node, server, body, limit_ms)))
-        self._do(record, node, "return", {"outcome": result.outcome, "value": result.value})
+        self._call_on_loop(
+            record, node, "return", {"outcome": result.outcome, "value": result.value}
+        )
         return result
 
     # --- workloads ---
@@ -341,7 +344,9 @@ class ProgramCluster(BaseCluster):
     def _plan_for(self, options: Options) -> Plan:
         return Plan(self._nodes.setup.command, options, self.seed)
 
-    def _start(self, plan: Plan, say: Callable[[str], None]) -> tuple[Session, Future[None]]:
+    def _start(
+        self, plan: Plan, on_progress: Callable[[str], None]
+    ) -> tuple[Session, Future[None]]:
         if self._session is not None:
             raise ScenarioError(
                 "This cluster has already had a workload, and its checks assume that the nodes "
@@ -350,15 +355,16 @@ class ProgramCluster(BaseCluster):
         options, router = plan.options, self._nodes.router
         for event, is_on in (("send", options.log_net_send), ("deliver", options.log_net_recv)):
             if is_on:
-                router.watchers[event] = say
-        self._nodes.on_log = say if options.log_stderr else None
-        session = self._do(Session, self._nodes, plan, say)
+                router.watchers[event] = on_progress
+        self._nodes.on_log = on_progress if options.log_stderr else None
+        session = self._call_on_loop(Session, self._nodes, plan, on_progress)
         self._session = (session, self._engine.submit(session.run()))
         return self._session
 
-    def run_workload(self, options: Options, say: Callable[[str], None]) -> Session:
+    @aliases(say="on_progress")
+    def run_workload(self, options: Options, on_progress: Callable[[str], None]) -> Session:
         """Run a workload to its end. Call `check` afterward to get the verdicts."""
-        session, future = self._start(self._plan_for(options), say)
+        session, future = self._start(self._plan_for(options), on_progress)
         self._result(future)
         return session
 
@@ -372,7 +378,7 @@ class ProgramCluster(BaseCluster):
             raise ScenarioError("There is nothing to check yet. Call start_workload first.")
         session, future = self._session
         if not future.done():
-            self._do(session.end_main_phase)
+            self._call_on_loop(session.end_main_phase)
             self.run_until(future.done, float("inf"), "the final reads")
         if future.cancelled():
             self._check_running()
@@ -380,8 +386,8 @@ class ProgramCluster(BaseCluster):
         ops = [op for op in session.recorder.ops if op.process >= 0]
         if session.failure:
             errors = self.trace.of("error", node=session.failure.node)
-            self.clues = [Clue(event.seq, event.data["error"]) for event in errors[-1:]]
-            report = Report(session.options, ops, Findings(), failure=session.failure)
+            self.clues = [Evidence(event.seq, event.data["error"]) for event in errors[-1:]]
+            report = Report(session.options, ops, CheckResults(), failure=session.failure)
         else:
             report = check_ops(
                 ops,

@@ -8,10 +8,10 @@ from functools import cached_property
 
 from clusterlab.core.trace import Trace
 from clusterlab.histories.verdict import pluralize
-from clusterlab.maelstrom.carriers import Carriers
-from clusterlab.maelstrom.clues import Clue, Recording
+from clusterlab.maelstrom.clues import Evidence, RecordedRun
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.report import timed
+from clusterlab.maelstrom.propagation import PropagationTracer
+from clusterlab.maelstrom.report import format_timed_line
 from clusterlab.maelstrom.store_races import store_races
 from clusterlab.maelstrom.workloads.base import Problem
 
@@ -24,38 +24,43 @@ class Explainer:
     def __init__(
         self, ops: Sequence[Op], trace: Trace, lines: Mapping[int, bytes], full_at_ms: float | None
     ) -> None:
-        self._ops, self._recording, self._full_at_ms = ops, Recording(trace, lines), full_at_ms
+        self._ops, self._recording, self._full_at_ms = ops, RecordedRun(trace, lines), full_at_ms
 
     @cached_property
-    def _carriers(self) -> Carriers:
-        return Carriers(self._recording, self._ops)
+    def _propagation(self) -> PropagationTracer:
+        return PropagationTracer(self._recording, self._ops)
 
-    def clues(self, problem: Problem) -> list[Clue]:
+    def clues(self, problem: Problem) -> list[Evidence]:
         """Return the problem's operations and the relevant messages and faults, in time order."""
         ops = [op for op in problem.ops if len(op.events) == 2]
         if not ops:
             return []
         last = ops[-1]
-        clues = [Clue(op.events[1], str(op)) for op in dict.fromkeys(ops)]
+        clues = [Evidence(op.events[1], str(op)) for op in dict.fromkeys(ops)]
         if self._full_at_ms is not None and (last.returned_ms or 0) > self._full_at_ms:
             note = f"The recording was full after {self._full_at_ms / 1000:.1f} s."
-            return [*sorted(clues), Clue(None, f"{note} Use a shorter test to see the messages.")]
+            return [
+                *sorted(clues),
+                Evidence(None, f"{note} Use a shorter test to see the messages."),
+            ]
         if problem.element is not None:
-            found = list(self._carriers.follow(problem.element, ops[0], last))
+            propagation = list(self._propagation.follow(problem.element, ops[0], last))
         else:
-            found = [*self._exchange(last), *store_races(self._recording, ops)]
-            found += self._faults(ops, is_stale=problem.is_stale)
-        timeline = {clue.seq: clue for clue in (*found, *clues) if clue.seq is not None}
-        return [*sorted(timeline.values()), *(clue for clue in found if clue.seq is None)]
+            propagation = [*self._exchange(last), *store_races(self._recording, ops)]
+            propagation += self._faults(ops, is_stale=problem.is_stale)
+        timeline = {clue.seq: clue for clue in (*propagation, *clues) if clue.seq is not None}
+        return [*sorted(timeline.values()), *(clue for clue in propagation if clue.seq is None)]
 
-    def lines(self, clues: Sequence[Clue]) -> list[str]:
+    def lines(self, clues: Sequence[Evidence]) -> list[str]:
         """Format clues for a report."""
         return [
-            f"  {text}" if seq is None else timed(self._recording.events[seq].at_ms, text)
+            f"  {text}"
+            if seq is None
+            else format_timed_line(self._recording.events[seq].at_ms, text)
             for seq, text in clues
         ]
 
-    def _exchange(self, op: Op) -> Iterator[Clue]:
+    def _exchange(self, op: Op) -> Iterator[Evidence]:
         """Yield the client's requests and replies, and what its node did in between."""
         recording = self._recording
         own, others = [], []
@@ -73,9 +78,9 @@ class Explainer:
             yield from recording.drops(drops)
         if len(others) > len(shown):
             more = pluralize(len(others) - len(shown), "more message")
-            yield Clue(None, f"{op.node} exchanged {more} during the last operation.")
+            yield Evidence(None, f"{op.node} exchanged {more} during the last operation.")
 
-    def _faults(self, ops: Sequence[Op], *, is_stale: bool) -> Iterator[Clue]:
+    def _faults(self, ops: Sequence[Op], *, is_stale: bool) -> Iterator[Evidence]:
         """Yield the crashes of the operations' nodes, and the messages that a stale node missed."""
         recording, last = self._recording, ops[-1]
         start = 0 if len(ops) == 1 and last.is_final else min(op.events[0] for op in ops)
@@ -87,4 +92,4 @@ class Explainer:
         if drops := [e for e in events if e.kind == "drop" and e.node == last.node]:
             yield from recording.drops(drops[:2])
             total = pluralize(len(drops), "message")
-            yield Clue(None, f"{total} to {last.node} never arrived, which may be the cause.")
+            yield Evidence(None, f"{total} to {last.node} never arrived, which may be the cause.")

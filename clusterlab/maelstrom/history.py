@@ -12,7 +12,7 @@ from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation, Outcome
 from clusterlab.core.node import Message
 from clusterlab.histories.recorded.edn import Keyword, read_edn
-from clusterlab.maelstrom.wire import DEFINITE, ERRORS, show
+from clusterlab.maelstrom.wire import DEFINITE, ERRORS, short_json
 
 _STANDARD_KEYS = ("index", "time", "type", "process", "f", "value", "error", "node", "client")
 _REFUSALS = {ERRORS[code] for code in DEFINITE}
@@ -67,26 +67,33 @@ class Op:
         return bool(self.extra.get("probe?"))
 
     @property
-    def who(self) -> str:
+    def client_label(self) -> str:
         """The client and its node, as in `c1 (on n1)`."""
         return f"{self.client} (on {self.node})" if self.node else f"process {self.process}"
 
     def as_operation(self, call: Message, value: Any = None) -> Operation:
         """Convert the operation for the checkers in `clusterlab.histories`."""
         times = (self.invoked_ms, self.returned_ms)
-        return Operation(self.who, call, *times, self.outcome, value, self.index, self.return_index)
+        return Operation(
+            self.client_label, call, *times, self.outcome, value, self.index, self.return_index
+        )
 
     def __str__(self) -> str:
-        asked = self.f if self.value is None else f"{self.f} {show(self.value)}"
+        request = self.f if self.value is None else f"{self.f} {short_json(self.value)}"
         if self.is_ok and "committed" in self.extra:
-            asked, end = "list_committed_offsets", f"returned {show(self.extra['committed'])}"
+            request, end = (
+                "list_committed_offsets",
+                f"returned {short_json(self.extra['committed'])}",
+            )
         elif self.is_ok:
-            end = "succeeded" if self.result == self.value else f"returned {show(self.result)}"
+            end = (
+                "succeeded" if self.result == self.value else f"returned {short_json(self.result)}"
+            )
         else:
             end = "failed" if self.is_refused else "has an unknown outcome"
-            end += f" ({show(self.error[0])[1:-1]})" if self.error else ""
+            end += f" ({short_json(self.error[0])[1:-1]})" if self.error else ""
         name = f"T{self.index} by " if self.f == "txn" else ""
-        return f"{name}{self.who}: {'final ' * self.is_final}{asked} {end}"
+        return f"{name}{self.client_label}: {'final ' * self.is_final}{request} {end}"
 
 
 def to_edn(value: Any) -> str:

@@ -39,51 +39,53 @@ from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import attributes
 from clusterlab.maelstrom.operations import operation_for, reply_for
 from clusterlab.maelstrom.process import DATA_VARIABLE
-from clusterlab.maelstrom.wire import MALFORMED, NOT_SUPPORTED, Body, error_body, line_of
+from clusterlab.maelstrom.wire import MALFORMED, NOT_SUPPORTED, Body, encode_message, error_body
 from clusterlab.protocols.client import Client
 
 T = TypeVar("T")
 
-GIVE_UP_MS = 5_000
+REQUEST_TIMEOUT_MS = 5_000
 _PACKAGES = ("raft", "multi_paxos", "crdt", "dynamo", "replication", "replicated_log")
 """The protocols in which a class name without a module is looked up."""
 
 
-def load_class(what: str) -> type[Node]:
+def load_class(class_path: str) -> type[Node]:
     """Import a node class, given as `Raft`, `my_module:MyNode` or `my_file.py:MyNode`.
 
     Raises:
         ScenarioError: The class can't be imported.
     """
-    place, _, name = what.rpartition(":")
+    source, _, name = class_path.rpartition(":")
     folder = Path.cwd()
-    if place.endswith(".py"):
-        folder, place = Path(place).absolute().parent, Path(place).stem
+    if source.endswith(".py"):
+        folder, source = Path(source).absolute().parent, Path(source).stem
     sys.path.insert(0, str(folder))
-    for module in [place] if place else [f"clusterlab.protocols.{one}" for one in _PACKAGES]:
+    for module in (
+        [source] if source else [f"clusterlab.protocols.{package}" for package in _PACKAGES]
+    ):
         try:
-            found = getattr(importlib.import_module(module), name, None)
+            cls = getattr(importlib.import_module(module), name, None)
         except Exception as error:
             raise ScenarioError(
                 f"Cannot import {module} ({type(error).__name__}: {error}). Check the name, or "
                 "fix that error."
             ) from error
-        if isinstance(found, type) and issubclass(found, Node):
-            return found
+        if isinstance(cls, type) and issubclass(cls, Node):
+            return cls
     raise ScenarioError(
-        f"{what} is not a node class. Write, for example, Raft, GrowOnlyCounter or "
+        f"{class_path} is not a node class. Write, for example, Raft, GrowOnlyCounter or "
         "my_file.py:MyNode."
     )
 
 
-def command_for(what: str) -> list[str]:
+def command_for(class_path: str) -> list[str]:
     """Return a command that runs a class as a node, from any working directory."""
-    kind = load_class(what)
+    kind = load_class(class_path)
     create_nodes(kind, ["n0", "n1", "n2"])  # report an unsuitable class before any node starts
-    place, _, name = what.rpartition(":")
-    if place and (file := Path(f"{place.removesuffix('.py')}.py")).is_file():
-        what = f"{file.absolute()}:{name}"
-    return [sys.executable, "-m", "clusterlab", "maelstrom", "node", what]
+    source, _, name = class_path.rpartition(":")
+    if source and (file := Path(f"{source.removesuffix('.py')}.py")).is_file():
+        class_path = f"{file.absolute()}:{name}"
+    return [sys.executable, "-m", "clusterlab", "maelstrom", "node", class_path]
 
 
 def create_nodes(kind: type[Node], names: Sequence[str]) -> list[Node]:
@@ -123,7 +125,7 @@ class _Env(effects.Env):
         return self.random.choice(options)
 
 
-class Host:
+class NodeHost:
     """Runs one server of a class, its clients and, in the first process, its helpers."""
 
     def __init__(self, kind: type[Node], output: BinaryIO) -> None:
@@ -165,7 +167,7 @@ class Host:
         nodes, disks = create_nodes(self._kind, self._servers), self._read_journal()
         self._helpers = {node.id for node in nodes} - set(self._servers)
         for node in nodes:
-            if self._home(node.id) == self._id:
+            if self._host_of(node.id) == self._id:
                 disk = node.saved()
                 for save in disks.get(node.id, ()):
                     apply_save(disk, save)
@@ -185,7 +187,7 @@ class Host:
                 saves.setdefault(name, []).append(effects.Save(values))
         return saves
 
-    def _home(self, name: str) -> str:
+    def _host_of(self, name: str) -> str:
         """Return the Maelstrom node whose process runs a server, helper or client."""
         return self._servers[0] if name in self._helpers else name.partition("/")[0]
 
@@ -199,7 +201,7 @@ class Host:
             return
         if not self._idle:
             name = f"{self._id}/{uuid4().hex[:8]}"
-            client = Client(name, servers=tuple(self._servers), give_up_ms=GIVE_UP_MS)
+            client = Client(name, servers=tuple(self._servers), give_up_ms=REQUEST_TIMEOUT_MS)
             client.server = self._id
             self._nodes[name] = client
             self._idle.append(name)
@@ -227,7 +229,7 @@ class Host:
         self._print(dest, {**_as_json(body), "in_reply_to": request.get("msg_id")})
 
     def _print(self, dest: str, body: Body) -> None:
-        self._output.write(line_of(self._id, dest, body) + b"\n")
+        self._output.write(encode_message(self._id, dest, body) + b"\n")
         self._output.flush()
 
     # --- steps ---
@@ -266,11 +268,11 @@ class Host:
                 self._reply(client, request, body)
         elif dst in self._nodes:
             self._loop.call_soon(self._run, dst, effects.Deliver(src, message))
-        elif self._home(dst) in self._servers:
+        elif self._host_of(dst) in self._servers:
             route = {"message_from": src, "message_for": dst}
             origins: Origins = {}
             content = {"content": encode(message, origins), "origins": origins}
-            self._print(self._home(dst), {"type": kind, **route, **content})
+            self._print(self._host_of(dst), {"type": kind, **route, **content})
         elif dst in self._requests:
             fields = {name.rstrip("_"): value for name, value in attributes(message).items()}
             self._reply(*self._requests.pop(dst), {"type": kind, **fields})
@@ -285,16 +287,16 @@ def _as_json(value: Any) -> Any:
 
 
 @skipping_breakpoints()
-def serve(what: str) -> None:
+def serve(class_path: str) -> None:
     """Run a class as a node until standard input is closed."""
     output = sys.stdout.buffer
     with redirect_stdout(sys.stderr):  # a handler's print() must not look like a message
-        asyncio.run(_serve(load_class(what), output))
+        asyncio.run(_serve(load_class(class_path), output))
 
 
 async def _serve(kind: type[Node], output: BinaryIO) -> None:
     loop = asyncio.get_running_loop()
-    host, done = Host(kind, output), loop.create_future()
+    host, done = NodeHost(kind, output), loop.create_future()
 
     def fail(_: object, context: dict[str, Any]) -> None:
         if not done.done():

@@ -53,7 +53,7 @@ class Traffic:
 
 
 @dataclass
-class Load:
+class TesterLoad:
     """How well the tester kept to its schedule."""
 
     requested: float = 0
@@ -88,10 +88,10 @@ class Load:
         )
 
 
-class Monitor:
+class LagMonitor:
     """Measures how late the event loop is. Messages are delayed by as much as its timers are."""
 
-    def __init__(self, load: Load) -> None:
+    def __init__(self, load: TesterLoad) -> None:
         self._load, self._loop = load, asyncio.get_running_loop()
         self._start_s, self._own_s = self._loop.time(), time.thread_time()
         self._machine = psutil.cpu_times()

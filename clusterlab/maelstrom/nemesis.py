@@ -5,21 +5,23 @@ from random import Random
 
 from clusterlab.core.faults import Fault, Heal, Kill, Link, Partition, Pause, Restart, Resume
 from clusterlab.histories.recorded.edn import Keyword
-from clusterlab.maelstrom.client import Recorder
+from clusterlab.maelstrom.client import HistoryRecorder
 from clusterlab.maelstrom.nodes import Nodes
-from clusterlab.maelstrom.plan import Step
+from clusterlab.maelstrom.plan import PlanStep
 
 PARTITIONS = ("one", "minority-third", "majority", "majorities-ring")
 
 
-def plan_faults(f: str, interval_s: float, nodes: Sequence[str], random: Random) -> Iterator[Step]:
+def plan_faults(
+    f: str, interval_s: float, nodes: Sequence[str], random: Random
+) -> Iterator[PlanStep]:
     """Yield an endless schedule for one kind of fault. Partitions start at once."""
     start_s = 0.0 if f == "partition" else random.uniform(0, 2 * interval_s)
     while True:
         shuffled, kind = random.sample(nodes, len(nodes)), random.choice(PARTITIONS)
         value = {"kind": kind, "groups": split(kind, shuffled)} if f == "partition" else shuffled[0]
         end_s = start_s + random.uniform(0, 2 * interval_s)
-        yield Step(start_s, end_s, None, f, value)
+        yield PlanStep(start_s, end_s, None, f, value)
         start_s = end_s + random.uniform(0, 2 * interval_s)
 
 
@@ -28,8 +30,8 @@ def split(kind: str, nodes: Sequence[str]) -> list[list[str]]:
     size = len(nodes)
     if size == 1 or (kind == "majorities-ring" and size > 3):
         return [list(nodes)]
-    cut = {"one": 1, "minority-third": max(1, (size - 1) // 3)}.get(kind, size // 2)
-    return [sorted(nodes[:cut]), sorted(nodes[cut:])]
+    group_size = {"one": 1, "minority-third": max(1, (size - 1) // 3)}.get(kind, size // 2)
+    return [sorted(nodes[:group_size]), sorted(nodes[group_size:])]
 
 
 def partition(groups: Sequence[Sequence[str]]) -> list[Fault]:
@@ -47,7 +49,7 @@ def partition(groups: Sequence[Sequence[str]]) -> list[Fault]:
     ]
 
 
-async def inject(step: Step, nodes: Nodes, recorder: Recorder) -> None:
+async def inject(step: PlanStep, nodes: Nodes, recorder: HistoryRecorder) -> None:
     """Start a planned fault."""
     if step.f == "partition":
         faults = partition(step.value["groups"])
@@ -58,7 +60,7 @@ async def inject(step: Step, nodes: Nodes, recorder: Recorder) -> None:
         _apply(fault.kind, step.value, [fault], nodes, recorder)
 
 
-def repair(step: Step, nodes: Nodes, recorder: Recorder) -> None:
+def repair(step: PlanStep, nodes: Nodes, recorder: HistoryRecorder) -> None:
     """End a planned fault."""
     if step.f == "partition":
         _apply("stop-partition", None, [Heal()], nodes, recorder)
@@ -67,7 +69,9 @@ def repair(step: Step, nodes: Nodes, recorder: Recorder) -> None:
         _apply(fault.kind, step.value, [fault], nodes, recorder)
 
 
-def _apply(f: str, value: object, faults: list[Fault], nodes: Nodes, recorder: Recorder) -> None:
+def _apply(
+    f: str, value: object, faults: list[Fault], nodes: Nodes, recorder: HistoryRecorder
+) -> None:
     op = recorder.begin(-1, f, value)
     for fault in faults:
         nodes.apply(fault)

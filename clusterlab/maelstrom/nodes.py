@@ -19,7 +19,13 @@ from clusterlab.core.faults import Fault, Kill, Pause, Restart, Resume, has_effe
 from clusterlab.core.files.text import file_name
 from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace
-from clusterlab.maelstrom.process import Limits, Listener, Log, Process, ProgramError
+from clusterlab.maelstrom.process import (
+    Limits,
+    NodeLog,
+    NodeProcess,
+    ProcessCallbacks,
+    ProgramError,
+)
 from clusterlab.maelstrom.router import Packet, Router
 from clusterlab.maelstrom.wire import Body, printable, reply_problem
 
@@ -27,7 +33,7 @@ T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class Setup:
+class NodeSetup:
     """How to run the nodes."""
 
     command: Sequence[str]
@@ -40,20 +46,20 @@ class Setup:
 
 
 @dataclass
-class Member:
+class ManagedNode:
     """A node, across all of its restarts."""
 
     folder: Path
-    log: Log
+    log: NodeLog
     client: str
     """The client that initializes this node."""
-    process: Process | None = None
+    process: NodeProcess | None = None
     health: Health = "dead"
     is_ready: bool = False
     """Whether the node may receive messages from its peers."""
     backlog: list[Packet] = field(default_factory=list)
     backlog_bytes: int = 0
-    greetings: dict[str, Body] = field(default_factory=dict)
+    setup_requests: dict[str, Body] = field(default_factory=dict)
     """The requests that the node gets after every start, keyed by type. The first is `init`."""
     starting: asyncio.Task[None] | None = None
 
@@ -61,15 +67,15 @@ class Member:
 class Nodes:
     """Runs one copy of a program for each server in the trace, connected by a `Router`."""
 
-    def __init__(self, trace: Trace, network: Network, random: Random, setup: Setup) -> None:
+    def __init__(self, trace: Trace, network: Network, random: Random, setup: NodeSetup) -> None:
         self.router = Router(trace, network, random, self._receive, setup.warn)
         self.names: list[str] = list(trace.meta["servers"])
         self.setup = setup
-        self.members: dict[str, Member] = {}
+        self.members: dict[str, ManagedNode] = {}
         self.failures: dict[str, ProgramError] = {}
         """The nodes that have failed and haven't been restarted since."""
         self.on_log: Callable[[str], None] | None = None
-        self._alarms: set[asyncio.Future[None]] = set()
+        self._guards: set[asyncio.Future[None]] = set()
         self._error: BaseException | None = None
         asyncio.get_running_loop().set_exception_handler(self._on_internal_error)
 
@@ -78,9 +84,11 @@ class Nodes:
         for number, name in enumerate(self.names):
             folder = self.setup.data / file_name(name)
             folder.mkdir()
-            log = Log(self.setup.logs / f"{file_name(name)}.log", self.setup.limits.log_bytes)
+            log = NodeLog(self.setup.logs / f"{file_name(name)}.log", self.setup.limits.log_bytes)
             init = {"type": "init", "node_id": name, "node_ids": self.names}
-            self.members[name] = Member(folder, log, f"c{number}", greetings={"init": init})
+            self.members[name] = ManagedNode(
+                folder, log, f"c{number}", setup_requests={"init": init}
+            )
         for name in self.names:
             self.router.record(name, "start", {})
             self._spawn(name)
@@ -88,16 +96,18 @@ class Nodes:
 
     def _spawn(self, name: str) -> None:
         member, setup = self.members[name], self.setup
-        listener = Listener(partial(self._on_line, name), self._fail, partial(self._on_log, name))
-        member.process = Process(
+        listener = ProcessCallbacks(
+            partial(self._on_line, name), self._fail, partial(self._on_log, name)
+        )
+        member.process = NodeProcess(
             name, setup.command, member.folder, member.log, limits=setup.limits, listener=listener
         )
         member.health, member.is_ready = "up", False
 
     async def _initialize(self, names: Sequence[str]) -> None:
         async def greet(name: str) -> None:
-            for body in list(self.members[name].greetings.values()):
-                await self._ask(name, body)
+            for body in list(self.members[name].setup_requests.values()):
+                await self._request_ack(name, body)
 
         def admit_peers() -> None:
             for name in names:
@@ -113,14 +123,14 @@ class Nodes:
             timer.cancel()
         admit_peers()
 
-    async def greet(self, body: Body) -> None:
+    async def send_setup_request(self, body: Body) -> None:
         """Send a request such as `topology` to every node, now and after every restart."""
         for member in self.members.values():
-            member.greetings[body["type"]] = body
+            member.setup_requests[body["type"]] = body
         up = [name for name, member in self.members.items() if member.health == "up"]
-        await self.guard(asyncio.gather(*(self._ask(name, body) for name in up)))
+        await self.guard(asyncio.gather(*(self._request_ack(name, body) for name in up)))
 
-    async def _ask(self, name: str, body: Body) -> None:
+    async def _request_ack(self, name: str, body: Body) -> None:
         """Send a request that a node must acknowledge. If it doesn't, the node fails."""
         member, timeout_s, kind = self.members[name], self.setup.init_timeout_s, body["type"]
         process = member.process
@@ -142,10 +152,10 @@ class Nodes:
     def missing_reply_hint(self, request: Packet) -> str:
         """Return the likely reason why a request got no reply, or "" if there is no evidence."""
         process = self.members[request.dest].process
-        if stray := self.router.unmatched.pop(request.src, None):
+        if unmatched := self.router.unmatched.pop(request.src, None):
             return (
                 f'Set "in_reply_to" to the request\'s "msg_id" ({request.body["msg_id"]}). '
-                f"{request.src} ignored {printable(stray.line)}"
+                f"{request.src} ignored {printable(unmatched.line)}"
             )
         if process is not None and process.unfinished_line:
             text = printable(bytes(process.unfinished_line))
@@ -183,7 +193,7 @@ class Nodes:
         """Whether a packet is a greeting, or the reply of a service."""
         if packet.sender in self.router.clients:
             kind = (packet.body or {}).get("type")
-            return isinstance(kind, str) and kind in self.members[packet.dest].greetings
+            return isinstance(kind, str) and kind in self.members[packet.dest].setup_requests
         return packet.sender not in self.members
 
     def _drain(self, name: str) -> None:
@@ -228,7 +238,7 @@ class Nodes:
                 await self.guard(asyncio.wait([task]), only=name)
 
     @staticmethod
-    def _mark_dead(member: Member) -> None:
+    def _mark_dead(member: ManagedNode) -> None:
         member.health = "dead"
         if member.starting is not None:
             member.starting.cancel()
@@ -240,7 +250,7 @@ class Nodes:
         self.router.record(error.node, "error", {"error": str(error).partition("\n")[0]})
         self._drain(error.node)
         self.failures[error.node] = error
-        if not self._alarms:  # otherwise `guard` raises the error
+        if not self._guards:  # otherwise `guard` raises the error
             self.setup.warn(str(error))
         self._wake_guards()
 
@@ -250,7 +260,7 @@ class Nodes:
             self._wake_guards()
 
     def _wake_guards(self) -> None:
-        for alarm in self._alarms:
+        for alarm in self._guards:
             if not alarm.done():
                 alarm.set_result(None)
 
@@ -272,11 +282,11 @@ class Nodes:
                 if task.done():
                     return task.result()
                 alarm = asyncio.get_running_loop().create_future()
-                self._alarms.add(alarm)
+                self._guards.add(alarm)
                 try:
                     await asyncio.wait([task, alarm], return_when=asyncio.FIRST_COMPLETED)
                 finally:
-                    self._alarms.discard(alarm)
+                    self._guards.discard(alarm)
         finally:
             task.cancel()
 

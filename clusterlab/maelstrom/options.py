@@ -71,9 +71,9 @@ class Options:
 
     def __post_init__(self) -> None:
         for name in ("nodes", "nemesis", "consistency_models"):
-            words = getattr(self, name)
-            words = re.findall(r"[^,\s]+", words) if isinstance(words, str) else words
-            object.__setattr__(self, name, tuple(words or ()))
+            names = getattr(self, name)
+            names = re.findall(r"[^,\s]+", names) if isinstance(names, str) else names
+            object.__setattr__(self, name, tuple(names or ()))
         _check_choice("workload", self.workload, WORKLOADS)
         _check_choice("topology", self.topology, TOPOLOGIES)
         _check_choice("latency_dist", self.latency_dist, DISTRIBUTIONS)
@@ -124,13 +124,13 @@ class Options:
     def client_count(self) -> int:
         """The number of clients."""
         default = "2n" if self.workload == "lin-kv" else "1n"
-        given = default if self.concurrency is None else str(self.concurrency)
-        if not (found := re.fullmatch(r"(\d{1,9})(n?)", given)):
+        concurrency = default if self.concurrency is None else str(self.concurrency)
+        if not (match := re.fullmatch(r"(\d{1,9})(n?)", concurrency)):
             raise ScenarioError(
                 f"--concurrency must be a number such as 10, or a multiple of the number of nodes "
-                f"such as 2n, not {given!r}."
+                f"such as 2n, not {concurrency!r}."
             )
-        return int(found[1]) * (len(self.node_ids) if found[2] else 1)
+        return int(match[1]) * (len(self.node_ids) if match[2] else 1)
 
     @property
     def timeout_s(self) -> float:
@@ -150,14 +150,14 @@ class Options:
 
 def flags_for(options: Options) -> list[str]:
     """Return the command-line arguments for the settings that don't have their default values."""
-    words = ["-w", options.workload]
+    arguments = ["-w", options.workload]
     for field in fields(options)[1:]:
         value = getattr(options, field.name)
         if value != field.default:
             text = ",".join(value) if isinstance(value, tuple) else str(value).removesuffix(".0")
             text = "total" if (field.name, value) == ("availability", 1) else text
-            words += [flag_of(field.name)] if value is True else [flag_of(field.name), text]
-    return words
+            arguments += [flag_of(field.name)] if value is True else [flag_of(field.name), text]
+    return arguments
 
 
 def flag_of(name: str) -> str:

@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import read_text, save_text
 from clusterlab.maelstrom.options import NEMESES, Options
-from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.wire import short_json
 
 FILE_NAME = "plan.json"
 FORMAT = 1
 CRASH_PREFIX = "a node "
 
 
-class Step(NamedTuple):
+class PlanStep(NamedTuple):
     """An operation from its invocation to its completion, or a fault until its repair.
 
     A partition's value has its `kind` and its `groups`. A single group stands for a ring.
@@ -40,7 +40,7 @@ class Step(NamedTuple):
     def describe(self, nodes: Sequence[str]) -> str:
         """Describe the step in a few words."""
         if self.client is not None:
-            argument = "" if self.value is None else f" {show(self.value)}"
+            argument = "" if self.value is None else f" {short_json(self.value)}"
             return f"c{self.client} (on {nodes[self.client % len(nodes)]}): {self.f}{argument}"
         target = self.value
         if self.f == "partition":
@@ -49,7 +49,7 @@ class Step(NamedTuple):
         return f"{self.f} {target}, until {self.end_s:.3f} s"
 
 
-class Moment(NamedTuple):
+class StepBoundary(NamedTuple):
     """The start or the end of the step at a position."""
 
     at_s: float
@@ -57,10 +57,10 @@ class Moment(NamedTuple):
     is_end: bool
 
 
-def moments(steps: Sequence[Step]) -> list[Moment]:
+def step_boundaries(steps: Sequence[PlanStep]) -> list[StepBoundary]:
     """Return the starts and ends of all steps, in time order."""
     return sorted(
-        Moment(step.end_s if is_end else step.start_s, position, is_end)
+        StepBoundary(step.end_s if is_end else step.start_s, position, is_end)
         for position, step in enumerate(steps)
         for is_end in (False, True)
     )
@@ -73,7 +73,7 @@ class Plan:
     command: Sequence[str]
     options: Options
     seed: int
-    steps: Sequence[Step] | None = None
+    steps: Sequence[PlanStep] | None = None
     """The steps to repeat. If None, the seed generates them."""
     challenge: str | None = None
     is_shrunk: bool = False
@@ -89,7 +89,7 @@ class Plan:
         """Whether the problem is that a node crashed or broke the protocol."""
         return self.failure is not None and self.failure.startswith(CRASH_PREFIX)
 
-    def with_steps(self, steps: Iterable[Step]) -> "Plan":
+    def with_steps(self, steps: Iterable[PlanStep]) -> "Plan":
         """Return a plan with other steps."""
         return replace(self, steps=tuple(steps), suspects=())
 
@@ -124,7 +124,7 @@ def load_plan(path: Path) -> Plan:
         if fields.pop("format") != FORMAT:
             raise ScenarioError(f"A newer version wrote {path}. Upgrade clusterlab to read it.")
         options = Options(**fields.pop("options"))
-        steps = [_checked(Step(**step), options) for step in fields.pop("steps")]
+        steps = [_validate_step(PlanStep(**step), options) for step in fields.pop("steps")]
         return Plan(**fields, options=options, steps=steps)
     except (OSError, ValueError, TypeError, LookupError, AttributeError) as error:
         raise ScenarioError(
@@ -132,12 +132,12 @@ def load_plan(path: Path) -> Plan:
         ) from None
 
 
-def _checked(step: Step, options: Options) -> Step:
+def _validate_step(step: PlanStep, options: Options) -> PlanStep:
     if step.client is None:
         groups = step.value["groups"] if step.f == "partition" else [[step.value]]
         is_valid = step.f in NEMESES and all(n in options.node_ids for g in groups for n in g)
     else:
         is_valid = type(step.client) is int and 0 <= step.client < options.client_count
     if not (is_valid and 0 <= step.start_s <= step.end_s):
-        raise ValueError(f"the step {show(step._asdict(), 200)} is impossible")
+        raise ValueError(f"the step {short_json(step._asdict(), 200)} is impossible")
     return step

@@ -17,7 +17,7 @@ import psutil
 
 from clusterlab._runtime.cleanup_process import working_in
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.maelstrom.crashes import ErrorFinder
+from clusterlab.maelstrom.crash_logs import ErrorFinder
 from clusterlab.maelstrom.wire import printable
 
 MB = 1_000_000
@@ -57,8 +57,8 @@ def find_command(command: str | os.PathLike[str] | Sequence[str | os.PathLike[st
     Raises:
         ScenarioError: The program doesn't exist or isn't executable.
     """
-    words = [command] if isinstance(command, str | os.PathLike) else command
-    program, *arguments = [os.fspath(word) for word in words] or [""]
+    parts = [command] if isinstance(command, str | os.PathLike) else command
+    program, *arguments = [os.fspath(argument) for argument in parts] or [""]
     path = Path(os.path.expanduser(program))  # noqa: PTH111 - this never raises
     if not path.is_file():
         path = Path(shutil.which(program) or path)
@@ -78,7 +78,7 @@ def _absolute_if_file(argument: str) -> str:
     return str(Path(argument).absolute()) if is_file else argument
 
 
-class Log:
+class NodeLog:
     """A node's standard error, across all of its restarts."""
 
     def __init__(self, path: Path, limit_bytes: int) -> None:
@@ -110,7 +110,7 @@ class Log:
 
 
 @dataclass(frozen=True)
-class Listener:
+class ProcessCallbacks:
     """The functions that a process reports to."""
 
     on_line: Callable[[bytes], None]
@@ -118,18 +118,18 @@ class Listener:
     on_log: Callable[[bytes], None]
 
 
-class Process:
-    """A running program. Restarting a node creates a new `Process` in the same directory."""
+class NodeProcess:
+    """A running program. Restarting a node creates a new `NodeProcess` in the same directory."""
 
     def __init__(
         self,
         node: str,
         command: Sequence[str],
         folder: Path,
-        log: Log,
+        log: NodeLog,
         *,
         limits: Limits,
-        listener: Listener,
+        listener: ProcessCallbacks,
     ) -> None:
         self.node, self._folder, self._log = node, folder, log
         log.errors = ErrorFinder()  # an error before a restart doesn't explain a later failure
@@ -223,11 +223,11 @@ class Process:
         if now - self._window_start > RATE_WINDOW_S:
             self._window_start, self._window_lines = now, 0
         self._window_lines += len(lines)
-        most = self._limits.messages_per_s * RATE_WINDOW_S
-        if self._window_lines > most:
+        max_messages = self._limits.messages_per_s * RATE_WINDOW_S
+        if self._window_lines > max_messages:
             self.fail(
-                f"sent more than {most:,} messages within {RATE_WINDOW_S} s. Look for a loop, "
-                "such as nodes that forward messages they have already seen, or raise "
+                f"sent more than {max_messages:,} messages within {RATE_WINDOW_S} s. Look for a "
+                "loop, such as nodes that forward messages they have already seen, or raise "
                 "--max-message-rate",
                 lines[-1],
             )
@@ -244,10 +244,10 @@ class Process:
         if code is None:
             self._poller = self._loop.call_later(POLL_S, self._poll)
             return
-        how = f"exited with code {code}"
+        reason = f"exited with code {code}"
         if code < 0:
-            how = f"was killed by signal {-code} ({signal.strsignal(-code)})"
-        self.fail(f"{how}. A node must keep running until the test ends", exited=True)
+            reason = f"was killed by signal {-code} ({signal.strsignal(-code)})"
+        self.fail(f"{reason}. A node must keep running until the test ends", exited=True)
 
     def describe(self, problem: str, line: bytes | None = None) -> str:
         """Complete the sentence "The node ..." with the offending line and the end of the log."""
@@ -284,9 +284,9 @@ class Process:
         self.is_running = False
         self._poller.cancel()
         self.send_signal(signal.SIGKILL)
-        for stray in working_in(str(self._folder)) if strays else ():
+        for orphan in working_in(str(self._folder)) if strays else ():
             with suppress(psutil.Error):
-                stray.kill()
+                orphan.kill()
         self._child.wait()
         with suppress(OSError):  # a full disk must not prevent the cleanup
             for _ in range(MB // CHUNK_BYTES):  # a pipe may hold more than one chunk

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from clusterlab.core.files.text import save_text
 from clusterlab.core.trace import FAULT_KINDS, Trace
-from clusterlab.maelstrom.clues import Clue
+from clusterlab.maelstrom.clues import Evidence
 from clusterlab.maelstrom.report import Report
 from clusterlab.views.chapters import Chapter
 from clusterlab.views.page import played
@@ -15,7 +15,7 @@ REPLAY_EVENTS = 12_000
 """Longer traces are cut down to about this many events."""
 
 
-def save_replay(folder: Path, trace: Trace, clues: Sequence[Clue], report: Report) -> None:
+def save_replay(folder: Path, trace: Trace, clues: Sequence[Evidence], report: Report) -> None:
     """Write `replay.html`, with one chapter for each clue."""
     short, marks = excerpt(trace, clues)
     paragraphs = [" ".join([_reason(report), *(text for seq, text in clues if seq is None)])]
@@ -47,11 +47,11 @@ def _reason(report: Report) -> str:
         return str(report.failure).partition("\n")[0]
     if problems := report.shown_problems():
         return problems[0][0].message
-    found = report.findings
-    return found.unknown or found.strict_unknown or found.summary
+    findings = report.findings
+    return findings.unknown or findings.strict_unknown or findings.summary
 
 
-def excerpt(trace: Trace, clues: Sequence[Clue]) -> tuple[Trace, list[Clue]]:
+def excerpt(trace: Trace, clues: Sequence[Evidence]) -> tuple[Trace, list[Evidence]]:
     """Cut a long trace down to its faults and the events before each clue, or else to its start.
 
     Returns:
@@ -82,4 +82,6 @@ def excerpt(trace: Trace, clues: Sequence[Clue]) -> tuple[Trace, list[Clue]]:
         event = events[seq]
         cause = None if event.cause is None else bisect_left(order, event.cause)
         short.append(event.at_ms, event.node, event.kind, event.data, cause)
-    return short, [Clue(bisect_left(order, seq), text) for seq, text in clues if seq is not None]
+    return short, [
+        Evidence(bisect_left(order, seq), text) for seq, text in clues if seq is not None
+    ]

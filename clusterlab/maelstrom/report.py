@@ -13,13 +13,13 @@ from clusterlab.core.files.text import read_text
 from clusterlab.core.result import Result, Violation, ok_or_unknown
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op, read_history
-from clusterlab.maelstrom.measurements import Load, Traffic
+from clusterlab.maelstrom.measurements import TesterLoad, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
-from clusterlab.maelstrom.statistics import WIDTH, is_excused, rows
-from clusterlab.maelstrom.wire import Body, show
+from clusterlab.maelstrom.statistics import WIDTH, is_tester_at_fault, rows
+from clusterlab.maelstrom.wire import Body, short_json
 from clusterlab.maelstrom.workloads import create_workload
-from clusterlab.maelstrom.workloads.base import Findings, Problem
+from clusterlab.maelstrom.workloads.base import CheckResults, Problem
 
 VALID, INVALID, UNKNOWN, CRASHED = 0, 1, 2, 255
 """Maelstrom's exit codes."""
@@ -27,7 +27,7 @@ KINDS_SHOWN = 3
 INTERRUPTED = "interrupted"
 """The type of the entry that ends the history of an interrupted test."""
 
-_WORDS = {True: "valid", False: "INVALID", None: "unknown"}
+_VERDICT_LABELS = {True: "valid", False: "INVALID", None: "unknown"}
 _FAULTS = {"start-partition": "partition", "kill": "kill", "pause": "pause"}
 _NEED_RECOVERY = ("lost elements", "not converged", "unseen", "not replicated", "lost commit")
 """The problems that mean nothing unless the nodes have had time to catch up."""
@@ -40,7 +40,7 @@ class Report(Result):
     options: Options
     ops: list[Op] = field(repr=False)
     """The clients' operations, without the extra reads of the strict check."""
-    findings: Findings = field(repr=False)
+    findings: CheckResults = field(repr=False)
     messages: Mapping[str, int] = field(default_factory=dict)
     """The number of messages with `clients`, and among `servers` and services."""
     failure: ProgramError | None = None
@@ -52,7 +52,7 @@ class Report(Result):
     seed: int | None = None
     traffic: Traffic | None = field(default=None, repr=False)
     """The faults that were injected, and counts of the messages."""
-    load: Load | None = field(default=None, repr=False)
+    load: TesterLoad | None = field(default=None, repr=False)
     """The achieved rate, and how late the tester was. A recorded history doesn't have this."""
     comparison: Sequence[str] = field(default=(), repr=False)
     """The lines that compare a challenge with its previous run."""
@@ -115,10 +115,12 @@ class Report(Result):
         """Return the first problem of each of the first few kinds, and how often it occurred."""
         shown: dict[str, Problem] = {}
         for problems in (self.findings.problems, self.findings.strict):
-            firsts = {one.kind: one for one in reversed(problems)}
-            for kind in list(dict.fromkeys(one.kind for one in problems))[:KINDS_SHOWN]:
-                shown.setdefault(kind, firsts[kind])
-        counts = Counter(one.kind for one in (*self.findings.problems, *self.findings.strict))
+            first_of_kind = {problem.kind: problem for problem in reversed(problems)}
+            for kind in list(dict.fromkeys(problem.kind for problem in problems))[:KINDS_SHOWN]:
+                shown.setdefault(kind, first_of_kind[kind])
+        counts = Counter(
+            problem.kind for problem in (*self.findings.problems, *self.findings.strict)
+        )
         return [(problem, counts[kind]) for kind, problem in shown.items()]
 
     def missed_targets(self, challenge: str) -> list[str]:
@@ -133,17 +135,19 @@ class Report(Result):
         ]
 
     def _verdicts(self) -> Iterator[str]:
-        found = self.findings
+        findings = self.findings
 
         def kinds(problems: Sequence[Problem]) -> str:
-            return f"Found: {', '.join(dict.fromkeys(one.kind for one in problems))}."
+            return f"Found: {', '.join(dict.fromkeys(problem.kind for problem in problems))}."
 
-        reason = kinds(found.problems) if found.problems else found.unknown or found.summary
-        strict_reason = found.strict_unknown or ("No further problems." if self.ok else "")
-        if found.strict or found.problems:
-            strict_reason = kinds([*found.problems, *found.strict])
-        yield f"Maelstrom's verdict: {_WORDS[ok_or_unknown(self)]}. {reason}"
-        strict_verdict = _WORDS[ok_or_unknown(self.strict)]
+        reason = (
+            kinds(findings.problems) if findings.problems else findings.unknown or findings.summary
+        )
+        strict_reason = findings.strict_unknown or ("No further problems." if self.ok else "")
+        if findings.strict or findings.problems:
+            strict_reason = kinds([*findings.problems, *findings.strict])
+        yield f"Maelstrom's verdict: {_VERDICT_LABELS[ok_or_unknown(self)]}. {reason}"
+        strict_verdict = _VERDICT_LABELS[ok_or_unknown(self.strict)]
         yield f"Strict verdict:      {strict_verdict}. {strict_reason}".rstrip()
 
     def __str__(self) -> str:
@@ -159,7 +163,7 @@ class Report(Result):
             repeats = f" ({times:,} times)" if times > 1 else ""
             lines += textwrap.wrap(f"{problem.kind}{repeats}: {problem.message}", WIDTH)
             lines += self.evidence.get(problem.kind) or [
-                timed(op.invoked_ms, str(op)) for op in problem.ops
+                format_timed_line(op.invoked_ms, str(op)) for op in problem.ops
             ]
             lines.append("")
         return "\n".join([*lines, *self._verdicts()])
@@ -168,7 +172,7 @@ class Report(Result):
         printer.text(str(self))  # type: ignore[attr-defined]
 
 
-def timed(at_ms: float, text: str) -> str:
+def format_timed_line(at_ms: float, text: str) -> str:
     """Format one line of an explanation."""
     return f"{at_ms / 1000:9.3f} s  {text}"
 
@@ -177,7 +181,7 @@ def check_ops(
     ops: Sequence[Op],
     options: Options,
     messages: Mapping[str, int],
-    load: Load | None = None,
+    load: TesterLoad | None = None,
     *,
     is_partial: bool = False,
     outside: Sequence[Body] = (),
@@ -201,11 +205,11 @@ def check_ops(
         if op.error and op.error[0] == "invalid-reply"
     ]
     if options.targets and (missed := report.missed_targets(options.targets)):
-        if is_excused(report, options.targets):
+        if is_tester_at_fault(report, options.targets):
             findings.strict_unknown = "The tester was too overloaded to measure the targets."
         else:
-            sentence = f"Challenge {options.targets} is not met: {'; '.join(missed)}."
-            findings.strict.append(Problem("missed target", sentence))
+            message = f"Challenge {options.targets} is not met: {'; '.join(missed)}."
+            findings.strict.append(Problem("missed target", message))
     return report
 
 
@@ -214,23 +218,25 @@ def _never_successful(ops: Sequence[Op]) -> Iterator[Problem]:
     failed = [op for op in ops if not op.is_ok]
     for f in sorted({op.f for op in failed} - {op.f for op in ops if op.is_ok} - {"crash"}):
         tries = [op for op in failed if op.f == f]
-        sentence = f"No {f} succeeded in {pluralize(len(tries), 'attempt')}.{_reason(tries[0])}"
-        yield Problem(f"no successful {f}", sentence, (tries[0],))
+        message = f"No {f} succeeded in {pluralize(len(tries), 'attempt')}.{_reason(tries[0])}"
+        yield Problem(f"no successful {f}", message, (tries[0],))
 
 
 def _unavailable(ops: Sequence[Op], availability: float | None) -> Iterator[Problem]:
     """Enough operations must succeed."""
     failed = [op for op in ops if not op.is_ok]
     if availability is not None and failed and 1 - len(failed) / len(ops) < availability:
-        sentence = (
+        message = (
             f"{len(failed):,} of {len(ops):,} operations didn't succeed, but --availability "
             f"requires that {availability * 100:g}% do.{_reason(failed[0])}"
         )
-        yield Problem("unavailable", sentence, (failed[0],))
+        yield Problem("unavailable", message, (failed[0],))
 
 
 def _reason(op: Op) -> str:
-    return f" The first error was {show(op.error[1], 160)}." if op.error and op.error[1] else ""
+    return (
+        f" The first error was {short_json(op.error[1], 160)}." if op.error and op.error[1] else ""
+    )
 
 
 def check_history(path: str | Path, workload: str, **settings: object) -> Report:
@@ -249,7 +255,9 @@ def check_history(path: str | Path, workload: str, **settings: object) -> Report
     expected = create_workload(options, Random()).operations
     advice = "Check that -w names the workload that produced it."
     if others := {op.f for op in ops} - set(expected):
-        raise TraceError(f"{path} has {show(min(others))} operations, unlike {workload}. {advice}")
+        raise TraceError(
+            f"{path} has {short_json(min(others))} operations, unlike {workload}. {advice}"
+        )
     if not ops:
         raise TraceError(f"{path} has no operations. Choose the history.edn of a finished test.")
     events = _nemesis_events(path)
@@ -261,18 +269,18 @@ def check_history(path: str | Path, workload: str, **settings: object) -> Report
         faults=Counter({f: events[e] for e, f in _FAULTS.items() if events[e]})
     )
     if INTERRUPTED in events:
-        _excuse_unfinished(report.findings)
+        _without_recoverable_problems(report.findings)
     return report
 
 
 def _nemesis_events(path: str | Path) -> Counter[str]:
     """Count the nemesis's actions by type. Each has two entries, which are on their own lines."""
     lines = (line for line in read_text(path).splitlines() if ":process :nemesis" in line)
-    entries = Counter(found[1] for line in lines if (found := re.search(r":f :([\w-]+)", line)))
+    entries = Counter(match[1] for line in lines if (match := re.search(r":f :([\w-]+)", line)))
     return Counter({f: (number + 1) // 2 for f, number in entries.items()})
 
 
-def _excuse_unfinished(findings: Findings) -> None:
+def _without_recoverable_problems(findings: CheckResults) -> None:
     """Keep only the problems that the rest of an interrupted test couldn't have made up for."""
     for problems in (findings.problems, findings.strict):
         problems[:] = [

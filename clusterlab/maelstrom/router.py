@@ -28,14 +28,21 @@ from clusterlab.core.trace import Trace
 from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.process import MB
 from clusterlab.maelstrom.services import start_services
-from clusterlab.maelstrom.wire import Body, Records, line_of, parse, printable, show
+from clusterlab.maelstrom.wire import (
+    Body,
+    RecordFactory,
+    encode_message,
+    parse,
+    printable,
+    short_json,
+)
 
 MAX_EVENTS, MAX_RECORDED_BYTES = 600_000, 150 * MB
 """After either limit, the trace records only operations and faults."""
 MAX_BYTES_IN_FLIGHT = 300 * MB
 PACKET_OVERHEAD_BYTES = 1_000
 
-_AT_ONCE = [MessageCopy(0.0, reordered=False)]
+_IMMEDIATE = [MessageCopy(0.0, reordered=False)]
 
 
 @dataclass(slots=True, eq=False)
@@ -91,7 +98,7 @@ class Router:
         self.lines: dict[int, bytes] = {}
         """The text of each recorded message, keyed by the `seq` of its send event."""
         self.full_at_ms: float | None = None
-        self.records = Records()
+        self.records = RecordFactory()
         self.watchers: dict[str, Callable[[str], None]] = {}
         """Functions to call with each message that is sent (`send`) or delivered (`deliver`)."""
         self.unmatched: dict[str, Packet] = {}
@@ -146,7 +153,7 @@ class Router:
         self.join(client)
         number = self._last_request[client] = self._last_request[client] + 1
         body = {**body, "msg_id": number}
-        packet = Packet(client, client, node, body, line_of(client, node, body))
+        packet = Packet(client, client, node, body, encode_message(client, node, body))
         reply = self._waiting[client, number] = self._loop.create_future()
         timer = self._loop.call_later(timeout_s, self._resolve, (client, number), None)
         reply.add_done_callback(lambda _: timer.cancel())
@@ -169,16 +176,16 @@ class Router:
         for key, name in (("dest", dest), ("src", src)):
             if name not in self.nodes and name not in self.clients and name not in self._services:
                 raise ValueError(
-                    f'sent a message whose "{key}" is {show(name)}, which doesn\'t exist. Use a '
-                    "node ID from the init message, a client that sent a request, or a service "
-                    f"({', '.join(self._services)})"
+                    f'sent a message whose "{key}" is {short_json(name)}, which doesn\'t exist. '
+                    "Use a node ID from the init message, a client that sent a request, or a "
+                    f"service ({', '.join(self._services)})"
                 )
         if self._bytes_in_flight > MAX_BYTES_IN_FLIGHT:
             raise ValueError(
                 f"sent a message while {MAX_BYTES_IN_FLIGHT // MB} MB of messages were already in "
                 "flight. Look for a loop, or send less data"
             )
-        line = line_of(src, dest, body) if "id" in message else line.strip()
+        line = encode_message(src, dest, body) if "id" in message else line.strip()
         if dest in self._services:
             self.join(dest, "service")
         self._send(Packet(node, src, dest, body, line))
@@ -191,35 +198,35 @@ class Router:
             self.traffic.count(packet.body, next((e for e in ends if e in self._services), None))
         if "send" in self.watchers:
             self.watchers["send"](f"sent {printable(packet.line, 2000)}")
-        fate = self._fate(packet, has_client=has_client)
-        if self._has_room():
+        flights = self._flights_for(packet, has_client=has_client)
+        if self._can_record():
             packet.record = self.records.of(packet.body, len(packet.line))
             data = {"dst": packet.dest, "msg": packet.record}
-            if not isinstance(fate, str):
-                data["delay_ms"] = fate[0].delay_ms
+            if not isinstance(flights, str):
+                data["delay_ms"] = flights[0].delay_ms
             packet.seq = self.record(packet.sender, "send", data)
             self.lines[packet.seq] = packet.line
             self._recorded_bytes += len(packet.line)
-        if isinstance(fate, str):
-            self.drop(packet, fate)
+        if isinstance(flights, str):
+            self.drop(packet, flights)
             return
-        self._launch(packet, fate[0].delay_ms)
-        for flight in fate[1:]:
+        self._schedule(packet, flights[0].delay_ms)
+        for flight in flights[1:]:
             self._duplicate(packet, flight.delay_ms)
 
-    def _has_room(self) -> bool:
+    def _can_record(self) -> bool:
         is_over = len(self.trace.events) > MAX_EVENTS or self._recorded_bytes > MAX_RECORDED_BYTES
         if is_over and self.full_at_ms is None:
             self.full_at_ms = self.now_ms
         return not is_over
 
-    def _fate(self, packet: Packet, *, has_client: bool) -> list[MessageCopy] | str:
+    def _flights_for(self, packet: Packet, *, has_client: bool) -> list[MessageCopy] | str:
         src, dest = packet.src, packet.dest
         why, link = self._switch.link(src, dest)
         if why or link is not self._switch.default or (src in self.nodes and dest in self.nodes):
             return self._switch.fate(src, dest, self._random.random)
         if has_client:
-            return _AT_ONCE
+            return _IMMEDIATE
         return [MessageCopy(draw_ms(link.delay_ms, self._random.random), reordered=False)]
 
     def _duplicate(self, packet: Packet, delay_ms: float) -> None:
@@ -230,16 +237,16 @@ class Router:
             copy.record = packet.record
             copy.seq = self.record(packet.sender, "duplicate", data, packet.seq)
             self.lines[copy.seq] = packet.line
-        self._launch(copy, delay_ms)
+        self._schedule(copy, delay_ms)
 
-    def _launch(self, packet: Packet, delay_ms: float) -> None:
+    def _schedule(self, packet: Packet, delay_ms: float) -> None:
         if delay_ms <= 0:
             self._arrive(packet)
             return
         if packet.dest in self.nodes and packet.src not in self._services:
             packet.body = None  # only the line is needed, and it takes much less memory
         packet.due_ms = self.now_ms + delay_ms
-        packet.timer = self._loop.call_later(delay_ms / 1000, self._land, packet)
+        packet.timer = self._loop.call_later(delay_ms / 1000, self._on_due, packet)
         self._in_flight[packet.seq] = packet
         self._bytes_in_flight += packet.size
 
@@ -250,7 +257,7 @@ class Router:
         self._bytes_in_flight -= packet.size
         packet.timer = None
 
-    def _land(self, packet: Packet) -> None:
+    def _on_due(self, packet: Packet) -> None:
         self._remove(packet)
         self._arrive(packet)
 
@@ -273,12 +280,12 @@ class Router:
             reply = service.handle(packet.src, body)
             self.traffic.count_result(body, reply)
             reply["in_reply_to"] = body.get("msg_id")
-            line = line_of(packet.dest, packet.src, reply)
+            line = encode_message(packet.dest, packet.src, reply)
             self._send(Packet(packet.dest, packet.dest, packet.src, reply, line))
         elif not self._has_warned:
             self._has_warned = True
             self._warn(
-                f"{packet.dest} ignored a message of type {show(body.get('type'))} from "
+                f"{packet.dest} ignored a message of type {short_json(body.get('type'))} from "
                 f"{packet.src}. It replies only to {', '.join(service.requests)}."
             )
 
@@ -345,4 +352,4 @@ class Router:
 
     def _release(self, packet: Packet) -> None:
         self._remove(packet)
-        self._launch(packet, packet.due_ms - self.now_ms)
+        self._schedule(packet, packet.due_ms - self.now_ms)

@@ -7,6 +7,7 @@ from pathlib import Path
 from random import Random
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom import store as files
@@ -19,18 +20,19 @@ from clusterlab.maelstrom.replay import save_replay
 from clusterlab.maelstrom.report import INTERRUPTED, Report
 from clusterlab.maelstrom.session import Session
 from clusterlab.maelstrom.workloads import create_workload
-from clusterlab.maelstrom.workloads.base import Findings
+from clusterlab.maelstrom.workloads.base import CheckResults
 
-Say = Callable[[str], None]
+ProgressCallback = Callable[[str], None]
 
 
+@aliases(say="on_progress")
 def run_test(
     command: Command,
     options: Options,
     *,
     store: str | Path = "store",
     seed: int | None = None,
-    say: Callable[[str], None] = lambda _: None,
+    on_progress: Callable[[str], None] = lambda _: None,
 ) -> Report:
     """Test a program as `clusterlab maelstrom test` does, and return the report.
 
@@ -39,12 +41,13 @@ def run_test(
         options: The workload and its settings.
         store: The directory under which the history, logs and replay are saved.
         seed: Seeds the operations, the faults and their schedule. The default is a random seed.
-        say: Called with progress messages, warnings and the report, as soon as they are available.
+        on_progress: Called with progress messages, warnings and the report, as soon as they are
+            available.
 
     Raises:
         ScenarioError: The program doesn't exist, or the results can't be written.
     """
-    return run_plan(new_plan(command, options, seed), Path(store), say)
+    return run_plan(new_plan(command, options, seed), Path(store), on_progress)
 
 
 def new_plan(command: Command, options: Options, seed: int | None) -> Plan:
@@ -61,7 +64,7 @@ def check_plan(plan: Plan) -> None:
         raise ScenarioError(f"The plan's operations must be {' or '.join(known)}: {min(others)!r}.")
 
 
-def run_plan(plan: Plan, store: Path, say: Say) -> Report:
+def run_plan(plan: Plan, store: Path, on_progress: ProgressCallback) -> Report:
     """Run a plan, and save the results in a new folder. Ctrl-C saves the history so far."""
     check_plan(plan)
     options = plan.options
@@ -69,21 +72,23 @@ def run_plan(plan: Plan, store: Path, say: Say) -> Report:
     extent = f"for {options.time_limit:g} s"
     if plan.steps is not None:
         extent = f"with {describe_size(plan)}"
-    say(f"Running {options.workload} on {pluralize(len(options.node_ids), 'node')} {extent} ...")
-    run = Run(plan)
+    on_progress(
+        f"Running {options.workload} on {pluralize(len(options.node_ids), 'node')} {extent} ..."
+    )
+    run = PlanRun(plan)
     # A collection pauses the network, which would show up in the measured latencies.
     with no_garbage_collection():
         try:
-            run.execute(folder / "node-logs", say)
+            run.execute(folder / "node-logs", on_progress)
             run.save_history(folder)
             report = run.check()
         except KeyboardInterrupt:
-            say(run.save_interrupted(folder))
+            on_progress(run.save_interrupted(folder))
             raise
         report.folder = folder
         if plan.challenge is not None and not report.failure:
             report.comparison = files.compare_with_previous(folder, plan, report)
-        say(f"\n{report}")
+        on_progress(f"\n{report}")
         run.save_results(folder, report)
     return report
 
@@ -105,7 +110,7 @@ def failures_in(report: Report) -> list[str]:
     return list(dict.fromkeys(problem.kind for problem in problems))
 
 
-class Run:
+class PlanRun:
     """One execution of a plan."""
 
     def __init__(self, plan: Plan) -> None:
@@ -115,7 +120,9 @@ class Run:
         self._failure: ProgramError | None = None
         self._is_stopped = False
 
-    def execute(self, logs: Path, say: Say, on_ready: Callable[[], None] = lambda: None) -> None:
+    def execute(
+        self, logs: Path, on_progress: ProgressCallback, on_ready: Callable[[], None] = lambda: None
+    ) -> None:
         """Start the nodes, call `on_ready`, run the workload and stop the nodes.
 
         Raises:
@@ -131,7 +138,7 @@ class Run:
                 init_timeout=options.init_timeout,
                 limits=Limits(messages_per_s=options.max_message_rate),
                 logs=logs,
-                warn=say,
+                warn=on_progress,
             )
         except ProgramError as error:
             self._failure = error
@@ -141,7 +148,7 @@ class Run:
         with self._cluster as cluster:
             if self._is_stopped:
                 cluster.stop()
-            self._session, future = cluster._start(plan, say)
+            self._session, future = cluster._start(plan, on_progress)
             cluster._result(future)
 
     def stop(self) -> None:
@@ -154,7 +161,7 @@ class Run:
         """Check the history."""
         if self._cluster is not None:
             return self._cluster.check()
-        report = Report(self.plan.options, [], Findings(), failure=self._failure)
+        report = Report(self.plan.options, [], CheckResults(), failure=self._failure)
         report.traffic, report.seed = Traffic(), self.plan.seed
         return report
 

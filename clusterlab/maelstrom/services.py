@@ -8,7 +8,7 @@ from random import Random
 from typing import Any, Protocol
 
 from clusterlab.core.values import equal
-from clusterlab.maelstrom.wire import MISMATCH, NO_SUCH_KEY, Body, error_body, show
+from clusterlab.maelstrom.wire import MISMATCH, NO_SUCH_KEY, Body, error_body, short_json
 
 STATES_KEPT = 32
 """How many of its latest states `seq-kv` can serve a request from."""
@@ -44,7 +44,9 @@ def _apply(request: Body, value: Any, *, can_create: bool = True) -> tuple[Any, 
         return value, {"type": "read_ok", "value": value}
     if equal(value, request.get("from")):
         return request.get("to"), {"type": "cas_ok"}
-    return value, error_body(MISMATCH, f"expected {show(request.get('from'))}, found {show(value)}")
+    return value, error_body(
+        MISMATCH, f"expected {short_json(request.get('from'))}, found {short_json(value)}"
+    )
 
 
 class LinearizableStore:

@@ -7,12 +7,12 @@ from itertools import count
 from random import Random
 from typing import Any
 
-from clusterlab.maelstrom.client import Client, Recorder
+from clusterlab.maelstrom.client import Client, HistoryRecorder
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.measurements import Load, Monitor, Traffic
+from clusterlab.maelstrom.measurements import LagMonitor, TesterLoad, Traffic
 from clusterlab.maelstrom.nemesis import inject, plan_faults, repair, repair_all
 from clusterlab.maelstrom.nodes import Nodes
-from clusterlab.maelstrom.plan import Plan, Step, moments
+from clusterlab.maelstrom.plan import Plan, PlanStep, step_boundaries
 from clusterlab.maelstrom.process import POLL_S, ProgramError
 from clusterlab.maelstrom.workloads import create_workload
 
@@ -32,22 +32,22 @@ class Session:
     them depends on the messages that the nodes send.
     """
 
-    def __init__(self, nodes: Nodes, plan: Plan, say: Callable[[str], None]) -> None:
+    def __init__(self, nodes: Nodes, plan: Plan, on_progress: Callable[[str], None]) -> None:
         self.plan = plan
         self.options = options = plan.options
-        self.recorder = Recorder(nodes)
+        self.recorder = HistoryRecorder(nodes)
         self.messages: dict[str, int] = {}
         self.traffic: Traffic = nodes.router.traffic
-        self.load = Load(options.rate if plan.steps is None else 0)
+        self.load = TesterLoad(options.rate if plan.steps is None else 0)
         self.failure: ProgramError | None = None
         self.is_complete = False
         self.positions: dict[Op, int] = {}
         """For each operation of the main phase, the position of its step."""
-        self._nodes, self._say = nodes, say
+        self._nodes, self._on_progress = nodes, on_progress
         self._loop = asyncio.get_running_loop()
         self._workload = create_workload(options, self._random("operations"))
         if plan.is_hurried:
-            self._workload.patience_s = options.recovery_time
+            self._workload.convergence_timeout_s = options.recovery_time
         self._clients = [
             Client(number, nodes, self.recorder, options) for number in range(options.client_count)
         ]
@@ -57,14 +57,14 @@ class Session:
         ]
         """Clients for the strict check of the nodes that have no client of their own."""
         self._is_over = asyncio.Event()
-        self._steps: list[Step] = []
+        self._steps: list[PlanStep] = []
         self._start_s = self._loop.time()
 
     def _random(self, purpose: str) -> Random:
         return Random(f"{self.plan.seed} {purpose}")
 
     @property
-    def steps(self) -> Sequence[Step]:
+    def steps(self) -> Sequence[PlanStep]:
         """The steps that were given, or else those that have been started so far."""
         return self._steps if self.plan.steps is None else self.plan.steps
 
@@ -82,14 +82,16 @@ class Session:
 
     async def _phases(self) -> None:
         workload, nodes, options = self._workload, self._nodes, self.options
-        if (greeting := workload.greeting()) is not None:
-            await nodes.greet(greeting)
-        monitor = Monitor(self.load)
+        if (greeting := workload.setup_request()) is not None:
+            await nodes.send_setup_request(greeting)
+        monitor = LagMonitor(self.load)
         try:
             await self._main_phase(monitor)
             if workload.has_final_phase:
                 await repair_all(nodes)
-                self._say(f"Waiting {options.recovery_time:g} s for the nodes to recover ...")
+                self._on_progress(
+                    f"Waiting {options.recovery_time:g} s for the nodes to recover ..."
+                )
                 await asyncio.sleep(options.recovery_time)
                 if workload.probes_first:
                     await self._probe()
@@ -105,7 +107,7 @@ class Session:
         if self.plan.has_crash:
             await asyncio.sleep(POLL_S)  # to notice a crash that the last step caused
 
-    async def _main_phase(self, monitor: Monitor) -> None:
+    async def _main_phase(self, monitor: LagMonitor) -> None:
         self._start_s = self._loop.time()
         try:
             async with asyncio.TaskGroup() as group:
@@ -113,7 +115,7 @@ class Session:
                     if self.plan.steps is None:
                         await self._generate(group)
                     else:
-                        await self._repeat(self.plan.steps, group)
+                        await self._replay_steps(self.plan.steps, group)
                 finally:
                     monitor.end_requests()
         except ExceptionGroup as errors:
@@ -136,7 +138,7 @@ class Session:
     async def _generate(self, group: asyncio.TaskGroup) -> None:
         options = self.options
         timer = self._loop.call_later(options.time_limit, self.end_main_phase)
-        tasks = [group.create_task(self._disturb(f)) for f in dict.fromkeys(options.nemesis)]
+        tasks = [group.create_task(self._run_nemesis(f)) for f in dict.fromkeys(options.nemesis)]
         tasks += [group.create_task(self._dispatch(group))] if options.rate else []
         try:
             await self._is_over.wait()
@@ -147,13 +149,13 @@ class Session:
 
     def _begin(self, client: int | None, f: str, value: Any) -> int:
         now_s = self._now_s
-        self._steps.append(Step(now_s, now_s, client, f, value))
+        self._steps.append(PlanStep(now_s, now_s, client, f, value))
         return len(self._steps) - 1
 
     def _end(self, position: int) -> None:
         self._steps[position] = self._steps[position]._replace(end_s=self._now_s)
 
-    async def _disturb(self, f: str) -> None:
+    async def _run_nemesis(self, f: str) -> None:
         """Alternately inject and repair one kind of fault."""
         nodes, recorder, last_s = self._nodes, self.recorder, 0.0
         for step in plan_faults(f, self.options.nemesis_interval, nodes.names, self._random(f)):
@@ -205,11 +207,11 @@ class Session:
 
     # --- a rerun ---
 
-    async def _repeat(self, steps: Sequence[Step], group: asyncio.TaskGroup) -> None:
+    async def _replay_steps(self, steps: Sequence[PlanStep], group: asyncio.TaskGroup) -> None:
         """Run steps at their times. A step also waits for every operation that ended before it."""
         tasks: dict[int, asyncio.Task[None]] = {}
         delay_s = 0.0
-        for at_s, position, is_end in moments(steps):
+        for at_s, position, is_end in step_boundaries(steps):
             step = steps[position]
             if step.client is not None and is_end:
                 await asyncio.wait([tasks.pop(position)])

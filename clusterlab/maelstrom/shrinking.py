@@ -24,11 +24,17 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.histories.verdict import pluralize
-from clusterlab.maelstrom import simplify
+from clusterlab.maelstrom import simplification
 from clusterlab.maelstrom import store as files
-from clusterlab.maelstrom.plan import Plan, Step
-from clusterlab.maelstrom.report import Report, timed
-from clusterlab.maelstrom.runner import Run, Say, check_plan, describe_size, failures_in
+from clusterlab.maelstrom.plan import Plan, PlanStep
+from clusterlab.maelstrom.report import Report, format_timed_line
+from clusterlab.maelstrom.runner import (
+    PlanRun,
+    ProgressCallback,
+    check_plan,
+    describe_size,
+    failures_in,
+)
 from clusterlab.maelstrom.workloads import create_workload
 
 T = TypeVar("T")
@@ -38,7 +44,7 @@ CONFIRMATIONS, RELIABLE = 10, 3
 MAX_PROCESSES, MAX_STEPS = 30, 1_000
 """The limits on the total size of the runs that happen at the same time."""
 SHORT_RECOVERY_S = (0.3, 2.5)
-GUESS_ROUNDS = 3
+REPRODUCTION_ROUNDS = 3
 STEPS_SHOWN = 20
 
 _SAME_FAILURE = ({"lost elements", "not converged"},)
@@ -46,28 +52,30 @@ _SAME_FAILURE = ({"lost elements", "not converged"},)
 
 
 @dataclass
-class Failure:
+class FailingRun:
     """A run that failed in the same way as the original test."""
 
-    run: Run
+    run: PlanRun
     report: Report
     logs: Path
 
 
 @dataclass
-class Case:
+class Candidate:
     """A plan, and the results of rerunning it."""
 
     plan: Plan
     runs: int = 0
-    failures: list[Failure] = field(default_factory=list)
+    failures: list[FailingRun] = field(default_factory=list)
 
 
 class _OutOfTimeError(Exception):
     """The search has reached its time limit."""
 
 
-def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | None:
+def shrink_plan(
+    plan: Plan, store: Path, on_progress: ProgressCallback, limit_s: float
+) -> Report | None:
     """Shrink a failed test, and save the smallest failing run in a new folder.
 
     Ctrl-C ends the search early. The smallest plan so far is still confirmed and saved.
@@ -78,17 +86,19 @@ def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | N
     Raises:
         ScenarioError: The test didn't fail, or its failure can't be shrunk.
     """
-    if reason := obstacle(plan):
+    if reason := why_not_shrinkable(plan):
         raise ScenarioError(reason)
     check_plan(plan)
-    say(f"Shrinking {_summary(plan)} for up to {limit_s:g} s. The failure is: {plan.failure}.")
+    on_progress(
+        f"Shrinking {_summary(plan)} for up to {limit_s:g} s. The failure is: {plan.failure}."
+    )
     start_s = time.monotonic()
     with TemporaryDirectory(prefix="clusterlab-shrink-") as scratch:
-        search = Search(plan, Path(scratch), say, start_s + limit_s)
+        search = PlanShrinker(plan, Path(scratch), on_progress, start_s + limit_s)
         case = search.run()
         effort = f"{pluralize(search.runs, 'rerun')} in {time.monotonic() - start_s:.0f} s"
         if case is None:
-            say(
+            on_progress(
                 f"\nThe failure didn't recur reliably in {effort}. If you haven't changed the "
                 "program since the test, the failure depends on rare timing. Try a higher "
                 "--time-limit, or a test with more --latency or --concurrency."
@@ -101,17 +111,19 @@ def shrink_plan(plan: Plan, store: Path, say: Say, limit_s: float) -> Report | N
     failure.run.save_results(folder, failure.report)
     summary = "\n".join(_describe(case, effort, is_cut_short=search.is_cut_short))
     save_text("the report", folder / "report.txt", [f"{failure.report}\n\n{summary}\n"])
-    say(f"\n{failure.report}\n\n{summary}")
+    on_progress(f"\n{failure.report}\n\n{summary}")
     return failure.report
 
 
-def _describe(case: Case, effort: str, *, is_cut_short: bool) -> Iterator[str]:
+def _describe(case: Candidate, effort: str, *, is_cut_short: bool) -> Iterator[str]:
     steps, nodes = case.plan.steps or (), case.plan.options.node_ids
     yield f"The smallest failing case after {effort} has {_summary(case.plan)}:"
     for number, step in enumerate(steps[:STEPS_SHOWN]):
-        overlaps = any(step.start_s < one.end_s and not one.is_fault for one in steps[:number])
+        overlaps = any(
+            step.start_s < earlier.end_s and not earlier.is_fault for earlier in steps[:number]
+        )
         note = " (concurrently)" if overlaps and not step.is_fault else ""
-        yield timed(1000 * step.start_s, step.describe(nodes) + note)
+        yield format_timed_line(1000 * step.start_s, step.describe(nodes) + note)
     if len(steps) > STEPS_SHOWN:
         yield f"  ... and {len(steps) - STEPS_SHOWN:,} more steps, which are listed in plan.json."
     yield f"It failed in {len(case.failures)} of {pluralize(case.runs, 'run')}."
@@ -119,7 +131,7 @@ def _describe(case: Case, effort: str, *, is_cut_short: bool) -> Iterator[str]:
         yield "The search was cut short, so shrinking this case again may make it smaller."
 
 
-def obstacle(plan: Plan) -> str | None:
+def why_not_shrinkable(plan: Plan) -> str | None:
     """Explain why a test can't be shrunk, or return None if it can."""
     if plan.failure is None:
         return "This test passed or was interrupted, so there is nothing to shrink."
@@ -135,12 +147,14 @@ def _summary(plan: Plan) -> str:
     return f"{describe_size(plan)} on {pluralize(len(plan.options.node_ids), 'node')}"
 
 
-class Search:
+class PlanShrinker:
     """The search for a small plan that fails in the same way as the original."""
 
-    def __init__(self, plan: Plan, scratch: Path, say: Say, deadline_s: float) -> None:
-        self._original = self._best = simplify.as_case(plan)
-        self._scratch, self._say, self._line = scratch, say, Line()
+    def __init__(
+        self, plan: Plan, scratch: Path, on_progress: ProgressCallback, deadline_s: float
+    ) -> None:
+        self._original = self._best = simplification.as_case(plan)
+        self._scratch, self._on_progress, self._status_line = scratch, on_progress, Line()
         self._kinds = next((k for k in _SAME_FAILURE if plan.failure in k), {plan.failure})
         workload = create_workload(plan.options, Random())
         has_wait = workload.has_final_phase or workload.has_probes
@@ -157,13 +171,13 @@ class Search:
         self.runs = 0
         self.is_cut_short = False
 
-    def run(self) -> Case | None:
+    def run(self) -> Candidate | None:
         """Return the smallest confirmed case, or None if the failure didn't recur."""
-        found = None
+        candidate = None
         for wait_s in self._waits_s:
             self._wait_s, self._best, self._passed = wait_s, self._original, []
             try:
-                self._guess()
+                self._reproduce()
                 while self._best is not self._original and self._improve():
                     pass
                 self._restore_kind()
@@ -171,57 +185,61 @@ class Search:
                 self.is_cut_short = True
                 if time.monotonic() < self._deadline_s:
                     self._end_s = 0
-                    self._tell("Stopping the search. To quit without a result, press Ctrl-C again.")
+                    self._report_progress(
+                        "Stopping the search. To quit without a result, press Ctrl-C again."
+                    )
             if self._best is self._original:
                 break
-            self._tell("Checking how often this case fails ...")
+            self._report_progress("Checking how often this case fails ...")
             case = self._confirm(self._best)
-            if len(case.failures) > len(found.failures if found else ()):
-                found = case
+            if len(case.failures) > len(candidate.failures if candidate else ()):
+                candidate = case
             if self.is_cut_short or len(case.failures) >= min(RELIABLE, case.runs):
                 break
             if wait_s < self._full_wait_s:
-                self._tell("It rarely does if the nodes have time to recover. Starting over ...")
-        self._line.clear()
-        return found
+                self._report_progress(
+                    "It rarely does if the nodes have time to recover. Starting over ..."
+                )
+        self._status_line.clear()
+        return candidate
 
-    def _tell(self, text: str) -> None:
-        self._line.clear()
-        self._say(text)
+    def _report_progress(self, text: str) -> None:
+        self._status_line.clear()
+        self._on_progress(text)
 
     # --- the passes ---
 
-    def _guess(self) -> None:
+    def _reproduce(self) -> None:
         """Find any rerun that fails, starting with the quickest."""
-        parts = list(simplify.likely_parts(self._original))
-        timings = list(simplify.TIMINGS)
+        parts = list(simplification.likely_parts(self._original))
+        timings = list(simplification.TIMINGS)
         if not self._original.suspects:  # such as a wrong total, which a race may have caused
-            timings.sort(key=lambda retime: retime is not simplify.bunched)
-        for _ in range(GUESS_ROUNDS):
+            timings.sort(key=lambda retime: retime is not simplification.bunched)
+        for _ in range(REPRODUCTION_ROUNDS):
             self._passed.clear()
-            if any(self._take(retime(part)) for retime in timings for part in parts):
+            if any(self._try_adopt(retime(part)) for retime in timings for part in parts):
                 return
 
     def _improve(self) -> bool:
         """Apply each pass once, and return whether any of them succeeded."""
         before = self._best
         self._speed_up()
-        self._repeat(simplify.stretches)
+        self._repeat(simplification.stretches)
         self._remove(is_fault=True)
-        self._repeat(simplify.without_a_kind)
+        self._repeat(simplification.without_a_kind)
         self._remove_nodes()
         self._remove(is_fault=False)
         self._speed_up()
-        self._repeat(simplify.plainer_faults)
-        self._repeat(simplify.plainer_networks)
+        self._repeat(simplification.plainer_faults)
+        self._repeat(simplification.plainer_networks)
         self._remove_nodes()
         return self._best is not before
 
     def _remove_nodes(self) -> None:
-        self._minimize(self._best.options.node_ids, partial(simplify.on_nodes, self._best))
+        self._minimize(self._best.options.node_ids, partial(simplification.on_nodes, self._best))
 
     def _repeat(self, alternatives: Callable[[Plan], Iterable[Plan]]) -> None:
-        while any(map(self._take, alternatives(self._best))):
+        while any(map(self._try_adopt, alternatives(self._best))):
             pass
 
     def _restore_kind(self) -> None:
@@ -232,22 +250,26 @@ class Search:
         self._kinds = {plan.failure}
         try:
             orders = (nodes[shift:] + nodes[:shift] for shift in range(1, len(nodes)))
-            any(self._take(simplify.on_nodes(plan, order) or plan) for order in orders)
+            any(self._try_adopt(simplification.on_nodes(plan, order) or plan) for order in orders)
         finally:
             self._kinds = kinds
 
     def _speed_up(self) -> None:
         plan = self._best
-        quicker = (retime(plan) for retime in simplify.TIMINGS)
-        limit_s = 0.8 * simplify.duration_s(plan) - 0.05
-        any(self._take(one) for one in quicker if simplify.duration_s(one) < limit_s)
+        faster_plans = (retime(plan) for retime in simplification.TIMINGS)
+        limit_s = 0.8 * simplification.duration_s(plan) - 0.05
+        any(
+            self._try_adopt(faster)
+            for faster in faster_plans
+            if simplification.duration_s(faster) < limit_s
+        )
 
     def _remove(self, *, is_fault: bool) -> None:
         plan = self._best
         steps = plan.steps or ()
         fixed = [step for step in steps if step.is_fault != is_fault]
 
-        def with_only(part: Sequence[Step]) -> Plan:
+        def with_only(part: Sequence[PlanStep]) -> Plan:
             return plan.with_steps(sorted([*fixed, *part], key=lambda step: step.start_s))
 
         self._minimize([step for step in steps if step.is_fault == is_fault], with_only)
@@ -262,7 +284,7 @@ class Search:
                 return True
             try:
                 plan = build(part)
-                if plan is None or not self._take(plan):
+                if plan is None or not self._try_adopt(plan):
                     return False
             except KeyboardInterrupt as error:  # `shrink` would swallow it
                 raise _OutOfTimeError from error
@@ -273,7 +295,7 @@ class Search:
 
     # --- reruns ---
 
-    def _take(self, plan: Plan) -> bool:
+    def _try_adopt(self, plan: Plan) -> bool:
         """Adopt a plan if it fails in the first run, and in one of two more."""
         if plan in self._passed:
             return False
@@ -284,32 +306,32 @@ class Search:
             self._passed.append(plan)
             return False
         if self._best is self._original or _summary(plan) != _summary(self._best):
-            self._tell(f"  It still fails with {_summary(plan)}.")
+            self._report_progress(f"  It still fails with {_summary(plan)}.")
         self._best, self._found = plan, failures_in(first[0].report)
         return True
 
-    def _confirm(self, plan: Plan) -> Case:
-        total = Case(plan)
+    def _confirm(self, plan: Plan) -> Candidate:
+        total = Candidate(plan)
         with suppress(_OutOfTimeError):
             while total.runs < CONFIRMATIONS:
-                copies = min(_copies(plan), CONFIRMATIONS - total.runs)
+                copies = min(_max_parallel_runs(plan), CONFIRMATIONS - total.runs)
                 case = self._rerun(plan, copies, self._end_s if total.runs else None)
                 total.runs += case.runs
                 total.failures += case.failures
         return total
 
-    def _rerun(self, plan: Plan, copies: int, deadline_s: float | None) -> Case:
+    def _rerun(self, plan: Plan, copies: int, deadline_s: float | None) -> Candidate:
         """Run copies of a plan at the same time. They start one by one, to spread the load."""
         if deadline_s is not None and time.monotonic() > deadline_s:
             raise _OutOfTimeError
-        self._line.say(f"Rerun {self.runs + 1}: {_summary(plan)}")
-        runs, starting = [Run(plan) for _ in range(copies)], threading.Lock()
+        self._status_line.say(f"Rerun {self.runs + 1}: {_summary(plan)}")
+        runs, starting = [PlanRun(plan) for _ in range(copies)], threading.Lock()
 
-        def execute(run: Run, logs: Path) -> Failure | None:
+        def execute(run: PlanRun, logs: Path) -> FailingRun | None:
             starting.acquire()
             run.execute(logs, lambda _: None, starting.release)
             report = run.check()
-            return Failure(run, report, logs) if self._kinds & set(failures_in(report)) else None
+            return FailingRun(run, report, logs) if self._kinds & set(failures_in(report)) else None
 
         with ThreadPoolExecutor(copies) as pool:
             try:
@@ -325,10 +347,12 @@ class Search:
             finally:
                 for run in runs:
                     run.stop()
-        return Case(plan, copies, [one for future in futures if (one := future.result())])
+        return Candidate(
+            plan, copies, [failure for future in futures if (failure := future.result())]
+        )
 
 
-def _copies(plan: Plan) -> int:
+def _max_parallel_runs(plan: Plan) -> int:
     """Return how many runs of a plan can happen at once without disturbing each other."""
     sizes = (MAX_PROCESSES // len(plan.options.node_ids), MAX_STEPS // (len(plan.steps or ()) + 1))
     return max(1, min(sizes))

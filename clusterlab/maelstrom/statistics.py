@@ -6,35 +6,35 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.measurements import Load, Traffic
+from clusterlab.maelstrom.measurements import TesterLoad, Traffic
 from clusterlab.maelstrom.options import TARGETS, Options
 from clusterlab.maelstrom.process import ProgramError
 from clusterlab.maelstrom.timeouts import summarize_timeouts
 from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, printable
-from clusterlab.maelstrom.workloads.base import Findings
+from clusterlab.maelstrom.workloads.base import CheckResults
 
 WIDTH, LABEL_WIDTH = 100, 16
 TYPES_SHOWN = 10
 QUANTILES = (0.5, 0.95, 0.99, 1)
 LOW_RATE = 0.7
 """A test that reaches less than this share of the requested rate gets a warning."""
-FLOOD = 1_000
+FLOOD_MESSAGES_PER_OP = 1_000
 """More messages than this for each intended operation suggest that nodes are in a loop."""
 
 _FAULT_NAMES = {"isolate": "isolated node", "link": "changed link"}
 
 
-class Results(Protocol):
+class ReportData(Protocol):
     """The parts of a `Report` that its statistics are computed from."""
 
     options: Options
     ops: list[Op]
-    findings: Findings
+    findings: CheckResults
     messages: Mapping[str, int]
     failure: ProgramError | None
     seed: int | None
     traffic: Traffic | None
-    load: Load | None
+    load: TesterLoad | None
 
     @property
     def messages_per_op(self) -> float | None:
@@ -44,7 +44,7 @@ class Results(Protocol):
         """List the efficiency targets that the test missed."""
 
 
-def rows(report: Results) -> Iterator[str]:
+def rows(report: ReportData) -> Iterator[str]:
     """Yield the lines of a report's statistics. After a crash, only a few of them mean anything."""
     sections = [("Faults", _faults), ("Warning", _overload), ("Seed", _seed)]
     if not report.failure:
@@ -69,15 +69,15 @@ def _wrapped(text: str) -> list[str]:
     return textwrap.wrap(text, WIDTH - LABEL_WIDTH, break_on_hyphens=False)
 
 
-def _count(number: int, what: str) -> str:
-    return f"{number:,} {what}{'' if number == 1 else 's'}"
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
 def _number(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def _operations(report: Results) -> Iterator[str]:
+def _operations(report: ReportData) -> Iterator[str]:
     outcomes = Counter(op.outcome for op in report.ops)
     yield (
         f"{len(report.ops):,}: {outcomes['ok']:,} ok, {outcomes['fail']:,} failed, "
@@ -85,12 +85,12 @@ def _operations(report: Results) -> Iterator[str]:
     )
 
 
-def _timeouts(report: Results) -> Iterator[str]:
+def _timeouts(report: ReportData) -> Iterator[str]:
     if summary := summarize_timeouts(report.ops):
         yield summary
 
 
-def _rate(report: Results) -> Iterator[str]:
+def _rate(report: ReportData) -> Iterator[str]:
     if (load := report.load) and load.requested and load.operations:
         yield (
             f"{_number(load.rate)} per second ({_number(load.requested)} requested); "
@@ -111,7 +111,7 @@ def _quantiles(ms: Mapping[float, float]) -> str:
     )
 
 
-def _latency(report: Results) -> Iterator[str]:
+def _latency(report: ReportData) -> Iterator[str]:
     by_type = defaultdict(list)
     for op in report.ops:
         by_type[op.f].append(op)
@@ -120,7 +120,7 @@ def _latency(report: Results) -> Iterator[str]:
             yield f"{f}: {_quantiles({q: round(ms, 1) for q, ms in quantiles.items()})}"
 
 
-def _messages(report: Results) -> Iterator[str]:
+def _messages(report: ReportData) -> Iterator[str]:
     if report.messages_per_op is not None:
         total = sum(report.messages.values()) / len(report.ops)
         yield (
@@ -129,7 +129,7 @@ def _messages(report: Results) -> Iterator[str]:
         )
 
 
-def _types(report: Results) -> Iterator[str]:
+def _types(report: ReportData) -> Iterator[str]:
     if report.traffic and (types := report.traffic.types.most_common()):
         parts = [f"{number:,} {printable(name)}" for name, number in types[:TYPES_SHOWN]]
         if rest := sum(number for _, number in types[TYPES_SHOWN:]):
@@ -137,7 +137,7 @@ def _types(report: Results) -> Iterator[str]:
         yield ", ".join(parts)
 
 
-def _compare_and_sets(report: Results) -> Iterator[str]:
+def _compare_and_sets(report: ReportData) -> Iterator[str]:
     if (traffic := report.traffic) and traffic.cas:
         share = traffic.failed_cas / traffic.cas
         yield f"{traffic.failed_cas:,} of {traffic.cas:,} sent to services failed ({share:.1%})"
@@ -147,12 +147,12 @@ def _compare_and_sets(report: Results) -> Iterator[str]:
         yield f"{failed:,} of {len(own):,} sent by clients failed ({failed / len(own):.1%})"
 
 
-def _stable_latency(report: Results) -> Iterator[str]:
+def _stable_latency(report: ReportData) -> Iterator[str]:
     if report.findings.stable_latencies_ms:
         yield _quantiles(report.findings.stable_latencies_ms)
 
 
-def _faults(report: Results) -> Iterator[str]:
+def _faults(report: ReportData) -> Iterator[str]:
     if (traffic := report.traffic) is None:
         return
     options = report.options
@@ -175,22 +175,26 @@ def _faults(report: Results) -> Iterator[str]:
             yield f"The test ended before the first {missing[0]}. Lower --nemesis-interval."
 
 
-def _overload(report: Results) -> Iterator[str]:
+def _overload(report: ReportData) -> Iterator[str]:
     if (load := report.load) is None:
         return
     intended = load.requested * load.duration_s
     is_low = intended >= 50 and load.operations < LOW_RATE * intended
     shortfall = f"Only {load.operations:,} of about {intended:,.0f} intended operations ran"
     if load.is_overloaded:
-        how = f"It ran up to {load.worst_s * 1000:,.0f} ms late, and {load.late_s:.1f} s in total."
-        how += f" It used {load.own_cpu:.0%} of a core." if load.own_cpu > 0.5 else ""
+        detail = (
+            f"It ran up to {load.worst_s * 1000:,.0f} ms late, and {load.late_s:.1f} s in total."
+        )
+        detail += f" It used {load.own_cpu:.0%} of a core." if load.own_cpu > 0.5 else ""
         advice = (
             "Latencies and timeouts include this delay, so they may not be your node's fault. "
             "Close other programs, send fewer messages or lower --rate, and test again."
         )
-        if (sent := report.messages.get("servers", 0)) > FLOOD * max(intended, len(report.ops)):
+        if (sent := report.messages.get("servers", 0)) > FLOOD_MESSAGES_PER_OP * max(
+            intended, len(report.ops)
+        ):
             advice = f"The likely cause is that the nodes sent {sent:,} messages. Look for a loop."
-        yield f"The tester was overloaded. {how} {f'{shortfall}. ' if is_low else ''}{advice}"
+        yield f"The tester was overloaded. {detail} {f'{shortfall}. ' if is_low else ''}{advice}"
     elif is_low and not report.failure:
         waiting = min(1, load.waiting_s / load.duration_s)
         advice = "Reply sooner, or raise --concurrency."
@@ -199,12 +203,12 @@ def _overload(report: Results) -> Iterator[str]:
         yield f"{shortfall}. For {waiting:.0%} of the time, every client was waiting. {advice}"
 
 
-def _seed(report: Results) -> Iterator[str]:
+def _seed(report: ReportData) -> Iterator[str]:
     if report.seed is not None:
         yield str(report.seed)
 
 
-def _targets(report: Results) -> Iterator[str]:
+def _targets(report: ReportData) -> Iterator[str]:
     options = report.options
     if report.findings.problems or not report.findings.stable_latencies_ms:
         return
@@ -214,11 +218,11 @@ def _targets(report: Results) -> Iterator[str]:
         result = "met: under {} messages per operation, {:,} ms median and {:,} ms maximum"
         result = result.format(*TARGETS[name])
         if missed := "; ".join(report.missed_targets(name)):
-            result = f"{'undecided' if is_excused(report, name) else 'missed'}: {missed}"
+            result = f"{'undecided' if is_tester_at_fault(report, name) else 'missed'}: {missed}"
         yield f"{f'Challenge {name}':{LABEL_WIDTH}}{result}"
 
 
-def is_excused(report: Results, challenge: str) -> bool:
+def is_tester_at_fault(report: ReportData, challenge: str) -> bool:
     """Whether the tester's own delays can explain all the targets that were missed."""
     load, stable = report.load, report.findings.stable_latencies_ms
     if load is None or not load.is_overloaded:
@@ -232,11 +236,11 @@ def is_excused(report: Results, challenge: str) -> bool:
     )
 
 
-def metrics(report: Results) -> dict[str, float]:
+def metrics(report: ReportData) -> dict[str, float]:
     """Return the numbers that are worth comparing between two runs."""
     latency, stable = latencies_ms(report.ops), report.findings.stable_latencies_ms
     traffic, ok = report.traffic, sum(op.is_ok for op in report.ops)
-    found = {
+    values = {
         "successful operations": ok,
         "messages per operation": report.messages_per_op,
         "median latency (ms)": latency.get(0.5),
@@ -245,7 +249,7 @@ def metrics(report: Results) -> dict[str, float]:
         "maximum stable latency (ms)": stable.get(1),
         "failed compare-and-sets": traffic.failed_cas if traffic else None,
     }
-    return {name: round(value, 2) for name, value in found.items() if value is not None}
+    return {name: round(value, 2) for name, value in values.items() if value is not None}
 
 
 def comparison(before: Mapping[str, float], now: Mapping[str, float]) -> Iterator[str]:

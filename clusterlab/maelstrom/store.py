@@ -15,7 +15,7 @@ from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.recorded.edn import Keyword, read_edn
 from clusterlab.maelstrom.challenges import BASELINES
 from clusterlab.maelstrom.history import Op, history_lines, keywords, to_edn
-from clusterlab.maelstrom.measurements import Load, Traffic
+from clusterlab.maelstrom.measurements import TesterLoad, Traffic
 from clusterlab.maelstrom.options import Options, flags_for
 from clusterlab.maelstrom.plan import Plan
 from clusterlab.maelstrom.report import Report
@@ -52,7 +52,7 @@ def save_results(folder: Path, report: Report, plan: Plan) -> None:
 def compare_with_previous(folder: Path, plan: Plan, report: Report) -> list[str]:
     """Compare a challenge with its latest earlier run that had the same settings and finished."""
     names = (plan.challenge, BASELINES.get(plan.challenge or "", plan.challenge))
-    earlier = (one for one in folder.parent.iterdir() if one != folder and not one.is_symlink())
+    earlier = (path for path in folder.parent.iterdir() if path != folder and not path.is_symlink())
     for other in sorted(earlier, reverse=True):
         # The folder may be from Maelstrom, from an earlier version or from an unfinished test.
         with suppress(OSError, ValueError, TypeError, LookupError, TraceError):
@@ -69,7 +69,8 @@ def compare_with_previous(folder: Path, plan: Plan, report: Report) -> list[str]
 
 def _same_settings(flags: Sequence[str], options: Options) -> bool:
     quiet = [
-        [w for w in words if not w.startswith("--log-")] for words in (flags, flags_for(options))
+        [w for w in arguments if not w.startswith("--log-")]
+        for arguments in (flags, flags_for(options))
     ]
     return quiet[0] == quiet[1]
 
@@ -81,8 +82,14 @@ def check_command(folder: Path, options: Options) -> str:
         availability=options.availability,
         consistency_models=options.consistency_models,
     )
-    words = ["clusterlab", "maelstrom", "check", *flags_for(needed), str(folder / "history.edn")]
-    return shlex.join(words)
+    arguments = [
+        "clusterlab",
+        "maelstrom",
+        "check",
+        *flags_for(needed),
+        str(folder / "history.edn"),
+    ]
+    return shlex.join(arguments)
 
 
 def save_history(folder: Path, ops: Sequence[Op]) -> None:
@@ -102,11 +109,11 @@ def _results(report: Report, plan: Plan) -> dict[str, Any]:
     outcomes, findings = Counter(op.outcome for op in report.ops), report.findings
     counts = {f"{outcome}-count": outcomes[outcome] for outcome in ("ok", "fail", "info")}
     net = {name: traffic(report.messages.get(name, 0)) for name in ("clients", "servers")}
-    workload: dict[str, Any] = {"errors": sorted({one.kind for one in findings.problems})}
+    workload: dict[str, Any] = {"errors": sorted({problem.kind for problem in findings.problems})}
     if findings.stable_latencies_ms:
         workload["stable-latencies"] = findings.stable_latencies_ms
     strict = {"valid?": verdict(ok_or_unknown(report.strict))}
-    measured, load = report.traffic or Traffic(), report.load or Load()
+    measured, load = report.traffic or Traffic(), report.load or TesterLoad()
     injected = {"dropped-count": measured.dropped, "duplicated-count": measured.duplicated}
     tester = {"overloaded?": load.is_overloaded, "max-delay-ms": round(1000 * load.worst_s)}
     latencies = {quantile: round(ms, 3) for quantile, ms in latencies_ms(report.ops).items()}
@@ -128,6 +135,8 @@ def _results(report: Report, plan: Plan) -> dict[str, Any]:
         "availability": keywords({"ok-fraction": outcomes["ok"] / max(1, len(report.ops))}),
         "net": keywords({"all": traffic(sum(report.messages.values())), **net}),
         "workload": keywords(workload),
-        "strict": keywords({**strict, "errors": sorted({one.kind for one in findings.strict})}),
+        "strict": keywords(
+            {**strict, "errors": sorted({problem.kind for problem in findings.strict})}
+        ),
         "valid?": verdict(ok_or_unknown(report)),
     }

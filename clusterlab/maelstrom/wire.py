@@ -64,7 +64,9 @@ def parse(line: bytes) -> dict[str, Any]:
         problem = "is not an object"
     elif message.keys() != _ENVELOPE and message.keys() - {"id"} != _ENVELOPE:
         missing, extra = _ENVELOPE - message.keys(), message.keys() - _ENVELOPE - {"id"}
-        problem = f'has no "{min(missing)}"' if missing else f"has the extra key {show(min(extra))}"
+        problem = (
+            f'has no "{min(missing)}"' if missing else f"has the extra key {short_json(min(extra))}"
+        )
     elif type(message["src"]) is not str or type(message["dest"]) is not str:
         problem = 'has a "src" or "dest" that is not a string'
     else:
@@ -75,7 +77,7 @@ def parse(line: bytes) -> dict[str, Any]:
     )
 
 
-def line_of(src: str, dest: str, body: Any) -> bytes:
+def encode_message(src: str, dest: str, body: Any) -> bytes:
     """Encode a message, without the final newline."""
     return to_json({"src": src, "dest": dest, "body": body}).encode()
 
@@ -88,14 +90,14 @@ def error_body(code: int, text: str) -> Body:
 def reply_problem(request_type: str, reply: Body, shape: Shape) -> str | None:
     """Explain why a successful reply doesn't have the required form, or return None if it does."""
     if reply.get("type") != f"{request_type}_ok":
-        return f'its type is {show(reply.get("type"))} instead of "{request_type}_ok"'
+        return f'its type is {short_json(reply.get("type"))} instead of "{request_type}_ok"'
     for key, (description, fits) in shape.items():
         if key not in reply:
             return f'it has no "{key}"'
         if not fits(reply[key]):
             return f'its "{key}" must be {description}'
     if extra := reply.keys() - shape.keys() - {"type", "in_reply_to", "msg_id"}:
-        return f"it has the extra key {show(min(extra))}"
+        return f"it has the extra key {short_json(min(extra))}"
     if not is_integer(reply.get("msg_id", 0)):
         return 'its "msg_id" must be an integer, or be left out'
     return None
@@ -111,15 +113,15 @@ def printable(text: str | bytes, limit: int = SHOWN_CHARS) -> str:
     if isinstance(text, bytes):
         text = text[: 4 * limit + 4].decode(errors="replace")
     text = text if len(text) <= limit else f"{text[:limit]}..."
-    return _CONTROL.sub(lambda found: ascii(found[0])[1:-1], text.expandtabs(4))
+    return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.expandtabs(4))
 
 
-def show(value: Any, limit: int = 80) -> str:
+def short_json(value: Any, limit: int = 80) -> str:
     """Format a value as short JSON for a report."""
     return printable(json.dumps(value, default=repr), limit)
 
 
-class Records:
+class RecordFactory:
     """Converts bodies to the records that traces and views use, such as `ReadOk(value=1)`."""
 
     def __init__(self) -> None:

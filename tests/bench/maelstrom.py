@@ -42,7 +42,9 @@ def _run(section: Section, name: str, settings: dict, store: Path) -> None:
 
     options = Options(**settings, recovery_time=1, init_timeout=60)
     said: list[float] = []
-    report = run_test(node("timed"), options, store=store, say=lambda _: said.append(time.time()))
+    report = run_test(
+        node("timed"), options, store=store, on_progress=lambda _: said.append(time.time())
+    )
     assert report.strict.ok, str(report)
     assert report.folder is not None
     rate = sum(not op.is_final for op in report.ops) / options.time_limit

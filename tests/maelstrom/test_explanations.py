@@ -8,7 +8,7 @@ import pytest
 
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.maelstrom import Options, ProgramCluster, run_test
-from clusterlab.maelstrom.clues import Recording
+from clusterlab.maelstrom.clues import RecordedRun
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.store_races import store_races
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
@@ -82,7 +82,7 @@ def test_a_read_from_seq_kv_is_called_stale_only_if_it_was():
         first = len(cluster.trace)
         value = ask(name, type="read")["value"]
         op = Op(0, "read", None, 0, 0, node=name, events=[first, len(cluster.trace)])
-        recording = Recording(cluster.trace, cluster._nodes.router.lines)
+        recording = RecordedRun(cluster.trace, cluster._nodes.router.lines)
         return value, [text for seq, text in store_races(recording, [op]) if seq is None]
 
     with ProgramCluster(node(), 2, init_timeout=SLOW_S, seed=1) as cluster:

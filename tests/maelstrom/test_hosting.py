@@ -9,7 +9,7 @@ import pytest
 from clusterlab import Message, Node, Raft
 from clusterlab.core.errors import ScenarioError
 from clusterlab.maelstrom import ProgramCluster
-from clusterlab.maelstrom.hosting import Host, command_for, create_nodes, load_class
+from clusterlab.maelstrom.hosting import NodeHost, command_for, create_nodes, load_class
 from clusterlab.maelstrom.process import DATA_VARIABLE
 from tests.maelstrom.programs import SLOW_S
 
@@ -44,7 +44,7 @@ class Wired:
 
     def __init__(self, kind, size):
         self.names = [f"n{number}" for number in range(size)]
-        self.hosts = {name: Host(kind, self) for name in self.names}
+        self.hosts = {name: NodeHost(kind, self) for name in self.names}
         self.replies = asyncio.Queue()
 
     def write(self, line):

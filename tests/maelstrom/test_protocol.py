@@ -9,8 +9,8 @@ from clusterlab.core.network import Network, Switch
 from clusterlab.maelstrom import Options
 from clusterlab.maelstrom.nemesis import partition, split
 from clusterlab.maelstrom.services import start_services
-from clusterlab.maelstrom.wire import MAX_CLASSES, Records, parse, reply_problem
-from clusterlab.maelstrom.workloads.base import INTEGER, Keys
+from clusterlab.maelstrom.wire import MAX_CLASSES, RecordFactory, parse, reply_problem
+from clusterlab.maelstrom.workloads.base import INTEGER, KeyGenerator
 from clusterlab.maelstrom.workloads.sets import neighbors
 
 
@@ -52,7 +52,7 @@ def test_replies_to_clients_have_exactly_the_listed_keys(reply, problem):
 
 
 def test_any_body_becomes_a_record_for_the_views():
-    records = Records()
+    records = RecordFactory()
     assert repr(records.of({"type": "cas_ok", "from": 1, "a-b": 2, "a_b": 3, "": 4})) == (
         "CasOk(from_=1, a_b=2, a_b_=3, field=4)"
     )
@@ -123,7 +123,7 @@ def test_in_a_ring_every_node_reaches_a_different_majority(size):
 
 
 def test_keys_get_distinct_values_until_they_are_retired():
-    keys = Keys(Options("kafka", max_writes_per_key=3), Random(0))
+    keys = KeyGenerator(Options("kafka", max_writes_per_key=3), Random(0))
     writes = [keys.to_write() for _ in range(300)]
     assert len(set(writes)) == 300
     assert {value for _, value in writes} == {1, 2, 3}

@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from clusterlab.maelstrom import Options, run_test, shrinking, simplify
+from clusterlab.maelstrom import Options, run_test, shrinking, simplification
 from clusterlab.maelstrom.history import read_history
 from clusterlab.maelstrom.nemesis import plan_faults
-from clusterlab.maelstrom.plan import Plan, Step, load_plan, moments
+from clusterlab.maelstrom.plan import Plan, PlanStep, load_plan, step_boundaries
 from tests.maelstrom.programs import SLOW_S, UNTIMED, flags, node
 
 LATEST = Path("store/latest")
@@ -39,8 +39,8 @@ def performed(folder):
 def example(wait_s=10):
     """A ring, and 200 broadcasts that each overlap with the next."""
     options = Options("broadcast", node_count=5, recovery_time=wait_s)
-    ring = Step(1.01, 9.01, None, "partition", {"kind": "ring", "groups": [options.node_ids]})
-    steps = [Step(n / 10, n / 10 + 0.15, n % 5, "broadcast", n) for n in range(200)]
+    ring = PlanStep(1.01, 9.01, None, "partition", {"kind": "ring", "groups": [options.node_ids]})
+    steps = [PlanStep(n / 10, n / 10 + 0.15, n % 5, "broadcast", n) for n in range(200)]
     return Plan(node(), options, 1, sorted([*steps, ring]), failure="lost elements")
 
 
@@ -73,7 +73,7 @@ def test_faults_are_planned_from_the_seed_and_never_overlap():
         return list(islice(plan_faults("partition", 10, "abcde", Random(seed)), 20))
 
     assert plan(1) == plan(1) != plan(2)
-    assert [moment.is_end for moment in moments(plan(1))] == [False, True] * 20
+    assert [moment.is_end for moment in step_boundaries(plan(1))] == [False, True] * 20
 
 
 @pytest.mark.parametrize(
@@ -106,16 +106,20 @@ def test_a_folder_without_a_plan_is_explained(command):
 # --- simpler plans ---
 
 
-@pytest.mark.parametrize("retime", [t for t in simplify.TIMINGS if t is not simplify.bunched])
+@pytest.mark.parametrize(
+    "retime", [t for t in simplification.TIMINGS if t is not simplification.bunched]
+)
 def test_saving_time_keeps_the_order_of_all_starts_and_ends(retime):
     plan = example()
-    assert [m[1:] for m in moments(retime(plan).steps)] == [m[1:] for m in moments(plan.steps)]
+    assert [m[1:] for m in step_boundaries(retime(plan).steps)] == [
+        m[1:] for m in step_boundaries(plan.steps)
+    ]
 
 
 def test_bunching_overlaps_different_clients_but_never_one_client_with_itself():
     pending, most = set(), 0
-    steps = simplify.bunched(example()).steps
-    for _, position, is_end in moments(steps):
+    steps = simplification.bunched(example()).steps
+    for _, position, is_end in step_boundaries(steps):
         client = steps[position].client
         assert (client in pending) == is_end
         pending ^= {client}
@@ -124,13 +128,17 @@ def test_bunching_overlaps_different_clients_but_never_one_client_with_itself():
 
 
 def test_fewer_nodes_keep_each_operation_on_its_side_of_a_partition():
-    split = Step(0, 3, None, "partition", {"kind": "one", "groups": [["n3"], ["n0", "n1", "n2"]]})
+    split = PlanStep(
+        0, 3, None, "partition", {"kind": "one", "groups": [["n3"], ["n0", "n1", "n2"]]}
+    )
     options = Options("g-set", node_count=4, concurrency="2n")
-    plan = Plan(node(), options, 1, [split, Step(1, 2, 7, "add", 0)])
-    smaller = simplify.on_nodes(plan, ["n1", "n3"])
+    plan = Plan(node(), options, 1, [split, PlanStep(1, 2, 7, "add", 0)])
+    smaller = simplification.on_nodes(plan, ["n1", "n3"])
     described = [step.describe(smaller.options.node_ids) for step in smaller.steps]
     assert described == ["partition n1 | n0, until 3.000 s", "c3 (on n1): add 0"]
-    assert simplify.on_nodes(plan, ["n0", "n1"]) is simplify.on_nodes(plan, ["n3"]) is None
+    assert (
+        simplification.on_nodes(plan, ["n0", "n1"]) is simplification.on_nodes(plan, ["n3"]) is None
+    )
 
 
 # --- the search, against a model of a program ---
@@ -138,12 +146,12 @@ def test_fewer_nodes_keep_each_operation_on_its_side_of_a_partition():
 
 def search(monkeypatch, tmp_path, fails, plan):
     def rerun(self, plan, copies, deadline_s):
-        failure = shrinking.Failure(None, None, None)
-        return shrinking.Case(plan, copies, [failure for _ in range(copies) if fails(plan)])
+        failure = shrinking.FailingRun(None, None, None)
+        return shrinking.Candidate(plan, copies, [failure for _ in range(copies) if fails(plan)])
 
-    monkeypatch.setattr(shrinking.Search, "_rerun", rerun)
+    monkeypatch.setattr(shrinking.PlanShrinker, "_rerun", rerun)
     monkeypatch.setattr(shrinking, "failures_in", lambda _: [plan.failure])
-    return shrinking.Search(plan, tmp_path, lambda _: None, 0).run()
+    return shrinking.PlanShrinker(plan, tmp_path, lambda _: None, 0).run()
 
 
 def values(plan):

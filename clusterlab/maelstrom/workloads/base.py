@@ -36,7 +36,7 @@ class Problem:
 
 
 @dataclass
-class Findings:
+class CheckResults:
     """The result of checking a history."""
 
     summary: str = ""
@@ -65,10 +65,10 @@ class Workload(ABC):
     def __init__(self, options: Options, random: Random) -> None:
         self.options = options
         self.random = random
-        self.patience_s = math.inf
+        self.convergence_timeout_s = math.inf
         """A limit on how long `finish` waits for missing data, to speed up shrinking."""
 
-    def greeting(self) -> Body | None:
+    def setup_request(self) -> Body | None:
         """Return a request that every node gets after `init`, if there is one."""
         return None
 
@@ -98,15 +98,15 @@ class Workload(ABC):
         return ops
 
     @abstractmethod
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Check the clients' operations."""
 
 
-class Keys:
+class KeyGenerator:
     """Picks keys and unique values. Each active key is twice as hot as the one before it."""
 
     def __init__(self, options: Options, random: Random) -> None:
-        self._random, self._most_writes = random, options.max_writes_per_key
+        self._random, self._max_writes = random, options.max_writes_per_key
         size = min(options.key_count, 1000)  # keys after that are too cold to ever be picked
         self._active = list(range(size))
         self._weights = [2.0 ** (slot + 1) - 1 for slot in range(size)]
@@ -123,7 +123,7 @@ class Keys:
     def to_write(self) -> tuple[int, int]:
         """Return an active key, and a value that has never been written to it."""
         slot = self._slot()
-        if self._writes.get(self._active[slot], 0) >= self._most_writes:
+        if self._writes.get(self._active[slot], 0) >= self._max_writes:
             self._active[slot] = next(self._fresh)
         key = self._active[slot]
         self._writes[key] = self._writes.get(key, 0) + 1
@@ -135,9 +135,11 @@ def problems_in(verdict: Verdict, ops: Sequence[Op]) -> list[Problem]:
     by_index: Mapping[int, Op] = {op.index: op for op in ops}
     return [
         Problem(
-            one.property, one.explanation, tuple(by_index[op.invoke_seq] for op in one.operations)
+            violation.property,
+            violation.explanation,
+            tuple(by_index[op.invoke_seq] for op in violation.operations),
         )
-        for one in verdict.violations
+        for violation in verdict.violations
     ]
 
 
@@ -149,8 +151,8 @@ def failed_final_reads(ops: Sequence[Op]) -> list[Problem]:
 def failed_final_read(op: Op) -> Problem:
     """Report a read at the end of the test that didn't succeed."""
     node = op.node or "A node"
-    sentence = f"A final read on {node} didn't succeed, so its state couldn't be checked."
-    return Problem("failed final read", sentence, (op,))
+    message = f"A final read on {node} didn't succeed, so its state couldn't be checked."
+    return Problem("failed final read", message, (op,))
 
 
 def without_probes(ops: Sequence[Op]) -> list[Op]:

@@ -12,7 +12,7 @@ from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.wire import Body, is_integer
 from clusterlab.maelstrom.workloads.base import (
     INTEGER,
-    Findings,
+    CheckResults,
     Problem,
     Workload,
     failed_final_reads,
@@ -49,10 +49,10 @@ class Counter(Workload):
         deltas = [body["delta"] for body in requests if is_integer(body.get("delta"))]
         return [*(Op(-n, "add", delta, 0, -n) for n, delta in enumerate(deltas, 1)), *ops]
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Check the final reads. The strict check also bounds the earlier reads."""
         verdict = _check_final_reads(without_probes(ops))
-        findings = Findings(
+        findings = CheckResults(
             f"{pluralize(verdict.checked, 'final read')} included every acknowledged add.",
             _wrong_totals(verdict, ops),
         )
@@ -100,6 +100,9 @@ def _impossible_reads(ops: Sequence[Op]) -> list[Problem]:
         if op.f == "add" and not op.is_refused:
             low, high = low + min(op.value, 0), high + max(op.value, 0)
         elif op.f == "read" and op.is_ok and not op.is_final and not low <= op.result <= high:
-            sentence = f"{op.who} read {op.result}, but the adds so far allow only {low} to {high}."
-            problems.append(Problem("impossible read", sentence, (op,)))
+            message = (
+                f"{op.client_label} read {op.result}, but the adds so far allow only {low} to "
+                f"{high}."
+            )
+            problems.append(Problem("impossible read", message, (op,)))
     return problems

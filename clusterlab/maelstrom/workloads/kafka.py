@@ -13,7 +13,7 @@ from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.timeouts import TIMEOUT
 from clusterlab.maelstrom.wire import Body, is_integer
-from clusterlab.maelstrom.workloads.base import INTEGER, Findings, Keys, Workload
+from clusterlab.maelstrom.workloads.base import INTEGER, CheckResults, KeyGenerator, Workload
 from clusterlab.maelstrom.workloads.kafka_checks import check_logs
 from clusterlab.maelstrom.workloads.kafka_commits import unsettled_keys
 
@@ -48,7 +48,7 @@ class Kafka(Workload):
 
     def __init__(self, options: Options, random: Random) -> None:
         super().__init__(options, random)
-        self._keys = Keys(options, random)
+        self._keys = KeyGenerator(options, random)
         self._positions: dict[int, dict[str, int]] = defaultdict(dict)
         """For each process, the next offset to poll for each assigned key."""
         self._sent: dict[str, int] = {}
@@ -87,7 +87,7 @@ class Kafka(Workload):
         ends = {k: max(end, self._polled.get(k, end)) for k, end in self._sent.items()}
         await self._crash(client)
         await self._assign(client, list(ends), from_start=True)
-        deadline = time.monotonic() + min(FINAL_POLLS_S, self.patience_s)
+        deadline = time.monotonic() + min(FINAL_POLLS_S, self.convergence_timeout_s)
         seen: dict[str, int] = {}
         while ends:
             if not self._positions[client.process]:  # an unknown outcome started a new process
@@ -181,6 +181,6 @@ class Kafka(Workload):
 
         return [without_keys(op) for op in ops if op.f != "send" or op.value[0][1] not in keys]
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Check the logs and the committed offsets."""
         return check_logs(ops)

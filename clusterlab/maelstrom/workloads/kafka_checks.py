@@ -8,8 +8,8 @@ from typing import Any
 
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.wire import show
-from clusterlab.maelstrom.workloads.base import Findings, Problem, without_probes
+from clusterlab.maelstrom.wire import short_json
+from clusterlab.maelstrom.workloads.base import CheckResults, Problem, without_probes
 from clusterlab.maelstrom.workloads.kafka_commits import wrong_commits
 
 
@@ -20,26 +20,26 @@ def _entries(op: Op) -> dict[str, list[tuple[int, Any]]]:
     (action,) = op.result
     logs = {action[1]: [action[2]]} if op.f == "send" else action[1]
     return {
-        key: [(offset, m if type(m) is int else show(m)) for offset, m in pairs]
+        key: [(offset, m if type(m) is int else short_json(m)) for offset, m in pairs]
         for key, pairs in logs.items()
         if pairs
     }
 
 
-def check_logs(ops: Sequence[Op]) -> Findings:
+def check_logs(ops: Sequence[Op]) -> CheckResults:
     """Check a history of sends, polls and assigns."""
     logs = _Logs(without_probes(ops))
-    findings = Findings(
+    findings = CheckResults(
         f"{pluralize(len(logs.acknowledged), 'acknowledged message')} in "
         f"{pluralize(len(logs.offsets), 'log')}, all polled in order.",
         logs.anomalies(),
     )
-    if any(logs.invented()):
+    if any(logs.never_sent()):
         findings.unknown = "Maelstrom's checker fails on a message that was never sent."
     if any(op.is_probe and op.f == "poll" for op in ops):  # some nodes had no client of their own
         logs = _Logs(ops)
         findings.strict = [] if findings.problems else logs.anomalies()
-    findings.strict += [*logs.invented(), *logs.wrong_starts(), *logs.unconverged()]
+    findings.strict += [*logs.never_sent(), *logs.wrong_starts(), *logs.unconverged()]
     findings.strict += wrong_commits(ops)
     return findings
 
@@ -63,11 +63,16 @@ class _Logs:
                         self.polls.setdefault((key, message), op)
                     other, first = self.at_offset.setdefault((key, offset), (message, op))
                     if other != message:
-                        text = f"Offset {offset} of key {show(key)} holds {other} and {message}."
+                        text = (
+                            f"Offset {offset} of key {short_json(key)} holds {other} and {message}."
+                        )
                         self.conflicts.append(Problem("inconsistent-offsets", text, (first, op)))
-                    place, first = offset_of.setdefault((key, message), (offset, op))
-                    if place != offset:
-                        text = f"Key {show(key)} has {message} at offsets {place} and {offset}."
+                    first_offset, first = offset_of.setdefault((key, message), (offset, op))
+                    if first_offset != offset:
+                        text = (
+                            f"Key {short_json(key)} has {message} at offsets {first_offset} and "
+                            f"{offset}."
+                        )
                         self.conflicts.append(Problem("duplicate", text, (first, op)))
         self.offsets: dict[str, list[int]] = defaultdict(list)
         for key, offset in sorted(self.at_offset):
@@ -75,19 +80,27 @@ class _Logs:
 
     def anomalies(self) -> list[Problem]:
         """Return the problems that Maelstrom looks for."""
-        found = (self.conflicts, self.out_of_order(), self.impossible_polls(), self.never_polled())
-        return [problem for problems in found for problem in problems]
+        problems = (
+            self.conflicts,
+            self.out_of_order(),
+            self.impossible_polls(),
+            self.never_polled(),
+        )
+        return [problem for problems in problems for problem in problems]
 
     def _step(self, key: str, before: int, after: int, ops: tuple[Op, ...]) -> Iterator[Problem]:
         """Check two offsets that one client saw one after the other."""
         op, known = ops[-1], self.offsets[key]
         if after <= before:
-            text = f"{op.who} got offset {after} of key {show(key)} after offset {before}."
+            text = (
+                f"{op.client_label} got offset {after} of key {short_json(key)} after offset "
+                f"{before}."
+            )
             yield Problem(f"nonmonotonic-{op.f}", text, ops)
         elif op.f == "poll" and (skipped := known[bisect_right(known, before)]) < after:
             text = (
-                f"{op.who} polled offset {before} of key {show(key)} and then offset {after}, "
-                f"which skips offset {skipped}."
+                f"{op.client_label} polled offset {before} of key {short_json(key)} and then "
+                f"offset {after}, which skips offset {skipped}."
             )
             yield Problem("poll-skip", text, (self.at_offset[key, skipped][1], *ops))
 
@@ -110,7 +123,7 @@ class _Logs:
         """Find polls that returned a message whose send had failed or hadn't begun."""
         for (key, message), poll in self.polls.items():
             send = self.sends.get((key, message))
-            text = f"{poll.who} polled message {message} of key {show(key)}"
+            text = f"{poll.client_label} polled message {message} of key {short_json(key)}"
             if send is not None and send.outcome == "fail":
                 yield Problem("G1a", f"{text}, although its send failed.", (send, poll))
             elif send is not None and send.index > (poll.return_index or 0):
@@ -124,7 +137,10 @@ class _Logs:
                 offset = self.entries[send][key][0][0]
                 later = (self.at_offset[key, at][0] for at in self.offsets[key] if at > offset)
                 passed = next((self.polls[key, m] for m in later if (key, m) in self.polls), None)
-                text = f"No poll returned message {message}, at offset {offset} of key {show(key)}"
+                text = (
+                    f"No poll returned message {message}, at offset {offset} of key "
+                    f"{short_json(key)}"
+                )
                 if passed:
                     yield Problem(
                         "lost-write",
@@ -137,22 +153,29 @@ class _Logs:
 
     # --- The strict checks ---
 
-    def invented(self) -> Iterator[Problem]:
+    def never_sent(self) -> Iterator[Problem]:
         """Find polled messages that no client sent."""
         for (key, message), poll in self.polls.items():
             if (key, message) not in self.sends:
-                text = f"{poll.who} polled {message} from key {show(key)}, which was never sent."
+                text = (
+                    f"{poll.client_label} polled {message} from key {short_json(key)}, which was "
+                    "never sent."
+                )
                 yield Problem("unexpected message", text, (poll,))
 
     def wrong_starts(self) -> Iterator[Problem]:
         """Find polls that didn't start at the first message at or after the requested offset."""
         for op, logs in self.entries.items():
             for key in logs.keys() & op.extra.get("offsets", {}).keys():
-                asked, got, known = op.extra["offsets"][key], logs[key][0][0], self.offsets[key]
-                if got < asked or known[bisect_left(known, asked)] != got:
+                requested, returned, known = (
+                    op.extra["offsets"][key],
+                    logs[key][0][0],
+                    self.offsets[key],
+                )
+                if returned < requested or known[bisect_left(known, requested)] != returned:
                     text = (
-                        f"{op.who} polled key {show(key)} from offset {asked}, but the reply "
-                        f"starts at offset {got}."
+                        f"{op.client_label} polled key {short_json(key)} from offset {requested}, "
+                        f"but the reply starts at offset {returned}."
                     )
                     yield Problem("wrong first offset", text, (op,))
 
@@ -166,13 +189,13 @@ class _Logs:
                 last[op.node] = op
         for node, messages in seen.items():
             missing = [
-                one for one in self.acknowledged if one not in messages and one in self.polls
+                send for send in self.acknowledged if send not in messages and send in self.polls
             ]
             if missing:
                 key, message = missing[0]
                 text = (
                     f"The final polls on {node} miss {pluralize(len(missing), 'message')}, "
-                    f"starting with message {message} of key {show(key)}."
+                    f"starting with message {message} of key {short_json(key)}."
                 )
                 shown = (self.sends[key, message], last[node])
                 yield Problem("not converged", text, shown, is_stale=True)

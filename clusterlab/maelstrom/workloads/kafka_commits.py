@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.wire import short_json
 from clusterlab.maelstrom.workloads.base import Problem, failed_final_read
 
 
@@ -20,7 +20,10 @@ def wrong_commits(ops: Sequence[Op]) -> Iterator[Problem]:
                 attempted[key].add(offset)
         for key, offset in op.extra.get("committed", {}).items():
             if offset > 0 and offset not in attempted[key]:  # many nodes list 0 or -1 for "none"
-                text = f"{op.node} listed {offset} as the committed offset of key {show(key)}, but "
+                text = (
+                    f"{op.node} listed {offset} as the committed offset of key {short_json(key)}, "
+                    "but "
+                )
                 if commit := refused.get((key, offset)):
                     text += "the error reply to that commit promised that it had no effect."
                 else:
@@ -82,14 +85,14 @@ class _Commits:
             if offset is None or offset < lowest:
                 text = (
                     f"At the end, {op.node} listed {'no offset' if offset is None else offset} for "
-                    f"key {show(key)}, although a commit of offset {highest.extra['commit'][key]} "
-                    f"through {highest.node} had succeeded."
+                    f"key {short_json(key)}, although a commit of offset "
+                    f"{highest.extra['commit'][key]} through {highest.node} had succeeded."
                 )
                 return Problem("lost commit", text, (highest, op), is_stale=True)
         if len(set(listed.values())) > 1:
             behind, ahead = min(listed, key=listed.__getitem__), max(listed, key=listed.__getitem__)
             text = (
-                f"At the end, the committed offset of key {show(key)} was {listed[ahead]} on "
+                f"At the end, the committed offset of key {short_json(key)} was {listed[ahead]} on "
                 f"{ahead.node}, but only {listed[behind]} on {behind.node}."
             )
             return Problem("lost commit", text, (ahead, behind), is_stale=True)

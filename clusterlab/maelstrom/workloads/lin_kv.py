@@ -13,8 +13,8 @@ from clusterlab.histories.verdict import Verdict, pluralize
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, Body, show
-from clusterlab.maelstrom.workloads.base import ANY, Findings, Problem, Workload
+from clusterlab.maelstrom.wire import ERRORS, MISMATCH, NO_SUCH_KEY, Body, short_json
+from clusterlab.maelstrom.workloads.base import ANY, CheckResults, Problem, Workload
 
 PROCESSES_PER_KEY = 20
 """Unknown outcomes make the check expensive, so a key is retired after this many processes."""
@@ -34,14 +34,14 @@ class LinKv(Workload):
     def choose(self, client: Client) -> tuple[str, Any]:
         """Pick a read, write or compare-and-set of the key of the client's group."""
         size = len(self.options.node_ids)
-        group, place = divmod(client.number, 2 * size)
-        most = max(PROCESSES_PER_KEY, 2 * size)
-        if group not in self._keys or len(self._keys[group][1] | {client.process}) > most:
+        group, index = divmod(client.number, 2 * size)
+        max_processes = max(PROCESSES_PER_KEY, 2 * size)
+        if group not in self._keys or len(self._keys[group][1] | {client.process}) > max_processes:
             self._keys[group] = (next(self._fresh), set())
         key, processes = self._keys[group]
         processes.add(client.process)
         old, new = self.random.randrange(5), self.random.randrange(5)
-        if place < size:
+        if index < size:
             return "read", [key, None]
         return ("write", [key, new]) if self.random.random() < 1 / 3 else ("cas", [key, [old, new]])
 
@@ -65,7 +65,7 @@ class LinKv(Workload):
         keys = {str(body.get("key")) for body in requests if body["type"] != "read"}
         return [op for op in ops if str(op.value[0]) not in keys]
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Check linearizability.
 
         Maelstrom ignores reads that return null, and the errors "key does not exist" and
@@ -77,7 +77,7 @@ class LinKv(Workload):
             kept = (op for op in ops if op.f != "read" or op.result[1] is not None)
             verdict = check_linearizability(map(_as_operation, kept), KeyValue())
         keys = pluralize(len({op.value[0] for op in ops}), "key")
-        findings = Findings(f"The operations on {keys} are linearizable.")
+        findings = CheckResults(f"The operations on {keys} are linearizable.")
         if verdict.violation:
             findings.problems.append(_problem(verdict, ops))
         elif strict.violation:
@@ -91,7 +91,9 @@ def _as_operation(op: Op) -> Operation:
     key, argument = str(op.value[0]), op.value[1]
     if op.f == "read":
         value = op.result[1]
-        return op.as_operation(Get(key), show(value) if type(value) in (list, dict) else value)
+        return op.as_operation(
+            Get(key), short_json(value) if type(value) in (list, dict) else value
+        )
     if op.f == "write":
         return op.as_operation(Put(key, argument))
     return op.as_operation(CompareAndSet(key, *argument), value=True)
@@ -109,18 +111,19 @@ def _with_errors_as_results(op: Op) -> Operation:
 def _problem(verdict: Verdict, ops: Sequence[Op]) -> Problem:
     assert verdict.failing_operation is not None
     by_index = {op.index: op for op in ops}
-    misfit = by_index[verdict.failing_operation.invoke_seq]
+    failing = by_index[verdict.failing_operation.invoke_seq]
     changes = [
-        by_index[one.invoke_seq]
-        for one in verdict.order
-        if not isinstance(one.call, Get) and one.value is not False
+        by_index[operation.invoke_seq]
+        for operation in verdict.order
+        if not isinstance(operation.call, Get) and operation.value is not False
     ]
     state = "didn't exist"
     if changes:
         last = changes[-1]
-        state = f"was {show(last.value[1] if last.f == 'write' else last.value[1][1])}"
-    sentence = (
-        f"No order of the operations on key {misfit.value[0]} explains the result of a {misfit.f} "
-        f"by {misfit.who}. At the end of the longest valid order, the key {state}."
+        state = f"was {short_json(last.value[1] if last.f == 'write' else last.value[1][1])}"
+    message = (
+        f"No order of the operations on key {failing.value[0]} explains the result of a "
+        f"{failing.f} by {failing.client_label}. At the end of the longest valid order, the key "
+        f"{state}."
     )
-    return Problem("not linearizable", sentence, (*changes[-2:], misfit), is_stale=True)
+    return Problem("not linearizable", message, (*changes[-2:], failing), is_stale=True)

@@ -12,13 +12,13 @@ from clusterlab.core.history import Operation
 from clusterlab.histories.models import AddElement, ReadSet
 from clusterlab.histories.sets_and_counters import check_set
 from clusterlab.histories.verdict import pluralize
-from clusterlab.maelstrom.client import Client, Failures
+from clusterlab.maelstrom.client import Client, FailurePolicy
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
-from clusterlab.maelstrom.wire import Body, is_integer, show
+from clusterlab.maelstrom.wire import Body, is_integer, short_json
 from clusterlab.maelstrom.workloads.base import (
     LIST,
-    Findings,
+    CheckResults,
     Problem,
     Workload,
     failed_final_reads,
@@ -77,13 +77,13 @@ class GrowOnlySet(Workload):
         if f == "read":
             await self.finish(client)
             return
-        failures: Failures = "definite" if self.add_type == "broadcast" else "none"
+        failures: FailurePolicy = "definite" if self.add_type == "broadcast" else "none"
         if (await client.call(f, value, {self.add_key: value}, failures=failures)).is_ok:
             self._acknowledged.append(value)
 
     async def finish(self, client: Client) -> None:
         """Read the set."""
-        failures: Failures = "all" if self.add_type == "broadcast" else "none"
+        failures: FailurePolicy = "all" if self.add_type == "broadcast" else "none"
         await client.call("read", None, {}, {self.read_key: LIST}, failures=failures)
 
     async def probe(self, clients: Sequence[Client]) -> bool:
@@ -108,20 +108,24 @@ class GrowOnlySet(Workload):
             if op.f == "read" or op.value not in added
         ]
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Look for lost elements. The strict check also looks at each node's final read."""
         verdict = check_set([_as_operation(op) for op in without_probes(ops)])
-        figures = verdict.metrics
-        findings = Findings(
-            f"{pluralize(figures['stable'], 'element')} became stable, and none was lost.",
-            [_lost(one, ops) for one in problems_in(verdict, ops) if one.kind == "lost elements"],
+        metrics = verdict.metrics
+        findings = CheckResults(
+            f"{pluralize(metrics['stable'], 'element')} became stable, and none was lost.",
+            [
+                _lost(problem, ops)
+                for problem in problems_in(verdict, ops)
+                if problem.kind == "lost elements"
+            ],
             [*_unexpected(ops), *_repeated(ops), *_unconverged(ops), *failed_final_reads(ops)],
         )
-        if not figures["stable"]:
+        if not metrics["stable"]:
             findings.unknown = "No read confirms that any element was kept."
             return findings
-        stale = sorted(int(ms) for _, ms in figures["stale"])
-        latencies = [0] * (figures["stable"] - len(stale)) + stale
+        stale = sorted(int(ms) for _, ms in metrics["stale"])
+        latencies = [0] * (metrics["stable"] - len(stale)) + stale
         findings.stable_latencies_ms = {
             q: latencies[min(int(q * len(latencies)), len(latencies) - 1)] for q in QUANTILES
         }
@@ -135,7 +139,7 @@ class Broadcast(GrowOnlySet):
     add_type, add_key, read_key = "broadcast", "message", "messages"
     has_probes = False  # Maelstrom promises that each message is broadcast only once
 
-    def greeting(self) -> Body:
+    def setup_request(self) -> Body:
         """Suggest neighbors to the nodes."""
         links = neighbors(self.options.topology, self.options.node_ids)
         return {"type": "topology", "topology": links}
@@ -150,7 +154,7 @@ def _elements(read: Op) -> list[Any]:
 
 
 def _hashable(item: Any) -> Any:
-    return item if is_integer(item) else show(item)
+    return item if is_integer(item) else short_json(item)
 
 
 def _as_operation(op: Op) -> Operation:
@@ -164,11 +168,11 @@ def _lost(problem: Problem, ops: Sequence[Op]) -> Problem:
     if first.f == "read":  # a read saw the element before its add was acknowledged
         element = int(problem.message.partition(" ")[0])
         first = next(op for op in ops if op.f != "read" and op.value == element)
-    sentence = (
-        f"{first.value} was added through {first.node or first.who}, but it is missing from the "
-        f"last read, by {read.who}."
+    message = (
+        f"{first.value} was added through {first.node or first.client_label}, but it is missing "
+        f"from the last read, by {read.client_label}."
     )
-    return replace(problem, message=sentence, ops=(first, read), element=first.value)
+    return replace(problem, message=message, ops=(first, read), element=first.value)
 
 
 def _unconverged(ops: Sequence[Op]) -> list[Problem]:
@@ -178,11 +182,11 @@ def _unconverged(ops: Sequence[Op]) -> list[Problem]:
     for read in ops:
         if read.is_final and read.is_ok and (missing := adds.keys() - set(_elements(read))):
             element = min(missing)
-            sentence = (
-                f"The final read by {read.who} is missing "
+            message = (
+                f"The final read by {read.client_label} is missing "
                 f"{pluralize(len(missing), 'acknowledged element')}, starting with {element}."
             )
-            problems.append(Problem("not converged", sentence, (adds[element], read), element))
+            problems.append(Problem("not converged", message, (adds[element], read), element))
     return problems
 
 
@@ -195,16 +199,16 @@ def _unexpected(ops: Sequence[Op]) -> Iterator[Problem]:
             if not op.is_refused:
                 sent.add(op.value)
         elif op.is_ok and not sent.issuperset(_elements(op)):
-            element = next(one for one in _elements(op) if one not in sent)
+            element = next(element for element in _elements(op) if element not in sent)
             if element in refused:
-                sentence = (
-                    f"{op.who} read {element}, although the error reply to its "
+                message = (
+                    f"{op.client_label} read {element}, although the error reply to its "
                     f"{refused[element].f} promised that it had no effect."
                 )
-                yield Problem("unexpected elements", sentence, (refused[element], op))
+                yield Problem("unexpected elements", message, (refused[element], op))
             else:
-                sentence = f"{op.who} read {element}, which no client had sent."
-                yield Problem("unexpected elements", sentence, (op,))
+                message = f"{op.client_label} read {element}, which no client had sent."
+                yield Problem("unexpected elements", message, (op,))
 
 
 def _repeated(ops: Sequence[Op]) -> Iterator[Problem]:
@@ -212,9 +216,11 @@ def _repeated(ops: Sequence[Op]) -> Iterator[Problem]:
     for read in ops:
         if read.f == "read" and read.is_ok and len(set(items := _elements(read))) < len(items):
             ((element, times),) = Counter(items).most_common(1)
-            sentence = f"A read by {read.who} returned {times} copies of the element {element}."
+            message = (
+                f"A read by {read.client_label} returned {times} copies of the element {element}."
+            )
             adds = []
             if read.is_probe:
-                sentence += " Adding an element that is already in the set must change nothing."
+                message += " Adding an element that is already in the set must change nothing."
                 adds = [op for op in ops if op.value == element and op.index < read.index]
-            yield Problem("duplicated elements", sentence, (*adds[:2], read))
+            yield Problem("duplicated elements", message, (*adds[:2], read))

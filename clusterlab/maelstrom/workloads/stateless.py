@@ -7,8 +7,8 @@ from typing import Any
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.wire import Body, show
-from clusterlab.maelstrom.workloads.base import ANY, Findings, Problem, Workload
+from clusterlab.maelstrom.wire import Body, short_json
+from clusterlab.maelstrom.workloads.base import ANY, CheckResults, Problem, Workload
 
 
 class Echo(Workload):
@@ -28,16 +28,19 @@ class Echo(Workload):
 
         await client.perform(f, value, action)
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Compare each reply with its request."""
-        findings = Findings(f"{pluralize(len(ops), 'request')} came back unchanged.")
+        findings = CheckResults(f"{pluralize(len(ops), 'request')} came back unchanged.")
         for op in ops:
             if not op.is_ok:
-                sentence = f"{op.who} got no valid reply to {show(op.value)}."
-                findings.problems.append(Problem("no echo", sentence, (op,)))
+                message = f"{op.client_label} got no valid reply to {short_json(op.value)}."
+                findings.problems.append(Problem("no echo", message, (op,)))
             elif op.result.get("echo") != op.value:
-                sentence = f"{op.who} sent {show(op.value)} but got {show(op.result.get('echo'))}."
-                findings.problems.append(Problem("wrong echo", sentence, (op,)))
+                message = (
+                    f"{op.client_label} sent {short_json(op.value)} but got "
+                    f"{short_json(op.result.get('echo'))}."
+                )
+                findings.problems.append(Problem("wrong echo", message, (op,)))
         return findings
 
 
@@ -54,15 +57,18 @@ class UniqueIds(Workload):
         """Ask for an ID."""
         await client.call(f, value, {}, {"id": ANY})
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Look for duplicates. Unlike in `check_ids`, null counts as an ID."""
         first: dict[str, Op] = {}
-        findings = Findings()
+        findings = CheckResults()
         for op in ops:
             if op.is_ok:
                 earlier = first.setdefault(json.dumps(op.result, sort_keys=True), op)
                 if earlier is not op:
-                    sentence = f"{earlier.who} and {op.who} both got the ID {show(op.result)}."
-                    findings.problems.append(Problem("duplicate ID", sentence, (earlier, op)))
+                    message = (
+                        f"{earlier.client_label} and {op.client_label} both got the ID "
+                        f"{short_json(op.result)}."
+                    )
+                    findings.problems.append(Problem("duplicate ID", message, (earlier, op)))
         findings.summary = f"{pluralize(len(first), 'ID')}, all different."
         return findings

@@ -13,9 +13,9 @@ from clusterlab.maelstrom.client import Client
 from clusterlab.maelstrom.history import Op
 from clusterlab.maelstrom.options import Options
 from clusterlab.maelstrom.timeouts import TIMEOUT
-from clusterlab.maelstrom.wire import Body, is_integer, show
-from clusterlab.maelstrom.workloads.base import Findings, Keys, Problem, Workload
-from clusterlab.maelstrom.workloads.replicas import Replicas
+from clusterlab.maelstrom.wire import Body, is_integer, short_json
+from clusterlab.maelstrom.workloads.base import CheckResults, KeyGenerator, Problem, Workload
+from clusterlab.maelstrom.workloads.replica_checks import ReplicaChecker
 
 EDGES_SHOWN = 6
 
@@ -30,8 +30,8 @@ class Transactions(Workload):
         super().__init__(options, random)
         self._levels = [level_name(name) for name in options.consistency_models or [""]]
         self._write = "append" if options.workload == "txn-list-append" else "w"
-        self._keys = Keys(options, random)
-        self._replicas = Replicas()
+        self._keys = KeyGenerator(options, random)
+        self._replicas = ReplicaChecker()
         description = f'a list of ["r", key, result] and ["{self._write}", key, value]'
         self._shape = {"txn": (description, self._is_transaction)}
 
@@ -43,7 +43,7 @@ class Transactions(Workload):
 
     async def _run(self, client: Client, txn: list[list[Any]]) -> Op:
         op = await client.call("txn", txn, {"txn": txn}, self._shape)
-        self._replicas.add(op, is_altered=op.is_ok and not self._is_faithful(op))
+        self._replicas.add(op, is_altered=op.is_ok and not self._matches_request(op))
         return op
 
     def choose(self, client: Client) -> tuple[str, Any]:
@@ -86,27 +86,30 @@ class Transactions(Workload):
 
         return [replace(op, value=others(op.value), result=others(op.result)) for op in ops]
 
-    def _is_faithful(self, op: Op) -> bool:
+    def _matches_request(self, op: Op) -> bool:
         """Whether a reply repeats the transaction, with a possible result for each read."""
 
-        def matches(asked: list[Any], got: list[Any]) -> bool:
-            if asked[:2] != got[:2] or not is_integer(got[1]):
+        def matches(requested: list[Any], returned: list[Any]) -> bool:
+            if requested[:2] != returned[:2] or not is_integer(returned[1]):
                 return False
-            if asked[0] != "r":
-                return is_integer(got[2]) and asked[2] == got[2]
-            if self._write == "w" or got[2] is None:
-                return got[2] is None or is_integer(got[2])
-            return type(got[2]) is list and all(map(is_integer, got[2]))
+            if requested[0] != "r":
+                return is_integer(returned[2]) and requested[2] == returned[2]
+            if self._write == "w" or returned[2] is None:
+                return returned[2] is None or is_integer(returned[2])
+            return type(returned[2]) is list and all(map(is_integer, returned[2]))
 
         return len(op.result or ()) == len(op.value) and all(map(matches, op.value, op.result))
 
-    def check(self, ops: Sequence[Op]) -> Findings:
+    def check(self, ops: Sequence[Op]) -> CheckResults:
         """Check each requested isolation level, and that every node received the writes."""
-        findings = Findings()
-        altered = {op: None for op in ops if op.is_ok and not self._is_faithful(op)}
+        findings = CheckResults()
+        altered = {op: None for op in ops if op.is_ok and not self._matches_request(op)}
         for op in altered:
-            sentence = f"The reply to {show(op.value)} is {show(op.result)}, which doesn't match."
-            findings.strict.append(Problem("altered transaction", sentence, (op,)))
+            message = (
+                f"The reply to {short_json(op.value)} is {short_json(op.result)}, which doesn't "
+                "match."
+            )
+            findings.strict.append(Problem("altered transaction", message, (op,)))
         named = {f"T{op.index}": op for op in ops if not op.is_probe}
         entries = _entries(named, set(altered))
         for level in self._levels:
@@ -114,17 +117,19 @@ class Transactions(Workload):
             findings.summary = f"No anomaly that {' or '.join(self._levels)} forbids was found."
             if verdict.inconclusive:
                 findings.unknown = "The committed transactions have no reads or no writes."
-            for anomaly in sorted(verdict.anomalies, key=lambda one: one is not verdict.violation):
+            for anomaly in sorted(
+                verdict.anomalies, key=lambda anomaly: anomaly is not verdict.violation
+            ):
                 if level in anomaly.rules_out and self._elle_reports(anomaly, level):
                     findings.problems.append(_problem(anomaly, named))
                 elif level in anomaly.rules_out or _ignores_own_write(anomaly):
                     findings.strict.append(_problem(anomaly, named))
-        replicas = Replicas()
+        replicas = ReplicaChecker()
         for op in ops:
             replicas.add(op, is_altered=op in altered)
-        reported = {one.kind for one in (*findings.problems, *findings.strict)}
+        reported = {problem.kind for problem in (*findings.problems, *findings.strict)}
         if reported.isdisjoint(("unwritten-read", "future-read")):
-            findings.strict += _invented(ops, altered)
+            findings.strict += _unwritten_reads(ops, altered)
         findings.strict += replicas.problems()
         return findings
 
@@ -161,12 +166,12 @@ def _problem(anomaly: Anomaly, named: dict[str, Op]) -> Problem:
     if len(reasons) > EDGES_SHOWN:
         reasons[EDGES_SHOWN:] = [f"The cycle has {len(reasons) - EDGES_SHOWN:,} more steps."]
     ops.sort(key=lambda op: op.return_index or op.index)
-    sentence = " ".join([anomaly.description, *reasons])
+    message = " ".join([anomaly.description, *reasons])
     is_stale = any("rw" in edge.kind for edge in anomaly.cycle)  # a read missed a write
-    return Problem(anomaly.name, sentence, tuple(ops), is_stale=is_stale)
+    return Problem(anomaly.name, message, tuple(ops), is_stale=is_stale)
 
 
-def _invented(ops: Sequence[Op], altered: Container[Op]) -> Iterator[Problem]:
+def _unwritten_reads(ops: Sequence[Op], altered: Container[Op]) -> Iterator[Problem]:
     """Find reads of a value that no client had sent yet, even if one sent it later."""
     sent = {(key, value): op.index for op in ops for f, key, value in op.value if f != "r"}
     for op in ops:
@@ -175,8 +180,8 @@ def _invented(ops: Sequence[Op], altered: Container[Op]) -> Iterator[Problem]:
                 end = op.return_index or 0
                 values = result if type(result) is list else [result]
                 if early := [value for value in values if sent.get((key, value), end) >= end]:
-                    sentence = (
+                    message = (
                         f"T{op.index} read {early[0]} from key {key}, but no client had sent that "
                         "value by then."
                     )
-                    yield Problem("unwritten-read", sentence, (op,))
+                    yield Problem("unwritten-read", message, (op,))

@@ -171,7 +171,7 @@ class CassandraCluster(ServerCluster):
         with suppress(OSError, ValueError):  # the node exits without replying
             self._admin(name, "exit", limit_s=self.start_limit_s)
         with self._control_lock:
-            self._wait_for(partial(self.members.ended, name))
+            self._wait_for(partial(self.members.has_exited, name))
             self._apply_server_fault(name, Kill(name))
 
     def _check_up(self, name: NodeId) -> None:

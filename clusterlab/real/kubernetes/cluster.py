@@ -192,12 +192,12 @@ class KubernetesCluster(ControlPlaneCluster):
         running = {name: self.running(name) for name in self.machines}
         for pod in self._list_pods():
             name, machine = pod["metadata"]["name"], pod["spec"].get("nodeName", "")
-            process_state = running.get(machine, {}).pop(name, None)
+            process = running.get(machine, {}).pop(name, None)
             status = phase_of(pod)
             if pod["status"].get("reason") == UNSUPPORTED:
                 status += f": {pod['status']['message']}"
             rows[f"{name} on {machine or 'no machine'}"] = {
-                "API server says": status, "its process": "runs" if process_state else "does not run"
+                "API server says": status, "its process": "runs" if process else "does not run"
             }  # fmt: skip
         for machine, others in running.items():
             for name in others:

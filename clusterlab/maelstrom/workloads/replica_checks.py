@@ -6,7 +6,7 @@ from typing import Any
 
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.history import Op
-from clusterlab.maelstrom.wire import show
+from clusterlab.maelstrom.wire import short_json
 from clusterlab.maelstrom.workloads.base import Problem, failed_final_read
 
 
@@ -15,7 +15,7 @@ def _has_waited(probe: Op) -> bool:
     return "attempt" in probe.extra
 
 
-class Replicas:
+class ReplicaChecker:
     """The writes to each key, and each node's latest reply to a probe that read the key."""
 
     def __init__(self) -> None:
@@ -69,39 +69,39 @@ class Replicas:
         committed, node = self._committed(key), read.node
         values = value if type(value) is list else [] if value is None else [value]
         if committed and not values:
-            sentence = (
+            message = (
                 f"At the end, {node} still had no value for key {key}, although "
                 f"{pluralize(len(set(committed.values())), 'transaction')} wrote to it and "
                 "committed."
             )
             return Problem(
-                "not replicated", sentence, (committed[min(committed)], read), is_stale=True
+                "not replicated", message, (committed[min(committed)], read), is_stale=True
             )
-        for one in values:
-            if (writer := self._writers[key].get(one)) and writer.is_refused:
-                sentence = (
-                    f"At the end, {node} had {one} in key {key}, although the error reply to "
+        for distinct in values:
+            if (writer := self._writers[key].get(distinct)) and writer.is_refused:
+                message = (
+                    f"At the end, {node} had {distinct} in key {key}, although the error reply to "
                     f"T{writer.index}, which wrote it, promised that it had no effect."
                 )
-                return Problem("aborted write kept", sentence, (writer, read))
+                return Problem("aborted write kept", message, (writer, read))
         is_final_list = type(value) is list and _has_waited(read)
         if is_final_list and (missing := committed.keys() - set(value)):
             writer = committed[min(missing)]
-            sentence = (
+            message = (
                 f"At the end, key {key} on {node} lacked {min(missing)}, although T{writer.index} "
                 "appended it and committed."
             )
-            return Problem("not replicated", sentence, (writer, read), is_stale=True)
+            return Problem("not replicated", message, (writer, read), is_stale=True)
         return None
 
     def _disagreement(self, key: int, *reads: tuple[Any, Op]) -> Problem:
-        (first, one), (second, other) = reads
-        sentence = (
-            f"At the end, key {key} was {show(first)} on {one.node}, but {show(second)} on "
-            f"{other.node}. Every node must get every write, and all nodes must order concurrent "
-            "writes in the same way, for example by timestamp and node ID."
+        (first, read), (second, other) = reads
+        message = (
+            f"At the end, key {key} was {short_json(first)} on {read.node}, but "
+            f"{short_json(second)} on {other.node}. Every node must get every write, and all nodes "
+            "must order concurrent writes in the same way, for example by timestamp and node ID."
         )
         writers = [self._writers[key].get(value) for value, _ in reads if type(value) is int]
         return Problem(
-            "not converged", sentence, (*filter(None, writers), one, other), is_stale=True
+            "not converged", message, (*filter(None, writers), read, other), is_stale=True
         )

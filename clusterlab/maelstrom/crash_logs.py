@@ -57,10 +57,10 @@ class ErrorFinder:
             if line[:1].strip():  # Python names the exception after the indented stack
                 self._latest = [*self._latest, [line]][-ERRORS_KEPT:]
                 self._in_traceback = False
-        elif found := _ERROR.match(line):
+        elif match := _ERROR.match(line):
             self._latest = [*self._latest, [line]][-ERRORS_KEPT:]
             self._wanted = CONTEXT_LINES
-            if found["fatal"] and self._first_fatal is None:
+            if match["fatal"] and self._first_fatal is None:
                 self._first_fatal = self._latest[-1]
         elif self._wanted and line:
             self._latest[-1].append(line)

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import pairwise
 from math import ceil
 
-from clusterlab.maelstrom.plan import Plan, Step, moments
+from clusterlab.maelstrom.plan import Plan, PlanStep, step_boundaries
 
 INSTANT_S = 1e-6
 """The shortest time between two moments, which is just enough to keep their order."""
@@ -15,7 +15,7 @@ NEIGHBORS = 30
 """How many steps before the suspects are most likely to have contributed to a failure."""
 
 
-def as_case(plan: Plan) -> Plan:
+def without_requirements(plan: Plan) -> Plan:
     """Drop the requirements and the settings that make sense only for a whole test."""
     options = replace(
         plan.options,
@@ -47,12 +47,12 @@ def likely_parts(plan: Plan) -> Iterator[Plan]:
 # --- time ---
 
 
-def _with_gaps(plan: Plan, limit_for: Callable[[Step | None, Step], float]) -> Plan:
+def _with_gaps(plan: Plan, limit_for: Callable[[PlanStep | None, PlanStep], float]) -> Plan:
     """Limit the time between each two moments, without changing their order."""
     steps = plan.steps or ()
     times: dict[tuple[int, bool], float] = {}
     previous, old_s, new_s = None, 0.0, 0.0
-    for at_s, position, is_end in moments(steps):
+    for at_s, position, is_end in step_boundaries(steps):
         new_s += max(INSTANT_S, min(at_s - old_s, limit_for(previous, steps[position])))
         times[position, is_end] = round(new_s, 6)
         previous, old_s = steps[position], at_s
@@ -60,7 +60,7 @@ def _with_gaps(plan: Plan, limit_for: Callable[[Step | None, Step], float]) -> P
     return plan.with_steps(sorted(moved, key=lambda step: step.start_s))
 
 
-def squeezed(plan: Plan, operations_s: float, faults_s: float) -> Plan:
+def with_shorter_gaps(plan: Plan, operations_s: float, faults_s: float) -> Plan:
     """Limit the gaps between operations, and the gaps before and after faults and repairs."""
     faults_s += 3 * plan.options.latency / 1000
     return _with_gaps(
@@ -68,38 +68,38 @@ def squeezed(plan: Plan, operations_s: float, faults_s: float) -> Plan:
     )
 
 
-def bunched(plan: Plan) -> Plan:
+def with_concurrent_starts(plan: Plan) -> Plan:
     """Start the operations of different clients together, which makes races more likely."""
-    steps, bunches = list(plan.steps or ()), [dict[int, int]()]
-    for _, position, is_end in moments(steps):
+    steps, batches = list(plan.steps or ()), [dict[int, int]()]
+    for _, position, is_end in step_boundaries(steps):
         client = steps[position].client
-        if client is None or (not is_end and client in bunches[-1]):
-            bunches.append({})
+        if client is None or (not is_end and client in batches[-1]):
+            batches.append({})
         if client is not None and not is_end:
-            bunches[-1][client] = position
-    for bunch in filter(None, bunches):
-        start_s = min(steps[position].start_s for position in bunch.values())
-        for position in bunch.values():
+            batches[-1][client] = position
+    for batch in filter(None, batches):
+        start_s = min(steps[position].start_s for position in batch.values())
+        for position in batch.values():
             steps[position] = steps[position]._replace(start_s=start_s, end_s=start_s + INSTANT_S)
-    return squeezed(plan.with_steps(steps), 0, 0.1)
+    return with_shorter_gaps(plan.with_steps(steps), 0, 0.1)
 
 
 TIMINGS: tuple[Callable[[Plan], Plan], ...] = (
-    partial(squeezed, operations_s=0, faults_s=0.1),
-    bunched,
-    partial(squeezed, operations_s=0.02, faults_s=0.5),
-    partial(squeezed, operations_s=0.5, faults_s=2.5),
-    partial(squeezed, operations_s=60, faults_s=60),
+    partial(with_shorter_gaps, operations_s=0, faults_s=0.1),
+    with_concurrent_starts,
+    partial(with_shorter_gaps, operations_s=0.02, faults_s=0.5),
+    partial(with_shorter_gaps, operations_s=0.5, faults_s=2.5),
+    partial(with_shorter_gaps, operations_s=60, faults_s=60),
 )
 """Ways to run a plan in less time, from the quickest to the most faithful."""
 
 
-def stretches(plan: Plan) -> Iterator[Plan]:
+def consecutive_slices(plan: Plan) -> Iterator[Plan]:
     """Yield plans with a consecutive part of a long plan's operations, from a tenth to a half."""
     steps = plan.steps or ()
     faults, ops = [s for s in steps if s.is_fault], [s for s in steps if not s.is_fault]
     if len(ops) > NEIGHBORS:
-        times = [0, *(moment.at_s for moment in moments(steps))]
+        times = [0, *(moment.at_s for moment in step_boundaries(steps))]
         longest_s, half = max(b - a for a, b in pairwise(times)), ceil(len(ops) / 2)
         for part in (ops[: len(ops) // 10], ops[:half], ops[-half:], ops[half // 2 :][:half]):
             yield _with_gaps(plan.with_steps([*faults, *part]), lambda *_: longest_s)
@@ -108,7 +108,7 @@ def stretches(plan: Plan) -> Iterator[Plan]:
 # --- operations ---
 
 
-def without_a_kind(plan: Plan) -> Iterator[Plan]:
+def without_one_group(plan: Plan) -> Iterator[Plan]:
     """Yield the plans that lack all operations of one type, or all operations on one node."""
     steps, size = plan.steps or (), len(plan.options.node_ids)
     kinds = [() if s.client is None else (s.f, s.client % size) for s in steps]
@@ -121,18 +121,18 @@ def without_a_kind(plan: Plan) -> Iterator[Plan]:
 # --- faults and nodes ---
 
 
-def plainer_faults(plan: Plan) -> Iterator[Plan]:
+def simpler_faults(plan: Plan) -> Iterator[Plan]:
     """Yield the plans in which one ring is replaced by a partition that cuts off a single node."""
     steps, nodes = plan.steps or (), plan.options.node_ids
     for position, step in enumerate(steps):
         if step.f == "partition" and step.is_fault and len(step.value["groups"]) == 1:
             for node in sorted(nodes, key=lambda node: node not in _busy_nodes(plan))[:5]:
                 value = {"kind": "one", "groups": [[node], [n for n in nodes if n != node]]}
-                plainer = step._replace(value=value)
-                yield plan.with_steps([*steps[:position], plainer, *steps[position + 1 :]])
+                simpler = step._replace(value=value)
+                yield plan.with_steps([*steps[:position], simpler, *steps[position + 1 :]])
 
 
-def plainer_networks(plan: Plan) -> Iterator[Plan]:
+def simpler_networks(plan: Plan) -> Iterator[Plan]:
     """Yield the plans whose network lacks one of loss, duplication and latency."""
     for name in ("loss", "duplicate", "latency"):
         if getattr(plan.options, name):
@@ -161,8 +161,8 @@ def on_nodes(plan: Plan, kept: Sequence[str]) -> Plan | None:
     steps = []
     for step in plan.steps or ():
         if step.client is not None:
-            turn, place = divmod(step.client, len(nodes))
-            steps.append(step._replace(client=turn * size + kept.index(nodes[place])))
+            turn, index = divmod(step.client, len(nodes))
+            steps.append(step._replace(client=turn * size + kept.index(nodes[index])))
         elif step.f == "partition":
             groups = [[names[n] for n in group if n in names] for group in step.value["groups"]]
             if not all(groups) or (len(groups) == 1 and size < 4):
