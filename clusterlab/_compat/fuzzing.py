@@ -6,8 +6,8 @@ from typing import Any
 from clusterlab.check.invariants import multi_paxos, raft_snapshots
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Read
+from clusterlab.fuzz.builtin_models import TARGETS, paxos, quorums, raft, workloads
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import TARGETS, paxos, quorums, raft, workloads
 from clusterlab.protocols.client import scramble
 
 RAFT_PROPERTIES = raft.PROPERTIES
@@ -59,7 +59,7 @@ class OnceClients:
 
     def __call__(self, servers: tuple[NodeId, ...], seed: int) -> list[Node]:
         """Create the clients for one seed."""
-        return quorums.once_clients(servers, seed)
+        return quorums.non_retrying_clients(servers, seed)
 
 
 @dataclass(frozen=True)

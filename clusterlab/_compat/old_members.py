@@ -136,7 +136,7 @@ def _trial(module: Any) -> None:
     module.Trial.true_clocks = property(lambda self: self.clock_ratio == 1)
 
 
-@restores("fuzz.trials")
+@restores("fuzz.builtin_models")
 def _subject(module: Any) -> None:
     """`FuzzTarget` used to be `Subject(name, base, make, maker="group")`."""
 

@@ -21,7 +21,7 @@ from clusterlab.core.files.text import explain_write_errors, file_name
 if TYPE_CHECKING:
     from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.run import SeedRun
-    from clusterlab.fuzz.trial import Trial
+    from clusterlab.fuzz.trial import ModelLike
 
 
 SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
@@ -36,12 +36,12 @@ If neither --seconds nor --seeds is given, fuzzing continues until it has reache
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
     parser.epilog = (
-        "A Trial of your own gets the deep search unless you pass --seeds or --address. The exit "
+        "A Model of your own gets the deep search unless you pass --seeds or --address. The exit "
         "code is 0 if no property was violated, and 1 otherwise."
     )
     parser.add_argument(
         "what",
-        help="a built-in protocol, your own class (my_module:MyRaft), or a Trial (my_module:TRIAL)",
+        help="a built-in protocol, your own class (my_module:MyRaft), or a Model (my_module:MODEL)",
     )
     parser.add_argument(
         "--like",
@@ -129,9 +129,9 @@ def run(options: argparse.Namespace) -> int:
     if options.save is not None:
         with explain_write_errors("traces", options.save, better="a folder"):
             options.save.mkdir(parents=True, exist_ok=True)
-    trials = targets.find(options.what, options.like, options.nodes)
+    models = targets.find_models(options.what, options.like, options.nodes)
     console = Console(quiet=options.json, highlight=False)
-    report = _search(options, trials)
+    report = _search(options, models)
     color = "green" if report.ok else "yellow" if report.inconclusive else "bold red"
     text = f"{report}\n{report.table()}" if options.pairs else str(report)
     headline, _, rest = text.partition("\n")
@@ -143,7 +143,7 @@ def run(options: argparse.Namespace) -> int:
             saved = report.run.trace.save(options.save / f"{_file_name(options, report.run)}.jsonl")
             console.print(f"The trace of seed {report.seed} is in {saved}", markup=False)
         if options.shrink:
-            _shrink(options, parallel.model_for_seed(trials, report.run.seed), report.run, console)
+            _shrink(options, parallel.model_for_seed(models, report.run.seed), report.run, console)
         else:
             words = ["clusterlab", "debug", *target_arguments(options), "--seed", str(report.seed)]
             console.print(f"To find the cause: {' '.join(words)}", soft_wrap=True, markup=False)
@@ -160,7 +160,7 @@ def run(options: argparse.Namespace) -> int:
     return 0 if report.ok else FAILED
 
 
-def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzReport:
+def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzReport:
     """Run the deep search or plain fuzzing, depending on the options."""
     from clusterlab.fuzz import combined, fuzzer, targets
 
@@ -173,9 +173,9 @@ def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzRepor
         )
     if options.runs is not None and options.seconds is not USUAL_S:
         raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
-    if wants_deep or (not is_plain and targets.is_trial(options.what)):
+    if wants_deep or (not is_plain and targets.is_own_model(options.what)):
         return combined.deep_search(
-            trials,
+            models,
             options.runs,
             seconds=options.seconds if options.runs is None else None,
             first_seed=options.first_seed,
@@ -184,7 +184,7 @@ def _search(options: argparse.Namespace, trials: tuple[Trial, ...]) -> FuzzRepor
         )
     first, count = options.first_seed, options.seeds
     return fuzzer.fuzz_model(
-        trials,
+        models,
         None if count is None else range(first, first + count),
         seconds=options.seconds,
         least=USUAL_SEEDS if options.seconds is USUAL_S else 0,
@@ -200,10 +200,13 @@ def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:
     return f"{file_name(options.what.replace(':', '.').replace('/', '.'))}-{failure.seed}"
 
 
-def _shrink(options: argparse.Namespace, trial: Trial, failure: SeedRun, console: Console) -> None:
+def _shrink(
+    options: argparse.Namespace, model: ModelLike, failure: SeedRun, console: Console
+) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
     from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk
     from clusterlab.fuzz.shrinker.pipeline import shortest
+    from clusterlab.fuzz.trial import as_model
 
     def show(text: str) -> None:
         console.print(text, soft_wrap=True, markup=False)
@@ -211,12 +214,12 @@ def _shrink(options: argparse.Namespace, trial: Trial, failure: SeedRun, console
     show(f"\nShrinking seed {failure.seed}:")
     try:
         # Without a timed search, `clusterlab debug` arrives at the same step numbers.
-        counterexample = shortest(trial, failure, say=show, search_s=0)
+        counterexample = shortest(model, failure, say=show, search_s=0)
     except ScenarioError as error:
         show(str(error))
         return
     command = command_for(target_arguments(options), failure.seed)
-    show(f"\n{diagnose_shrunk(trial, failure, counterexample, command)}")
+    show(f"\n{diagnose_shrunk(as_model(model), failure, counterexample, command)}")
     if options.save is not None:
         name = f"{_file_name(options, failure)}-shortest"
         scenario, trace = counterexample.save(options.save, name)

@@ -15,7 +15,7 @@ SUMMARY = "explain a failing seed, or replay one of its steps in the debugger"
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the command's arguments."""
     parser.epilog = "The exit code is 1 if the seed violates a property, and 0 otherwise."
-    parser.add_argument("what", help="the protocol, class or Trial that you passed to `check`")
+    parser.add_argument("what", help="the protocol, class or Model that you passed to `check`")
     parser.add_argument("--seed", type=int, required=True, metavar="K", help="the failing seed")
     parser.add_argument(
         "--step",
@@ -34,7 +34,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def target_arguments(options: argparse.Namespace) -> list[str]:
-    """Return the command-line arguments that select the trials."""
+    """Return the command-line arguments that select the models."""
     like = [] if options.like is None else ["--like", options.like]
     nodes = [] if options.nodes is None else ["--nodes", str(options.nodes)]
     return [options.what, *like, *nodes]
@@ -52,10 +52,10 @@ def run(options: argparse.Namespace) -> int:
 
     require_positive("--step", options.step)
     require_positive("--shrink-steps", options.shrink_steps)
-    trial = parallel.model_for_seed(
-        targets.find(options.what, options.like, options.nodes), options.seed
+    model = parallel.model_for_seed(
+        targets.find_models(options.what, options.like, options.nodes), options.seed
     )
-    rerun, skipped = partial(run_seed, trial, seed=options.seed), skipped_breakpoints()
+    rerun, skipped = partial(run_seed, model, seed=options.seed), skipped_breakpoints()
     with skipping_breakpoints():
         failure = rerun()
     has_breakpoint = skipped_breakpoints() > skipped
@@ -69,7 +69,7 @@ def run(options: argparse.Namespace) -> int:
     sys.stderr.write(f"Shrinking seed {options.seed}...\n")
     steps_max = options.shrink_steps or STEPS_MAX
     command = command_for(target_arguments(options), options.seed, steps_max)
-    diagnosis = diagnose(trial, failure, steps_max=steps_max, command=command)
+    diagnosis = diagnose(model, failure, steps_max=steps_max, command=command)
     if options.step is None:
         sys.stdout.write(f"{diagnosis}\n")
         if has_breakpoint:

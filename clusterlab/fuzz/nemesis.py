@@ -165,7 +165,7 @@ def draw_lost_disks(random: Random, victims: Sequence[NodeId], *, until_ms: floa
 
     Use this only for protocols that tolerate disk loss. In Raft and Paxos, such a server has
     forgotten its votes, so it must be treated as permanently failed and rejoin under a new ID (see
-    `with_changes` in `trials/raft.py`).
+    `with_membership_changes` in `builtin_models/raft.py`).
     """
     schedule: Schedule = []
     at, every_ms = 0.0, random.uniform(300, until_ms)

@@ -20,6 +20,7 @@ from concurrent.futures.process import BrokenProcessPool
 from functools import lru_cache
 from itertools import islice
 from multiprocessing import get_context, parent_process
+from typing import TypeVar
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
@@ -27,8 +28,9 @@ from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.fuzz.line_coverage import EVERY, WatchedLines
 from clusterlab.fuzz.run import SeedVerdict, runner_for
-from clusterlab.fuzz.trial import as_model
+from clusterlab.fuzz.trial import ModelLike, as_model
 
+M = TypeVar("M", bound=ModelLike)
 AHEAD = 2
 """The number of tasks to queue per worker, so that workers are never idle."""
 
@@ -41,7 +43,7 @@ def one_by_one(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedV
 
 
 @aliases(trials="models")
-def model_for_seed(models: Sequence[Model], seed: int) -> Model:
+def model_for_seed(models: Sequence[M], seed: int) -> M:
     """Return the model for a seed. The models are used in rotation."""
     return models[seed % len(models)]
 

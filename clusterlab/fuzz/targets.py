@@ -1,6 +1,6 @@
-"""Resolves a target such as `raft`, `my_module:MyRaft` or `my_module:MY_TRIAL` to trials.
+"""Resolves a target such as `raft`, `my_module:MyRaft` or `my_module:MY_MODEL` to models.
 
-The built-in targets of `clusterlab check` are defined in the `trials` package.
+The built-in targets of `clusterlab check` are defined in the `builtin_models` package.
 """
 
 import importlib
@@ -8,19 +8,18 @@ import sys
 from pathlib import Path
 from pkgutil import iter_modules
 
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
-from clusterlab.fuzz import trials
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import TARGETS, FuzzTarget
+from clusterlab.fuzz import builtin_models
+from clusterlab.fuzz.builtin_models import TARGETS, FuzzTarget
+from clusterlab.fuzz.trial import ModelLike, Trial
 
-for _module in iter_modules(trials.__path__):
-    importlib.import_module(f"{trials.__name__}.{_module.name}")  # registers its targets
+for _module in iter_modules(builtin_models.__path__):
+    importlib.import_module(f"{builtin_models.__name__}.{_module.name}")  # registers its targets
 
-SUBJECTS = TARGETS
-
-__all__ = ["SUBJECTS", "TARGETS", "FuzzTarget", "find", "table"]
+__all__ = ["TARGETS", "FuzzTarget", "find_models", "table"]
 
 
 def table(above: str = "") -> str:
@@ -31,12 +30,14 @@ def table(above: str = "") -> str:
     return "\n".join([above, title, *lines, ""])
 
 
-def find(what: str, like: str | None = None, size: int | None = None) -> tuple[Trial, ...]:
-    """Return the trials for a fuzz target.
+def find_models(
+    what: str, like: str | None = None, size: int | None = None
+) -> tuple[ModelLike, ...]:
+    """Return the models for a fuzz target.
 
     Args:
         what: A built-in target such as `raft`, or `module:NAME`, where NAME is a node class, a
-            `Trial` or a tuple of trials.
+            `Model` or a tuple of models.
         like: The built-in target whose clients and properties to use for a node class. By default,
             this is the protocol that the class inherits from.
         size: The number of servers. By default, the target's usual sizes are used.
@@ -46,36 +47,36 @@ def find(what: str, like: str | None = None, size: int | None = None) -> tuple[T
     """
     if ":" not in what:
         check_name(what, TARGETS, "protocol to check")
-        return TARGETS[what].trials(None, size)
+        return TARGETS[what].models(None, size)
     node = _load(what)
     if isinstance(node, tuple):
         if like is not None or size is not None:
             raise ScenarioError(
-                f"{what} is a Trial, which already defines its cluster. Remove --like and --nodes."
+                f"{what} is a Model, which already defines its cluster. Remove --like and --nodes."
             )
         return node
     if like is not None:
         check_name(like, TARGETS, "protocol to check")
-        return TARGETS[like].trials(node, size)
+        return TARGETS[like].models(node, size)
     for kind in node.__mro__:
         for target in TARGETS.values():
             if kind in (target.base, *target.family):
-                return target.trials(node, size)
+                return target.models(node, size)
     raise ScenarioError(
         f"{node.__name__} doesn't inherit from any protocol listed in `clusterlab check --help`. "
-        "If it implements one of them, name it with --like NAME. Otherwise, define TRIAL = "
-        "Trial(nodes, properties=...) in the same module and check "
-        f"{what.partition(':')[0]}:TRIAL."
+        "If it implements one of them, name it with --like NAME. Otherwise, define MODEL = "
+        "Model(nodes, properties=...) in the same module and check "
+        f"{what.partition(':')[0]}:MODEL."
     )
 
 
-def is_trial(what: str) -> bool:
-    """Whether a target names the user's own trials, rather than a class or a built-in protocol."""
+def is_own_model(what: str) -> bool:
+    """Whether a target names the user's own models, rather than a class or a built-in protocol."""
     return ":" in what and isinstance(_load(what), tuple)
 
 
-def _load(name: str) -> type[Node] | tuple[Trial, ...]:
-    """Import a node class or trials from `module:NAME`, searching the working directory too."""
+def _load(name: str) -> type[Node] | tuple[ModelLike, ...]:
+    """Import a node class or models from `module:NAME`, searching the working directory too."""
     module_name, _, class_name = name.partition(":")
     here = str(Path.cwd())
     if here not in sys.path:
@@ -93,9 +94,9 @@ def _load(name: str) -> type[Node] | tuple[Trial, ...]:
             "try again."
         ) from error
     named = getattr(module, class_name, None)
-    trials = named if isinstance(named, tuple) else (named,)
-    if trials and all(isinstance(trial, Trial) for trial in trials):
-        return trials
+    models = named if isinstance(named, tuple) else (named,)
+    if models and all(isinstance(model, Model | Trial) for model in models):
+        return models
     classes = {
         key: value
         for key, value in vars(module).items()

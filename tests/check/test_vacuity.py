@@ -12,9 +12,9 @@ from clusterlab.check.invariants.quorums import in_read_quorums
 from clusterlab.check.properties import always, always_step
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import KeyValue
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, store_clients
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_model
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.workloads import ANSWERED, store_clients
 
 
 class Ambition(Timer):

@@ -7,11 +7,11 @@ from inspect import getsourcelines
 from clusterlab.fuzz.fuzzer import SteeredSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.report import pairs_of
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.membership.swim import PeriodDue
 
-TRIALS = SUBJECTS["paxos"].trials()
+TRIALS = TARGETS["paxos"].trials()
 
 
 def planned(seed: int) -> set[str]:

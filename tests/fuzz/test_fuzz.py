@@ -16,12 +16,12 @@ from clusterlab.check.properties import Ghost, always, always_step, eventually, 
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.faults import Kill, Partition, Restart, Skew, check_fault
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
 from clusterlab.fuzz.nemesis import Swarm, heal_all
 from clusterlab.fuzz.parallel import pack, unpack
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.workloads import store_clients
 from clusterlab.sim import Simulation
 
 
@@ -61,7 +61,7 @@ def hearts() -> list[Node]:
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "seeds"), [("raft", 8), ("paxos", 20)])
 def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
-    report = fuzz_model(SUBJECTS[name].trials(), range(seeds))
+    report = fuzz_model(TARGETS[name].trials(), range(seeds))
     assert report.ok, str(report)
     assert report.seeds == seeds
     assert report.operations["ok"] > 5 * seeds
@@ -101,7 +101,7 @@ def test_a_seed_is_the_same_run_with_its_own_schedule_and_another_with_none():
 
 
 def test_parallel_workers_give_the_same_report_as_one_process():
-    trials = SUBJECTS["paxos"].trials()
+    trials = TARGETS["paxos"].trials()
     one, two = (fuzz_model(trials, range(12), workers=n) for n in (1, 2))
     assert "2 workers used " in str(two)
     assert sum(two.places.values()) == 12
@@ -160,7 +160,7 @@ def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
 
     for workers in (1, 2):
         report = fuzz_model(
-            SUBJECTS["paxos"].trials(), range(1_000), workers=workers, progress=press_ctrl_c
+            TARGETS["paxos"].trials(), range(1_000), workers=workers, progress=press_ctrl_c
         )
         assert report.interrupted
         assert not report.ok

@@ -25,11 +25,11 @@ from clusterlab.cli import FAILED, USAGE
 from clusterlab.core.faults import Kill, Restart, Skew
 from clusterlab.fuzz import shortest
 from clusterlab.fuzz.bounded import check_models
+from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
 from clusterlab.fuzz.run import SeedVerdict
-from clusterlab.fuzz.trials.workloads import store_clients
 from clusterlab.sim import Simulation
 
 

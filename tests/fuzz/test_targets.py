@@ -13,12 +13,12 @@ from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import HoldMessage, Kill, Link
 from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
+from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz.builtin_models.raft import lease_read_model
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.parallel import pack, unpack
-from clusterlab.fuzz.targets import SUBJECTS, TARGETS, find
+from clusterlab.fuzz.targets import TARGETS, find_models
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import target
-from clusterlab.fuzz.trials.raft import leases
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.shared_storage import Contents, Fenced
@@ -90,11 +90,11 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
 ) -> None:
-    trials = SUBJECTS[like].trials(wrong)
+    trials = TARGETS[like].trials(wrong)
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
     report = fuzz_model(trials, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    right = fuzz_model(SUBJECTS[like].trials(), report.failed, check_determinism=False)
+    right = fuzz_model(TARGETS[like].trials(), report.failed, check_determinism=False)
     assert not right.broken, str(right)
 
 
@@ -103,7 +103,7 @@ def test_leadership_is_transferred_during_leases() -> None:
     """A TimeoutNow that is late is met in the first storms, and breaks a lease if it is obeyed."""
     for kind, broken in ((ObeysOldLeaders, str(LEASE_IS_PROMISED)), (LeasedRaft, None)):
         report = fuzz_model(
-            leases(kind, None), range(3), until_violation=True, check_determinism=False
+            lease_read_model(kind, None), range(3), until_violation=True, check_determinism=False
         )
         assert report.property == broken
 
@@ -119,7 +119,7 @@ def test_a_stale_fencing_rejection_does_not_affect_a_newer_grant() -> None:
 
 def test_leader_isolation_is_reproducible_from_the_schedule() -> None:
     """The faults of a mutiny follow from the run, and are a schedule afterwards."""
-    trial = SUBJECTS["replicated-log"].trials()[0]
+    trial = TARGETS["replicated-log"].trials()[0]
     names = [node.id for node in trial.nodes()]
     runs = (
         trial.run(seed) for seed in range(99) if trial.storm(seed, names, [])[0].isolates_leaders
@@ -133,8 +133,8 @@ STORM = Trial(lambda: [Node("n1")], fault_phase_ms=100)
 
 
 def test_a_custom_protocol_can_supply_its_own_trial() -> None:
-    assert find(f"{__name__}:STORM") == (STORM,)
+    assert find_models(f"{__name__}:STORM") == (STORM,)
     assert fuzz_model(STORM, range(2)).ok
     for more in ({"like": "raft"}, {"size": 3}):
         with pytest.raises(ScenarioError, match="Remove --like and --nodes"):
-            find(f"{__name__}:STORM", **more)
+            find_models(f"{__name__}:STORM", **more)

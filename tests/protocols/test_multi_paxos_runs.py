@@ -11,7 +11,7 @@ from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT
 from clusterlab.check.search.moves import arrives, asked
 from clusterlab.course.planted_bugs.multi_paxos import elect
 from clusterlab.experiments.raft.models import firing
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
 
@@ -53,7 +53,7 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
 def test_fuzz_runs_make_progress_and_violate_no_invariant() -> None:
     notes: Counter[str] = Counter()
     answered = 0
-    hurried, *others = SUBJECTS["multipaxos"].trials()
+    hurried, *others = TARGETS["multipaxos"].trials()
     for trial, seed in ((hurried, 12), *((trial, 1) for trial in others)):
         run = trial.run(seed)
         assert run.ok, f"seed {seed}: {run.violations}"

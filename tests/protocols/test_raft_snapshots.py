@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from clusterlab.fuzz.targets import find
+from clusterlab.fuzz.fuzzer import run_seed
+from clusterlab.fuzz.targets import find_models
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.raft import (
     AppendEntries,
@@ -167,7 +168,7 @@ def test_entries_behind_the_snapshot_stay_if_its_last_entry_is_there(
 @pytest.mark.slow
 def test_storms_break_nothing() -> None:
     """With all that production has: members come and go, and disks lose what they hold."""
-    runs = [trial.run(0) for trial in find("raft-complete")]
+    runs = [run_seed(model, seed=0) for model in find_models("raft-complete")]
     assert not [run.violations for run in runs if run.violations]
     reached = {one for run in runs for one in run.reached}
     assert reached >= {"a snapshot is sent", "a new configuration is committed", "MembersConverge"}

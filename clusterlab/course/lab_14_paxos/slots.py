@@ -15,7 +15,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards
 from clusterlab.exercises.wants import sends, sends_no
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (
@@ -147,7 +147,7 @@ SLOTS = Exercise(
         ByHand(SLOT, _every_slot),
         Storms(
             "random faults on three replicas with three clients",
-            lambda answer: SUBJECTS["multipaxos"].trials(answer, 3)[0],
+            lambda answer: TARGETS["multipaxos"].trials(answer, 3)[0],
             range(2),
         ),
     ),

@@ -24,7 +24,7 @@ from clusterlab.experiments.raft.models import (
     servers_and_a_client,
     up_to,
 )
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
     AppendEntries,
@@ -240,7 +240,7 @@ REQUEST_VOTE = Exercise(
         LACKS_AN_ENTRY,
         Storms(
             "random faults with three servers and three clients",
-            lambda answer: SUBJECTS["raft"].trials(answer, 3)[0],
+            lambda answer: TARGETS["raft"].trials(answer, 3)[0],
             range(1),
         ),
         in_every_case(

@@ -22,7 +22,7 @@ from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import ByHand, Try
 from clusterlab.exercises.wants import has, same, sends
 from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, servers, up_to
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
     LEADER,
@@ -47,12 +47,12 @@ def entries(terms: Sequence[int]) -> tuple[Entry, ...]:
 STORMS = (
     Storms(
         "random faults with three servers and three clients",
-        lambda answer: SUBJECTS["raft"].trials(answer, 3)[0],
+        lambda answer: TARGETS["raft"].trials(answer, 3)[0],
         range(1),
     ),
     Storms(
         "random faults with five servers and their clients",
-        lambda answer: SUBJECTS["raft"].trials(answer, 5)[1],
+        lambda answer: TARGETS["raft"].trials(answer, 5)[1],
         range(1, 2),
     ),
 )

@@ -15,8 +15,8 @@ from clusterlab.exercises.searches import Storms, every_schedule
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import sends
 from clusterlab.experiments.computing.coupled_models import RING_BOUNDS, ROUNDS, small_ring
+from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, JOBS, all_reduce_models
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.computing import EVERY_JOB, JOBS, collective
 from clusterlab.protocols.computing.all_reduce import Computed, Part, Ring
 from clusterlab.protocols.computing.batch import Job, Run, Submitter
 from clusterlab.protocols.computing.policies import Backfill, batch_cluster
@@ -99,7 +99,7 @@ RING = Exercise(
         ),
         Storms(
             "random faults with five members that crash and restart",
-            lambda answer: collective(answer, 5)[0],
+            lambda answer: all_reduce_models(answer, 5)[0],
             range(4),
         ),
     ),
@@ -189,7 +189,7 @@ def _line(answer: Answer) -> Trial:
     return Trial(
         partial(batch_cluster, 4, answer, failure_timeout_ms=None),
         clients=_users,
-        properties=(KEPT, EVERY_JOB),
+        properties=(KEPT, ALL_JOBS_FINISH),
         reliable=True,
         clock_ratio=1.0,
     )

@@ -17,8 +17,8 @@ from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.core.node import Node, NodeId
 from clusterlab.course.planted_bugs.hunts import bug, by_search, by_seeds, by_storm
 from clusterlab.experiments.byzantine.checks import PREPARE_PHASE
+from clusterlab.fuzz.builtin_models.byzantine import pbft_models
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.byzantine import pbft
 from clusterlab.protocols.byzantine import (
     PBFT,
     Liar,
@@ -78,7 +78,7 @@ class SkipsVerification(PBFT):
 
 def _safety_trial(replica: type[Any]) -> Trial:
     """This bug also stalls the cluster, so check only agreement."""
-    return replace(pbft(replica, 4)[0], properties=(HONEST_REPLICAS_AGREE,), spec=None)
+    return replace(pbft_models(replica, 4)[0], properties=(HONEST_REPLICAS_AGREE,), spec=None)
 
 
 @bug("Y4", f"{CASTRO}, section 4.4", HONEST_REPLICAS_AGREE, by_seeds(_safety_trial, range(10), 10))

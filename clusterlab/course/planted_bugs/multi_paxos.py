@@ -22,9 +22,9 @@ from clusterlab.experiments.paxos.models import (
     two_slots,
 )
 from clusterlab.experiments.raft.models import asks_too_early
-from clusterlab.fuzz.targets import SUBJECTS
+from clusterlab.fuzz.builtin_models.paxos import CAUGHT_UP
+from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.paxos import CAUGHT_UP
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (
@@ -84,7 +84,7 @@ WRITE_ANSWERED = sometimes(
 
 def few_in_a_snapshot(server: type[Any]) -> Trial:
     """Return the `clusterlab check multipaxos` trial that uses small snapshots."""
-    return SUBJECTS["multipaxos"].trials(server)[0]
+    return TARGETS["multipaxos"].trials(server)[0]
 
 
 @bug(

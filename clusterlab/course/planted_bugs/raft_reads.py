@@ -26,8 +26,8 @@ from clusterlab.course.planted_bugs.hunts import (
 )
 from clusterlab.experiments.raft.models import firing, reads
 from clusterlab.experiments.raft.reads import ReadsLocally
+from clusterlab.fuzz.builtin_models.raft import SKEW_MAX, writer_and_readers
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.raft import SKEW_MAX, writer_and_readers
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Command, Raft
 from clusterlab.protocols.raft.leader_contact import CalledElection

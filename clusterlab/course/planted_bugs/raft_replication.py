@@ -28,8 +28,8 @@ from clusterlab.course.planted_bugs.hunts import (
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import ACKNOWLEDGED_STAYS, damage, figure_8, servers, up_to
 from clusterlab.experiments.raft.storage import CutsDamage
+from clusterlab.fuzz.builtin_models.raft import CONVERGES
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.raft import CONVERGES
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Entry, Raft
 from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone

@@ -18,8 +18,8 @@ from clusterlab.core.spec import Counter
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, searched, searched_raft
 from clusterlab.experiments.raft.models import STATES_MAX, WISH, WRITE, elect, firing, up_to
 from clusterlab.experiments.small_world import Nodes
+from clusterlab.fuzz.builtin_models.workloads import counter_clients
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.workloads import counter_clients
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Command, Entry, HeartbeatDue, Raft
 from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, Snapshots

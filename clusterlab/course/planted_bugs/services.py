@@ -39,13 +39,17 @@ from clusterlab.experiments.election.models import (
     whole_ring,
 )
 from clusterlab.experiments.transactions.in_doubt import GivesUp
+from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, SUMS_ARE_CORRECT
+from clusterlab.fuzz.builtin_models.convergence import READDED_ITEMS_ARE_KEPT
+from clusterlab.fuzz.builtin_models.detectors import AT_MOST_ONE_LEADER
+from clusterlab.fuzz.builtin_models.failovers import NEW_EPOCH_AFTER_RESTART
+from clusterlab.fuzz.builtin_models.quorums import quorum_model
+from clusterlab.fuzz.builtin_models.services import (
+    COUNTS_ARE_CORRECT,
+    ONE_OWNER_PER_SLOT,
+    ONE_POD_PER_NAME,
+)
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.computing import EVERY_JOB, RIGHT_SUMS
-from clusterlab.fuzz.trials.detectors import ONE_LEADS
-from clusterlab.fuzz.trials.failovers import AN_EPOCH_A_LIFE
-from clusterlab.fuzz.trials.merging import ADDS_AGAIN_STAY
-from clusterlab.fuzz.trials.quorums import quorum
-from clusterlab.fuzz.trials.services import ONE_OF_A_NAME, ONE_SERVES_A_SLOT, RIGHT_COUNTS
 from clusterlab.protocols.client import Refused
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.computing.policies import OneByOne
@@ -77,7 +81,7 @@ class TellsNoSuspect(Swim):
         return tuple(update for update in super().updates_for(dst) if update.member != dst)
 
 
-@bug("C1", "Akka, issue 22890", ADDS_AGAIN_STAY, by_storm("sets", 10, 1))
+@bug("C1", "Akka, issue 22890", READDED_ITEMS_ARE_KEPT, by_storm("sets", 10, 1))
 class SendsTheWholeVector(VectorSet):
     """Sends each delta with the full version vector, which also covers other items."""
 
@@ -108,7 +112,7 @@ class CountsFromOneAgain(ConvergentStore):
         self.written = min(self.written, self.now_ms - self.now_ms)
 
 
-@bug("E5", "Kubernetes, issue 23731", ONE_LEADS, by_storm("lease-election", 30))
+@bug("E5", "Kubernetes, issue 23731", AT_MOST_ONE_LEADER, by_storm("lease-election", 30))
 class GoesOnLeading(LeaseCandidate):
     """Keeps acting as leader after its lease expires, until it learns of a new leader."""
 
@@ -116,7 +120,7 @@ class GoesOnLeading(LeaseCandidate):
         """Ignore the missed renewal deadline."""
 
 
-@bug("J1", "Spark, SPARK-732", RIGHT_COUNTS, by_storm("jobs", 10))
+@bug("J1", "Spark, SPARK-732", COUNTS_ARE_CORRECT, by_storm("jobs", 10))
 class CountsTwice(JobLeader):
     """Adds a task's result again each time a duplicate arrives."""
 
@@ -128,7 +132,7 @@ class CountsTwice(JobLeader):
 @bug(
     "K1",
     "Kubernetes before 1.5; enhancements, pull request 142",
-    ONE_OF_A_NAME,
+    ONE_POD_PER_NAME,
     by_storm("kubernetes", 30),
 )
 class CountsTheLeaving(ControlPlane):
@@ -143,7 +147,7 @@ class CountsTheLeaving(ControlPlane):
         self.units += leaving
 
 
-@bug("B14", "Kafka, KAFKA-7235", AN_EPOCH_A_LIFE, by_storm("shared-disk", 30))
+@bug("B14", "Kafka, KAFKA-7235", NEW_EPOCH_AFTER_RESTART, by_storm("shared-disk", 30))
 class MountsAgain(Managed):
     """A restarted server reuses the epoch that it had before the crash."""
 
@@ -156,9 +160,9 @@ class MountsAgain(Managed):
 
 bug("S1", "MIT 6.5840, lab 5", LINEARIZABLE, by_storm("slots", 10))(Unfenced)
 bug("S2", "MIT 6.5840, lab 5", LINEARIZABLE, by_storm("slots", 30))(ForgetsRequests)
-bug("S3", "MIT 6.824 (2015), lab 4", ONE_SERVES_A_SLOT, by_storm("slots", 10))(CopiesFirst)
-bug("J2", "Kubeflow Trainer, issue 165", EVERY_JOB, by_storm("batch", 10))(OneByOne)
-bug("J3", "NVSHMEM, issue 84", RIGHT_SUMS, by_storm("all-reduce", 10))(AsTheyCome)
+bug("S3", "MIT 6.824 (2015), lab 4", ONE_OWNER_PER_SLOT, by_storm("slots", 10))(CopiesFirst)
+bug("J2", "Kubeflow Trainer, issue 165", ALL_JOBS_FINISH, by_storm("batch", 10))(OneByOne)
+bug("J3", "NVSHMEM, issue 84", SUMS_ARE_CORRECT, by_storm("all-reduce", 10))(AsTheyCome)
 
 
 bug("T1", "Gray and Lamport 2006, section 3", ALL_OR_NONE, by_storm("two-phase-commit", 20))(
@@ -245,7 +249,7 @@ class BelievesTheRecord(LeaseCandidate):
 
 def storm(store: type[Any]) -> Trial:
     """Build a trial with five servers and three replicas per key."""
-    return quorum(store, 5)
+    return quorum_model(store, 5)
 
 
 @bug("D3", "Kingsbury 2013, The trouble with timestamps", LINEARIZABLE, by_seeds(storm, range(40)))

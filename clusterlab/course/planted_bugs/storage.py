@@ -17,8 +17,8 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.course.planted_bugs.hunts import Hunt, bug, by_search, by_seeds, by_storm, by_world
 from clusterlab.experiments.storage.failures import TIMERS, ForgetsVersions, StaleReplica
+from clusterlab.fuzz.builtin_models.storage import file_system_model
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.storage import file_system
 from clusterlab.protocols.storage import (
     ChunkServer,
     FileClient,
@@ -104,7 +104,7 @@ class RejectsHigherVersions(MetadataServer):
 
 
 def _full_racks(meta: type[Any]) -> Trial:
-    return file_system(meta, 6)
+    return file_system_model(meta, 6)
 
 
 @bug("F6", f"{GFS}, section 4.2", CHUNKS_ARE_REPLICATED, by_seeds(_full_racks, range(5)))

@@ -9,9 +9,9 @@ from typing import Any
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm
+from clusterlab.fuzz.builtin_models.transactions import SAGAS_END, saga_model
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED
 from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials.transactions import SAGAS_END, saga
-from clusterlab.fuzz.trials.workloads import ANSWERED
 from clusterlab.protocols.transactions import (
     Cancel,
     LockingStore,
@@ -129,7 +129,7 @@ class ForgetsCancellations(SagaService):
 
 
 def _saga_with(orchestrator: type[Node]) -> Trial:
-    trial = saga(SagaService, 3)
+    trial = saga_model(SagaService, 3)
 
     def nodes() -> list[Node]:
         desk, *services = trial.nodes()

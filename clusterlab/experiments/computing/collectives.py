@@ -12,7 +12,7 @@ from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.computing.coupled_models import AsTheyCome, ring
 from clusterlab.experiments.load_balancing.service import NEAR
-from clusterlab.fuzz.trials.computing import RIGHT_SUMS
+from clusterlab.fuzz.builtin_models.computing import SUMS_ARE_CORRECT
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
 from clusterlab.sim import Simulation
 
@@ -96,7 +96,7 @@ class AllReduce(Comparison):
             for size in ("1,600", "16")
         }
     }
-    worlds = (ring(Ring), ring(AsTheyCome, breaks=str(RIGHT_SUMS)))
+    worlds = (ring(Ring), ring(AsTheyCome, breaks=str(SUMS_ARE_CORRECT)))
 
     def __init__(self, members: int = 16) -> None:
         if not 2 <= members <= MEMBERS_MAX:

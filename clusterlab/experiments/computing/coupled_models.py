@@ -6,7 +6,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import always, sometimes
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
-from clusterlab.fuzz.trials.computing import RIGHT_SUMS
+from clusterlab.fuzz.builtin_models.computing import SUMS_ARE_CORRECT
 from clusterlab.protocols.computing.all_reduce import Part, Ring
 from clusterlab.protocols.computing.batch import Job, Scheduler
 from clusterlab.protocols.computing.policies import Submitter, batch_cluster
@@ -32,7 +32,7 @@ def _is_over(world: GlobalState) -> bool:
 
 
 RING_BOUNDS: dict[str, Any] = {
-    "properties": (RIGHT_SUMS, sometimes("all members have the sums", _is_over)),
+    "properties": (SUMS_ARE_CORRECT, sometimes("all members have the sums", _is_over)),
     "network": "multiset",
 }
 

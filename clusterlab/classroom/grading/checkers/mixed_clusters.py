@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any
 
+from clusterlab.check.model.model import Model
 from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.remote.exercise_proxy import stand_in
 from clusterlab.core.errors import ClusterlabError, SandboxFailed, ScenarioError
@@ -22,7 +23,6 @@ from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import FuzzReport
 from clusterlab.fuzz.shrinker.pipeline import minimize
 from clusterlab.fuzz.targets import TARGETS, FuzzTarget
-from clusterlab.fuzz.trial import Trial
 from clusterlab.runner.timeouts import start_watchdog
 
 SEEDS = range(6)
@@ -72,12 +72,12 @@ def verdict_on_all(
             nodes.append(f"n{len(classes)}: {whose}")
         start_watchdog(cpu_time_only=True)
 
-        def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Trial, FuzzReport]:
-            (trial, *_) = target.trials(mixed(exercise.base, members), len(members))
-            return trial, fuzz_model(trial, SEEDS, until_violation=True, progress=lambda _: None)
+        def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Model, FuzzReport]:
+            (model, *_) = target.models(mixed(exercise.base, members), len(members))
+            return model, fuzz_model(model, SEEDS, until_violation=True, progress=lambda _: None)
 
         say("fuzzing")
-        trial, report = run_fuzzer(classes)
+        model, report = run_fuzzer(classes)
         if report.run is None:
             never = ", ".join(report.never)
             message = f"No fuzz run reached a state in which {never}." if never else ""
@@ -89,7 +89,7 @@ def verdict_on_all(
             others = [exercise.base if at == place else item for place, item in enumerate(classes)]
             if classes[at] is not exercise.base and run_fuzzer(others)[1].run is None:
                 to_blame.append(f"{learner} (n{at + 1})")
-        short = minimize(trial, report.run, search_s=3, shrink_s=5)
+        short = minimize(model, report.run, search_s=3, shrink_s=5)
         message = short.explanation[:1].upper() + short.explanation[1:]
         return {
             "passed": False,

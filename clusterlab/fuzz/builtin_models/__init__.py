@@ -1,27 +1,28 @@
 """The built-in targets of `clusterlab check`: each protocol's servers, clients and properties.
 
 A target is a function that takes a node class and a number of servers, and returns one or more
-trials. It accepts any class with the protocol's interface, so your own Raft, or a version with a
+models. It accepts any class with the protocol's interface, so your own Raft, or a version with a
 planted bug, is tested in the same way as the built-in implementation. The `target` decorator
 registers the function under a name. The first line of the function's docstring appears in
 `clusterlab check --help`, and should state the protocol's guarantees and assumptions:
 
     @target("quorum", AtomicStore, sizes=(3, 5))
-    def quorum(node: type[Any], size: int) -> Trial:
+    def quorum_model(node: type[Any], size: int) -> Model:
         '''Quorum store: each key is a linearizable register.'''
-        return Trial(partial(node.group, size), clients=once_clients, spec=KeyValue())
+        return Model(partial(node.group, size), clients=non_retrying_clients, spec=KeyValue())
 """
 
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import Trial, as_model, as_trial
 
-Trials: TypeAlias = tuple[Trial, ...]
-Make = TypeVar("Make", bound="Callable[[type[Any], Any], Trial | Trials]")
+Models: TypeAlias = tuple[Model, ...]
+Make = TypeVar("Make", bound="Callable[[type[Any], Any], Model | Models]")
 
 
 @dataclass(frozen=True)
@@ -36,25 +37,32 @@ class FuzzTarget:
     sizes: tuple[int | None, ...]
     """The default cluster sizes.
 
-    None lets each trial choose its size. An empty tuple means that the size is fixed.
+    None lets each model choose its size. An empty tuple means that the size is fixed.
     """
-    make: Callable[[type[Any], Any], Trial | Trials]
-    """A function that builds the trials for a node class and a cluster size."""
+    make: Callable[[type[Any], Any], Model | Models]
+    """A function that builds the models for a node class and a cluster size."""
 
     @property
     def about(self) -> str:
         """A one-line summary of the protocol's guarantees and assumptions."""
         return (self.make.__doc__ or "").partition("\n")[0]
 
-    def trials(self, node: type[Node] | None = None, size: int | None = None) -> Trials:
-        """Return the trials for a node class and cluster size, or for the target's defaults."""
+    def models(self, node: type[Node] | None = None, size: int | None = None) -> Models:
+        """Return the models for a node class and cluster size, or for the target's defaults."""
+        return tuple(map(as_model, self._make_all(node, size)))
+
+    def trials(self, node: type[Node] | None = None, size: int | None = None) -> tuple[Trial, ...]:
+        """Return the same as `models`, in the form that earlier releases had."""
+        return tuple(map(as_trial, self._make_all(node, size)))
+
+    def _make_all(self, node: type[Node] | None, size: int | None) -> Models:
         if size is not None and not self.sizes:
             raise ScenarioError(f"{self.name} has a fixed number of servers. Remove --nodes.")
         if size is not None and size < 1:
             raise ScenarioError(
                 f"A cluster needs at least 1 server, but the requested size is {size}."
             )
-        found: list[Trial] = []
+        found: list[Model] = []
         for cls in (node,) if node else self.family or (self.base,):
             for servers in (self.sizes or (None,)) if size is None else (size,):
                 try:

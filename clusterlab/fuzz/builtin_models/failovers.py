@@ -6,13 +6,14 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import primary_backup as invariants
-from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Clients, Model, NodeFactory
+from clusterlab.check.properties import Answer, Property, always, sometimes
 from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause, Restart
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.spec import KeyValue
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import ANSWERED, client, store_clients
+from clusterlab.core.spec import KeyValue, Spec
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, client, store_clients
 from clusterlab.protocols.asynchronous import AsynchronousPair
 from clusterlab.protocols.client import Client, RoundRobinClient, mixed_workload
 from clusterlab.protocols.failover import DiskManager, Managed
@@ -37,14 +38,14 @@ from clusterlab.protocols.replication.store import Store
 from clusterlab.protocols.shared_storage import DiskPair, FencedStorage
 from clusterlab.protocols.view_service import ViewServer
 
-SERVED_TWICE = sometimes(
+FAILOVER_HAPPENS = sometimes(
     "another one takes over",
     lambda world: len({node for _, node in world.ghost}) > 1,
     ghost=invariants.TERMS_OF_OFFICE,
     reads=(),
 )
 
-AN_EPOCH_A_LIFE = always(
+NEW_EPOCH_AFTER_RESTART = always(
     "AnEpochALife",
     lambda world: len(set(world.ghost)) == len(world.ghost),
     lambda world: f"{world.ghost[-1][1]} became primary twice in epoch {world.ghost[-1][0]}",
@@ -53,7 +54,7 @@ AN_EPOCH_A_LIFE = always(
 )
 """A restarted primary needs a new epoch, or its stale writes would pass the fencing check."""
 
-LOGS = (invariants.ONE_WRITER_PER_EPOCH, invariants.ACKED_IS_KEPT, SERVED_TWICE)
+LOG_PROPERTIES = (invariants.ONE_WRITER_PER_EPOCH, invariants.ACKED_IS_KEPT, FAILOVER_HAPPENS)
 """The properties of replicated logs.
 
 Epochs don't have to increase, because a delayed grant can create a leader for an old epoch. As in
@@ -61,68 +62,91 @@ Raft, that leader can't acknowledge anything and soon steps down.
 """
 
 
-def _trial(nodes: Callable[[], Sequence[Node]], **options: Any) -> Trial:
-    """Create a trial with key-value clients and all faults. `options` overrides these defaults."""
-    usual = {"clients": store_clients, "properties": (*LOGS, ANSWERED), "spec": KeyValue()}
-    return Trial(nodes, **{**usual, **options})
+def _key_value_model(
+    nodes: NodeFactory,
+    *,
+    clients: Clients = store_clients,
+    properties: Sequence[Property] = (*LOG_PROPERTIES, ANSWERED),
+    spec: Spec | None = KeyValue(),  # noqa: B008 - stateless
+    faults: Faults = Faults(),  # noqa: B008 - immutable
+    determinism_ignore: Sequence[str] = (),
+) -> Model:
+    """Create a model whose defaults suit a linearizable key-value store."""
+    return Model(
+        nodes,
+        clients=clients,
+        properties=properties,
+        spec=spec,
+        faults=faults,
+        determinism_ignore=determinism_ignore,
+    )
 
 
 @target("replicated-log", Replica, sizes=(3, 5))
-def logs(node: type[Any], size: int) -> Trial:
+def replicated_log_model(node: type[Any], size: int) -> Model:
     """A log replicated to a majority is linearizable and loses no writes."""
-    return _trial(partial(node.group, size))
+    return _key_value_model(partial(node.group, size))
 
 
 @target("primary-backup", Witnessed, sizes=())
-def trio(node: type[Any], _: None) -> Trials:
+def witness_models(node: type[Any], _: None) -> Models:
     """A primary, a backup and a witness lose no acknowledged writes."""
-    return _trial(node.trio), _trial(node.trio, clients=partial(_readers, RoundRobinClient))
+    return _key_value_model(node.trio), _key_value_model(
+        node.trio, clients=partial(_two_clients, RoundRobinClient)
+    )
 
 
-def _one_serves(field: str, world: GlobalState) -> Answer:
+def _has_one_primary(field: str, world: GlobalState) -> Answer:
     serving = [node.id for node in world.having("role", field) if node.role == invariants.SERVING]
     serving = [name for name in serving if name in world.up]
     return len(serving) <= 1 or f"{' and '.join(serving)} are primary at the same time"
 
 
-ONE_OF_TWO_SERVES = always(
-    "OneOfTwoServes", partial(_one_serves, "partner"), reads=("role", "partner")
+ONE_PRIMARY_IN_PAIR = always(
+    "OneOfTwoServes", partial(_has_one_primary, "partner"), reads=("role", "partner")
 )
-ONE_STORE_SERVES = always(
-    "OneStoreServes", partial(_one_serves, "standbys"), reads=("role", "standbys")
+ONE_PRIMARY_STORE = always(
+    "OneStoreServes", partial(_has_one_primary, "standbys"), reads=("role", "standbys")
 )
 
 
 @target("pair", PrimaryBackup, PrimaryBackup, AsynchronousPair, sizes=())
-def pair(node: type[Any], _: None) -> Trials:
+def pair_models(node: type[Any], _: None) -> Models:
     """At most one primary. Assumes no pauses and no lost or late messages."""
     properties = (invariants.ONE_WRITER_PER_EPOCH, ANSWERED)
-    slow = {"reliable": True, "clock_ratio": 1.0, "without": (Pause,)}
-    crashes = {"crashable": 1, "clock_ratio": 1.0, "without": (Pause, LinkFault, MessageFault)}
+    delays = Faults(reliable=True, clock_ratio=1.0, without=(Pause,))
+    crashes = Faults(crashable=1, clock_ratio=1.0, without=(Pause, LinkFault, MessageFault))
     may_lose_writes = issubclass(node, AsynchronousPair)
     return (
         # Late messages can cause split brain, so check only that the pair recovers.
-        _trial(node.pair, properties=(ANSWERED,), spec=None, **slow),
-        _trial(
+        _key_value_model(node.pair, properties=(ANSWERED,), spec=None, faults=delays),
+        _key_value_model(
             node.pair,
-            properties=(ONE_OF_TWO_SERVES, *properties),
+            properties=(ONE_PRIMARY_IN_PAIR, *properties),
             spec=None if may_lose_writes else KeyValue(),
-            **crashes,
+            faults=crashes,
         ),
     )
 
 
 @target("view-service", ViewServer)
-def views(node: type[Any], size: int) -> Trials:
+def view_service_models(node: type[Any], size: int) -> Models:
     """No acknowledged write is lost. Stops if primary and backup both crash."""
     group = partial(node.group, size)
     return (  # without disks, the service tolerates crashes or message loss, but not both
-        _trial(group, properties=LOGS, clock_ratio=1.0, determinism_ignore=("restart",)),
-        _trial(group, without=(Kill, Restart), determinism_ignore=("restart",)),
+        _key_value_model(
+            group,
+            properties=LOG_PROPERTIES,
+            determinism_ignore=("restart",),
+            faults=Faults(clock_ratio=1.0),
+        ),
+        _key_value_model(
+            group, determinism_ignore=("restart",), faults=Faults(without=(Kill, Restart))
+        ),
     )
 
 
-def _readers(kind: type[Client], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
+def _two_clients(kind: type[Client], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     return [client(servers, n, mixed_workload(f"c{n}", seed=seed + n), kind=kind) for n in (1, 2)]
 
 
@@ -131,19 +155,19 @@ def _readers(kind: type[Client], servers: tuple[NodeId, ...], seed: int) -> list
     *(Store, SemiSynchronous, Synchronous, Chain, Asynchronous, ReadReplicas, Busy),
     sizes=(2, 3, 5),
 )
-def copies(node: type[Any], size: int) -> Trial:
+def replication_model(node: type[Any], size: int) -> Model:
     """Failover loses no acknowledged writes, unless replication is asynchronous.
 
     The manager can crash too. The manager always restarts, because it is needed to promote a
     standby.
     """
     may_lose_writes = issubclass(node, Asynchronous)
-    clients = partial(_readers, WithToken) if issubclass(node, ReadReplicas) else store_clients
+    clients = partial(_two_clients, WithToken) if issubclass(node, ReadReplicas) else store_clients
     properties = (
         invariants.ONE_WRITER_PER_EPOCH,
         *(() if may_lose_writes else (invariants.ACKED_IS_KEPT,)),
     )
-    return _trial(
+    return _key_value_model(
         partial(node.group, size),
         clients=clients,
         properties=(*properties, ANSWERED),
@@ -151,23 +175,23 @@ def copies(node: type[Any], size: int) -> Trial:
     )
 
 
-def _guided(guide: Node, count: int) -> list[Node]:
+def _servers_with_directory(guide: Node, count: int) -> list[Node]:
     managing = {"listeners": (guide.id,)}
     return [*Reachable.group(count, by=Announcer, managing=managing), guide]
 
 
-def _asking(kind: type[Client], _: tuple[NodeId, ...], seed: int) -> list[Node]:
-    return _readers(kind, ("guide",), seed)
+def _directory_clients(kind: type[Client], _: tuple[NodeId, ...], seed: int) -> list[Node]:
+    return _two_clients(kind, ("guide",), seed)
 
 
 @target("finding", OneAddress, OneAddress, OneName, sizes=(2,))
-def finding(node: type[Any], size: int) -> Trial:
+def discovery_model(node: type[Any], size: int) -> Model:
     """After a failover, clients find the new primary by virtual IP or DNS."""
     guide = NameServer("guide", ttl_ms=300) if issubclass(node, OneName) else Address("guide")
-    return _trial(
-        partial(_guided, guide, size),
-        clients=partial(_asking, node),
-        properties=(SERVED_TWICE, ANSWERED),
+    return _key_value_model(
+        partial(_servers_with_directory, guide, size),
+        clients=partial(_directory_clients, node),
+        properties=(FAILOVER_HAPPENS, ANSWERED),
         spec=None,
     )
 
@@ -187,40 +211,38 @@ DRIFT = 0.4
 
 
 @target("lease", Leased, sizes=())
-def leased(node: type[Any], _: None) -> Trial:
+def lease_model(node: type[Any], _: None) -> Model:
     """At most one lock holder. Assumes no pauses and at most 40% clock drift.
 
     A paused process can't know that its lease has expired, which is why fencing exists. `OneHolder`
     is therefore checked only without pauses.
     """
-    return _trial(
+    return _key_value_model(
         partial(node.with_disk, FencedStorage, disk_ms=DISK_MS, drift=DRIFT),
         properties=(
             *(ONE_HOLDER, invariants.GRANTS_GROW, invariants.FENCING, invariants.EPOCHS_GROW),
-            *(SERVED_TWICE, ANSWERED),
+            *(FAILOVER_HAPPENS, ANSWERED),
         ),
-        clock_ratio=1 / (1 - DRIFT),
-        without=(Pause,),
+        faults=Faults(clock_ratio=1 / (1 - DRIFT), without=(Pause,)),
     )
 
 
 @target("shared-disk", DiskPair, DiskPair, Managed, sizes=())
-def shared_disk(node: type[Any], _: None) -> Trial:
+def shared_disk_model(node: type[Any], _: None) -> Model:
     """Fencing keeps a deposed primary from corrupting the shared disk."""
     disk: Callable[[], Sequence[Node]] = partial(node.with_disk, FencedStorage, disk_ms=DISK_MS)
     if issubclass(node, Managed):
         disk = partial(node.with_disk, DiskManager("m"), storage=FencedStorage, disk_ms=DISK_MS)
-    properties = (invariants.FENCING, AN_EPOCH_A_LIFE, SERVED_TWICE, ANSWERED)
-    return _trial(disk, properties=properties)
+    properties = (invariants.FENCING, NEW_EPOCH_AFTER_RESTART, FAILOVER_HAPPENS, ANSWERED)
+    return _key_value_model(disk, properties=properties)
 
 
 @target("failover-elected", LeasedStore)
-def elected(node: type[Any], size: int) -> Trial:
+def elected_failover_model(node: type[Any], size: int) -> Model:
     """At most one primary. Assumes no pauses and synchronized clocks."""
-    return _trial(
+    return _key_value_model(
         partial(behind_managers, node, size, lease_ms=node.lease_ms),
-        properties=(ONE_STORE_SERVES, ANSWERED),
+        properties=(ONE_PRIMARY_STORE, ANSWERED),
         spec=None,
-        clock_ratio=1.0,
-        without=(Pause,),
+        faults=Faults(clock_ratio=1.0, without=(Pause,)),
     )

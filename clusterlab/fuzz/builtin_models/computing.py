@@ -4,11 +4,11 @@ from functools import partial
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Answer, always, always_step, eventually
 from clusterlab.core.node import Message, Node, NodeId
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree
 from clusterlab.protocols.computing.batch import Job, Scheduler
 from clusterlab.protocols.computing.checkpoints import Checkpointed
@@ -24,7 +24,7 @@ ROUNDS = 20
 
 
 @always("RightSums", reads=("sums", "round"))
-def RIGHT_SUMS(world: GlobalState) -> Answer:
+def SUMS_ARE_CORRECT(world: GlobalState) -> Answer:
     members = world.having("sums", "numbers")
     for member in members:
         times = member.round - 1  # each round adds every member's numbers once more
@@ -40,7 +40,7 @@ def RIGHT_SUMS(world: GlobalState) -> Answer:
 
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGES_MS)
-def EVERY_ROUND(world: GlobalState) -> Answer:
+def ALL_ROUNDS_FINISH(world: GlobalState) -> Answer:
     rounds = {member.id: member.round for member in world.having("sums", "numbers")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
@@ -54,13 +54,13 @@ def EVERY_ROUND(world: GlobalState) -> Answer:
 
 
 @target("all-reduce", Member, Ring, Tree, Star, sizes=(4,))
-def collective(node: type[Any], size: int) -> Trials:
+def all_reduce_models(node: type[Any], size: int) -> Models:
     """Every member computes the correct sums. Assumes restarts keep the disk."""
     options: dict[str, Any] = {"rounds": ROUNDS, "compute_ms": (20, 100), "timeout_ms": 100}
     return tuple(
-        Trial(
+        Model(
             partial(node.group, size, number_ms=number_ms, **options),
-            properties=(RIGHT_SUMS, EVERY_ROUND),
+            properties=(SUMS_ARE_CORRECT, ALL_ROUNDS_FINISH),
         )
         for number_ms in (0, 0.5)  # a fast and a slow network card
     )
@@ -68,24 +68,27 @@ def collective(node: type[Any], size: int) -> Trials:
 
 # --- jobs that save their state ------------------------------------------------------------------
 
-SAVED_STAYS = always_step(
+CHECKPOINTS_ARE_KEPT = always_step(
     "WhatIsSavedStays", lambda before, after: after.saved_ms >= before.saved_ms, across_crashes=True
 )
 
 
 @eventually("JobsGetOn", within_ms=CONVERGES_MS)
-def JOBS_GET_ON(world: GlobalState) -> Answer:
+def JOBS_MAKE_PROGRESS(world: GlobalState) -> Answer:
     return all(job.saved_ms >= CONVERGES_MS / 5 for job in world.having("saved_ms"))
 
 
-def _saving(node: type[Any], count: int) -> list[Node]:
+def _checkpointed_jobs(node: type[Any], count: int) -> list[Node]:
     return [node(f"job{number}", every_ms=100, save_ms=50) for number in range(1, count + 1)]
 
 
 @target("checkpoints", Checkpointed)
-def checkpoints(node: type[Any], size: int) -> Trial:
+def checkpoint_model(node: type[Any], size: int) -> Model:
     """A job never loses checkpointed progress."""
-    return Trial(partial(_saving, node, size), properties=(SAVED_STAYS, JOBS_GET_ON))
+    return Model(
+        partial(_checkpointed_jobs, node, size),
+        properties=(CHECKPOINTS_ARE_KEPT, JOBS_MAKE_PROGRESS),
+    )
 
 
 # --- a queue of jobs -----------------------------------------------------------------------------
@@ -97,7 +100,7 @@ JOBS = (
 
 
 @eventually("EveryJobEnds", within_ms=2 * CONVERGES_MS)
-def EVERY_JOB(world: GlobalState) -> Answer:
+def ALL_JOBS_FINISH(world: GlobalState) -> Answer:
     for scheduler in world.having("ended", "runs"):
         left = {job.number for job in JOBS} - scheduler.ended.keys()
         if left:
@@ -106,7 +109,7 @@ def EVERY_JOB(world: GlobalState) -> Answer:
 
 
 @always("NoJobAfterItsEnd", reads=("ended", "runs"))
-def NONE_TWICE(world: GlobalState) -> Answer:
+def NO_JOB_RUNS_AGAIN(world: GlobalState) -> Answer:
     for scheduler in world.having("ended", "runs"):
         again = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
         if again:
@@ -115,13 +118,13 @@ def NONE_TWICE(world: GlobalState) -> Answer:
 
 
 @target("batch", Scheduler, FirstCome, Backfill, FairShare, sizes=(4,))
-def batch(node: type[Any], size: int) -> Trial:
+def batch_model(node: type[Any], size: int) -> Model:
     """Every job eventually finishes, even one that needs all machines."""
     submissions: tuple[tuple[NodeId, Message], ...] = tuple(("users", job) for job in JOBS)
     nodes = partial(batch_cluster, size, node, failure_timeout_ms=600)
-    return Trial(
+    return Model(
         nodes,
         clients=(Submitter("users", retry_ms=200),),
         invoke=submissions,
-        properties=(NONE_TWICE, EVERY_JOB),
+        properties=(NO_JOB_RUNS_AGAIN, ALL_JOBS_FINISH),
     )

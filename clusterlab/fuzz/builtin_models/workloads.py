@@ -38,11 +38,11 @@ def store_clients(
 
 def counter_clients(servers: tuple[NodeId, ...], seed: int, **options: Any) -> list[Node]:
     """Create counter clients. A counter reveals any operation that is applied twice."""
-    work = (partial(_counting, seed * CLIENTS + n) for n in range(1, CLIENTS + 1))
+    work = (partial(_increment_or_read, seed * CLIENTS + n) for n in range(1, CLIENTS + 1))
     return [client(servers, n, workload, **options) for n, workload in enumerate(work, 1)]
 
 
-def _counting(seed: int, serial: int) -> Message:
+def _increment_or_read(seed: int, serial: int) -> Message:
     """Return an increment (two times in three) or a read, determined by the serial number."""
     return Read() if scramble(scramble(seed) + serial) % 3 == 0 else Add(1)
 

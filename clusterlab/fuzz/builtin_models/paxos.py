@@ -6,15 +6,20 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
-from clusterlab.check.model.model import Clients
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import Answer, eventually
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.raft import only_leader
-from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, counter_clients, store_clients
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.raft import only_leader
+from clusterlab.fuzz.builtin_models.workloads import (
+    ANSWERED,
+    CONVERGES_MS,
+    counter_clients,
+    store_clients,
+)
 from clusterlab.protocols.distinguished_proposer import Distinguished
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.paxos import Paxos, Propose
@@ -44,27 +49,26 @@ def DECIDES(world: GlobalState) -> Answer:
     return True
 
 
-SLOW = Network(delay_ms=(5, 120))
+SLOW_NETWORK = Network(delay_ms=(5, 120))
 """A slow network. On a fast network, the decision would be made before the first fault."""
 
 
 @target("paxos-distinguished", Distinguished, sizes=(3, 4))
 @target("paxos", Paxos, sizes=(3, 4))
-def paxos(node: type[Any], size: int) -> Trial:
+def paxos_model(node: type[Any], size: int) -> Model:
     """Exactly one value is chosen, and every proposer learns it."""
     proposals = tuple(
         (f"n{number}", Propose(f"{color} of n{number}"))
         for color in ("red", "green")
         for number in range(1, size + 1)
     )
-    return Trial(
+    return Model(
         partial(node.group, size),
         invoke=proposals,
         properties=(*invariants.SAFETY, invariants.VALUE_CHOSEN, DECIDES),
         spec=Decision(),
-        fault_phase_ms=1_500,
-        spare=(size - 1) // 2,
-        network=SLOW,
+        network=SLOW_NETWORK,
+        faults=Faults(fault_phase_ms=1_500, tolerated_failures=(size - 1) // 2),
     )
 
 
@@ -98,12 +102,12 @@ LEASE_MS = 120
 
 
 @target("multipaxos", MultiPaxos, sizes=(None,))
-def multi_paxos(node: type[Any], size: int | None) -> Trials:
+def multi_paxos_models(node: type[Any], size: int | None) -> Models:
     """One value is chosen per slot. Leases assume bounded clock drift."""
 
-    def trial(usual: int, clients: Clients, spec: Spec, **options: Any) -> Trial:
+    def model(usual: int, clients: Clients, spec: Spec, **options: Any) -> Model:
         servers = usual if size is None else size
-        return Trial(
+        return Model(
             partial(node.group, servers, spec=spec, **options),
             clients=clients,
             properties=(
@@ -116,17 +120,19 @@ def multi_paxos(node: type[Any], size: int | None) -> Trials:
                 ),
             ),
             spec=spec,
-            spare=(servers - 1) // 2,
-            clock_ratio=node.clock_ratio if "lease_ms" in options else None,
             features=(("catching up", "Learn"), ("snapshot sent", "TakeSnapshot")),
+            faults=Faults(
+                tolerated_failures=(servers - 1) // 2,
+                clock_ratio=node.clock_ratio if "lease_ms" in options else None,
+            ),
         )
 
     # These clients have no think time, so many commands are in flight at once.
     busy_clients = partial(store_clients, count=6, every_ms=0)
     return (
         # One command per message and frequent snapshots cause gaps and state transfers.
-        trial(3, busy_clients, KeyValue(), commands_max=1, snapshot_every=10),
-        trial(5, counter_clients, Counter(), snapshot_every=25, lease_ms=LEASE_MS),
-        trial(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, gather_ms=0),
-        trial(5, store_clients, KeyValue(), snapshot_every=3, alpha=1),
+        model(3, busy_clients, KeyValue(), commands_max=1, snapshot_every=10),
+        model(5, counter_clients, Counter(), snapshot_every=25, lease_ms=LEASE_MS),
+        model(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, gather_ms=0),
+        model(5, store_clients, KeyValue(), snapshot_every=3, alpha=1),
     )

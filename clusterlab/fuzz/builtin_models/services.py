@@ -1,6 +1,6 @@
 """Fuzz targets for distributed services, such as sharding, load balancing and transactions.
 
-Any server can crash in these trials, including leaders, slot movers, load balancers and
+Any server can crash in these models, including leaders, slot movers, load balancers and
 controllers.
 """
 
@@ -11,15 +11,17 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, Ghost, Property, always, eventually
 from clusterlab.core.faults import Link, MessageFault
 from clusterlab.core.history import Apply
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import KeyValue
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, KEYS, store_clients
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS, KEYS, store_clients
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.word_count import count_words
 from clusterlab.protocols.delivery import Bank, IdempotentBank, OrderedBank, Shop
@@ -56,7 +58,7 @@ def _slot_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
 
 
 @always("OneServesASlot", reads=("serving",))
-def ONE_SERVES_A_SLOT(world: GlobalState) -> Answer:
+def ONE_OWNER_PER_SLOT(world: GlobalState) -> Answer:
     served: dict[int, NodeId] = {}
     for server in world.having("serving"):
         for slot in server.serving:
@@ -77,12 +79,12 @@ def _with_movers(node: type[Any], size: int) -> list[Node]:
 
 
 @target("slots", SlotServer)
-def slots(node: type[Any], size: int) -> Trial:
+def slot_migration_model(node: type[Any], size: int) -> Model:
     """Slots migrate between shards without losing writes."""
-    return Trial(
+    return Model(
         partial(_with_movers, node, max(3, size)),
         clients=_slot_clients,
-        properties=(ONE_SERVES_A_SLOT, ALL_MOVED, ANSWERED),
+        properties=(ONE_OWNER_PER_SLOT, ALL_MOVED, ANSWERED),
         spec=KeyValue(),
     )
 
@@ -91,7 +93,7 @@ def slots(node: type[Any], size: int) -> Trial:
 
 
 @eventually("WorksAgain", within_ms=4 * CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def WORKS_AGAIN(world: GlobalState) -> Answer:
+def SERVICE_RECOVERS(world: GlobalState) -> Answer:
     """Requests that are submitted after the faults stop succeed."""
     for user in world.having("by_hand"):
         if user.by_hand:
@@ -106,7 +108,7 @@ TEXTS = ("to be or not to be", "a rose is a rose is a rose", "no news is good ne
 
 
 @always("RightCounts", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def RIGHT_COUNTS(world: GlobalState) -> Answer:
+def COUNTS_ARE_CORRECT(world: GlobalState) -> Answer:
     """Every word count that a client receives is correct."""
     for op in history(world.ghost).ok():
         if op.value != count_words(op.call.key):  # type: ignore[attr-defined]
@@ -115,11 +117,11 @@ def RIGHT_COUNTS(world: GlobalState) -> Answer:
 
 
 @target("jobs", JobLeader)
-def jobs(node: type[Any], size: int) -> Trials:
+def word_count_models(node: type[Any], size: int) -> Models:
     """Every word-count job returns the correct result."""
     visits = tuple((f"c{n}", Visit(text)) for n, text in enumerate(TEXTS, 1))
     return tuple(
-        Trial(
+        Model(
             partial(
                 computing_cluster,
                 size,
@@ -131,7 +133,7 @@ def jobs(node: type[Any], size: int) -> Trials:
             ),
             clients=[JobClient(f"c{n}", timeout_ms=1_000, attempts=9) for n in (1, 2, 3)],
             invoke=visits,
-            properties=(RIGHT_COUNTS, WORKS_AGAIN),
+            properties=(COUNTS_ARE_CORRECT, SERVICE_RECOVERS),
         )
         for copies in (False, True)
     )
@@ -147,7 +149,7 @@ def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max:
 
 
 @eventually("WhoIsWellGetsWork", within_ms=CONVERGES_MS)
-def ALL_GET_WORK(world: GlobalState) -> Answer:
+def ALL_SERVERS_IN_SERVICE(world: GlobalState) -> Answer:
     for balancer in world.having("up", "in_flight"):
         if set(balancer.up) != set(balancer.servers):
             return (
@@ -158,12 +160,12 @@ def ALL_GET_WORK(world: GlobalState) -> Answer:
 
 
 @target("balancers", Balancer, *POLICIES.values(), SplitKeys)
-def balancers(node: type[Any], size: int) -> Trials:
+def balancer_models(node: type[Any], size: int) -> Models:
     """After the faults stop, every healthy server receives requests again."""
     weights = {"weights": tuple(range(1, size + 1))} if issubclass(node, Weighted) else {}
 
-    def trial(**options: Any) -> Trial:
-        return Trial(
+    def model(**options: Any) -> Model:
+        return Model(
             partial(
                 behind_balancer,
                 node,
@@ -174,14 +176,14 @@ def balancers(node: type[Any], size: int) -> Trials:
             ),
             clients=(users("lb"),),
             invoke=(("users", Visit(1)),),
-            properties=(WORKS_AGAIN, ALL_GET_WORK),
+            properties=(SERVICE_RECOVERS, ALL_SERVERS_IN_SERVICE),
         )
 
-    return trial(), trial(eject_after=2, eject_ms=200, errors_count_ms=50, deep=True, panic=0.5)
+    return model(), model(eject_after=2, eject_ms=200, errors_count_ms=50, deep=True, panic=0.5)
 
 
 @always("AnswersAreWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def ANSWERS_ARE_WHOLE(world: GlobalState) -> Answer:
+def REPLIES_ARE_COMPLETE(world: GlobalState) -> Answer:
     """Without a deadline, every reply includes the results from all servers."""
     for op in history(world.ghost).ok():
         came, count = op.value
@@ -191,14 +193,17 @@ def ANSWERS_ARE_WHOLE(world: GlobalState) -> Answer:
 
 
 @target("scatter-gather", Coordinator)
-def gathering(node: type[Any], size: int) -> Trials:
+def scatter_gather_models(node: type[Any], size: int) -> Models:
     """Replies are complete unless a deadline is set, and the service recovers."""
     return tuple(
-        Trial(
+        Model(
             partial(scatter_gather, size, 5, leader=node, **options),
             clients=(users("leader"),),
             invoke=(("users", Visit(1)),),
-            properties=(WORKS_AGAIN, *(() if "deadline_ms" in options else (ANSWERS_ARE_WHOLE,))),
+            properties=(
+                SERVICE_RECOVERS,
+                *(() if "deadline_ms" in options else (REPLIES_ARE_COMPLETE,)),
+            ),
         )
         for options in ({"hedge_ms": 20}, {"hedge_ms": 20, "deadline_ms": 60})
     )
@@ -207,12 +212,12 @@ def gathering(node: type[Any], size: int) -> Trials:
 # --- payments ------------------------------------------------------------------------------------
 
 
-def _pays(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any, ...]:
+def _record_charge(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any, ...]:
     return (*ghost, data) if name == "made" else ghost
 
 
-@always("MadeOnce", ghost=Ghost((), _pays), reads=())
-def MADE_ONCE(world: GlobalState) -> Answer:
+@always("MadeOnce", ghost=Ghost((), _record_charge), reads=())
+def CHARGED_ONCE(world: GlobalState) -> Answer:
     made = world.ghost
     return len(set(made)) == len(made) or f"{made[-1][0]}'s payment {made[-1][1]} was charged twice"
 
@@ -234,13 +239,13 @@ def _with_shops(node: type[Any], size: int) -> list[Node]:
 
 
 @target("payments", Bank, IdempotentBank, OrderedBank, sizes=(2,))
-def payments(node: type[Any], size: int) -> Trial:
+def payment_model(node: type[Any], size: int) -> Model:
     """Each payment is charged exactly once."""
-    return Trial(partial(_with_shops, node, size), properties=(MADE_ONCE, ALL_PAID))
+    return Model(partial(_with_shops, node, size), properties=(CHARGED_ONCE, ALL_PAID))
 
 
 @always("SnapshotIsWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SNAPSHOT_IS_WHOLE(world: GlobalState) -> Answer:
+def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> Answer:
     accounts = sum("members" in dir(node) for node in world.nodes)
     for operation in history(world.ghost).ok():
         if operation.value != 100 * accounts:
@@ -249,18 +254,18 @@ def SNAPSHOT_IS_WHOLE(world: GlobalState) -> Answer:
 
 
 @eventually("SnapshotIsThere", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def SNAPSHOT_IS_THERE(world: GlobalState) -> Answer:
+def SNAPSHOT_COMPLETES(world: GlobalState) -> Answer:
     return history(world.ghost).operations[-1].outcome == "ok"
 
 
 @target("snapshot", Account)
-def accounts(node: type[Any], size: int) -> Trial:
+def global_snapshot_model(node: type[Any], size: int) -> Model:
     """Snapshots count all money exactly once. Assumes no message loss."""
-    return Trial(
+    return Model(
         partial(node.group, size),
         invoke=2 * (("n1", TakeSnapshot()),),
-        properties=(SNAPSHOT_IS_WHOLE, SNAPSHOT_IS_THERE),
-        reliable=True,
+        properties=(SNAPSHOT_IS_CONSISTENT, SNAPSHOT_COMPLETES),
+        faults=Faults(reliable=True),
     )
 
 
@@ -268,7 +273,7 @@ def accounts(node: type[Any], size: int) -> Trial:
 
 
 @eventually("NobodyIsInDoubt", within_ms=CONVERGES_MS)
-def NO_DOUBT(world: GlobalState) -> Answer:
+def NOBODY_IS_IN_DOUBT(world: GlobalState) -> Answer:
     for participant in world.having("kept"):
         if participant.kept:
             return f"{participant.id} is in doubt about {', '.join(sorted(participant.kept))}"
@@ -276,12 +281,12 @@ def NO_DOUBT(world: GlobalState) -> Answer:
 
 
 @target("two-phase-commit", Participant)
-def transactions(node: type[Any], size: int) -> Trial:
+def two_phase_commit_model(node: type[Any], size: int) -> Model:
     """Either all participants commit a transaction or none does."""
-    return Trial(
+    return Model(
         partial(node.group, size),
         invoke=tuple(("desk", Book(trip)) for trip in ("ada", "bob", "eve", "joe")),
-        properties=(ALL_OR_NONE, NO_DOUBT),
+        properties=(ALL_OR_NONE, NOBODY_IS_IN_DOUBT),
     )
 
 
@@ -289,7 +294,7 @@ def transactions(node: type[Any], size: int) -> Trial:
 
 
 @always("OneOfAName", reads=("running",))
-def ONE_OF_A_NAME(world: GlobalState) -> Answer:
+def ONE_POD_PER_NAME(world: GlobalState) -> Answer:
     """A StatefulSet runs at most one pod of each name at a time."""
     runs: dict[str, NodeId] = {}
     for host in world.having("running"):
@@ -300,11 +305,11 @@ def ONE_OF_A_NAME(world: GlobalState) -> Answer:
     return True
 
 
-def _as_declared(
-    wishes: Callable[[NodeView], dict[str, tuple[int, int]]], world: GlobalState
+def _is_in_desired_state(
+    desired: Callable[[NodeView], dict[str, tuple[int, int]]], world: GlobalState
 ) -> Answer:
     (manager,) = world.having("units", "hosts")
-    for name, (count, version) in wishes(manager).items():
+    for name, (count, version) in desired(manager).items():
         ready = sum(
             runs == version and unit.startswith(name) and is_ready
             for host in world.having("running")
@@ -315,12 +320,13 @@ def _as_declared(
     return True
 
 
-def as_declared(wishes: Callable[[NodeView], dict[str, tuple[int, int]]]) -> Property:
+@aliases(wishes="desired")
+def reaches_desired_state(desired: Callable[[NodeView], dict[str, tuple[int, int]]]) -> Property:
     """Return a property that the ready replicas eventually match the desired state.
 
-    `wishes(manager)` maps each workload's name to its desired (count, version).
+    `desired(manager)` maps each workload's name to its desired (count, version).
     """
-    return eventually("AsDeclared", partial(_as_declared, wishes), within_ms=CONVERGES_MS)
+    return eventually("AsDeclared", partial(_is_in_desired_state, desired), within_ms=CONVERGES_MS)
 
 
 def _workloads(manager: NodeView) -> dict[str, tuple[int, int]]:
@@ -329,7 +335,7 @@ def _workloads(manager: NodeView) -> dict[str, tuple[int, int]]:
     }
 
 
-AS_DECLARED = as_declared(_workloads)
+DESIRED_STATE_IS_REACHED = reaches_desired_state(_workloads)
 
 
 def with_hosts(node: type[Any], size: int, **options: Any) -> list[Node]:
@@ -340,7 +346,7 @@ def with_hosts(node: type[Any], size: int, **options: Any) -> list[Node]:
 
 
 @target("kubernetes", ControlPlane)
-def kubernetes(node: type[Any], size: int) -> Trial:
+def kubernetes_model(node: type[Any], size: int) -> Model:
     """A StatefulSet never runs a pod twice. Assumes commands arrive in order.
 
     Nodes receive the control plane's commands in order, as they would over one connection. A stale
@@ -349,9 +355,9 @@ def kubernetes(node: type[Any], size: int) -> Trial:
     manifests: tuple[Message, ...] = (
         *(Apply("web", 3), Apply("db", 2, kind="StatefulSet"), Apply("web", 3, version=2)),
     )
-    return Trial(
+    return Model(
         partial(with_hosts, node, size, grace_ms=300, toleration_ms=300),
         invoke=tuple(("m", manifest) for manifest in manifests),
-        properties=(ONE_OF_A_NAME, AS_DECLARED),
-        without=(Link, MessageFault),
+        properties=(ONE_POD_PER_NAME, DESIRED_STATE_IS_REACHED),
+        faults=Faults(without=(Link, MessageFault)),
     )

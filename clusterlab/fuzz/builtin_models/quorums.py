@@ -18,14 +18,15 @@ from clusterlab.check.invariants.quorums import (
     in_read_quorums,
     values_of,
 )
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, eventually
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import ANSWERED
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED
 from clusterlab.protocols.client import Client, scramble
 from clusterlab.protocols.convergent import ConvergentStore
 from clusterlab.protocols.dynamo import AtomicStore, QuorumStore
@@ -53,7 +54,7 @@ def with_deletes(client: NodeId, seed: int, serial: int) -> Message:
     return Put(operation.key, None) if deletes else operation  # type: ignore[attr-defined]
 
 
-def once_clients(
+def non_retrying_clients(
     servers: tuple[NodeId, ...],
     seed: int,
     work: Callable[[NodeId, int, int], Message] = gets_and_puts,
@@ -74,28 +75,30 @@ def once_clients(
 
 
 @target("quorum", AtomicStore, AtomicStore, ReadRepair, sizes=(3, 5))
-def quorum(node: type[Any], size: int) -> Trial:
+def quorum_model(node: type[Any], size: int) -> Model:
     """Quorum store: each key is a linearizable register."""
     nodes = partial(node.group, size)
-    return Trial(nodes, clients=once_clients, spec=KeyValue(), determinism_ignore=("restart",))
+    return Model(
+        nodes, clients=non_retrying_clients, spec=KeyValue(), determinism_ignore=("restart",)
+    )
 
 
 @eventually("Regularity", ghost=HISTORY, stays=True, needs=(AN_OPERATION,))
-def READS_ARE_NEW(world: GlobalState) -> Answer:
+def REGULARITY_AT_END(world: GlobalState) -> Answer:
     """The same as REGULARITY, but checked only at the end because it reads the whole history."""
     return REGULARITY.predicate(world)
 
 
 @target("cassandra", CassandraNode, sizes=(3, 5))
-def levels(node: type[Any], size: int) -> Trial:
+def cassandra_model(node: type[Any], size: int) -> Model:
     """QUORUM reads see acknowledged writes. Assumes synchronized clocks."""
     times = {"hint_ms": 100, "write_timeout_ms": 100, "fall_back_ms": 100}
-    return Trial(
+    return Model(
         partial(node.group, size, write="QUORUM", read="QUORUM", **times),
-        clients=once_clients,
-        properties=(READS_ARE_NEW, acknowledged_is_kept(in_read_quorums), ANSWERED),
-        clock_ratio=1.0,
+        clients=non_retrying_clients,
+        properties=(REGULARITY_AT_END, acknowledged_is_kept(in_read_quorums), ANSWERED),
         determinism_ignore=("restart",),
+        faults=Faults(clock_ratio=1.0),
     )
 
 
@@ -106,7 +109,7 @@ GRACE_MS = 2_500
 
 
 @eventually("TombstonesGo", within_ms=6 * GRACE_MS)
-def TOMBSTONES_GO(world: GlobalState) -> Answer:
+def TOMBSTONES_ARE_COLLECTED(world: GlobalState) -> Answer:
     """All tombstones are eventually garbage-collected."""
     for server in world.having("versions", "grace_ms"):
         for key, versions in server.versions.items():
@@ -115,27 +118,26 @@ def TOMBSTONES_GO(world: GlobalState) -> Answer:
     return True
 
 
-DELETED_STAYS = deleted_stays(in_read_quorums)
+DELETES_ARE_KEPT = deleted_stays(in_read_quorums)
 
 
 @target("deletes", DeletingStore)
-def deletes(node: type[Any], size: int) -> Trial:
+def tombstone_model(node: type[Any], size: int) -> Model:
     """Deleted keys stay deleted. Assumes tombstones outlast every outage."""
-    return Trial(
+    return Model(
         partial(node.group, size, grace_ms=GRACE_MS, synchronize_ms=100),
-        clients=partial(once_clients, work=with_deletes),
-        properties=(DELETED_STAYS, TOMBSTONES_GO, ANSWERED),
+        clients=partial(non_retrying_clients, work=with_deletes),
+        properties=(DELETES_ARE_KEPT, TOMBSTONES_ARE_COLLECTED, ANSWERED),
         spec=KeyValue(),
-        fault_phase_ms=1_000,
-        clock_ratio=1.0,
         determinism_ignore=("restart",),
+        faults=Faults(fault_phase_ms=1_000, clock_ratio=1.0),
     )
 
 
 # --- stores that keep siblings -------------------------------------------------------------------
 
 
-def _somewhere(world: GlobalState) -> list[dict[str, list[Any]]]:
+def _values_in_cluster(world: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key across all servers, including hints."""
     servers = world.having("versions", "hints")
     keys = {key for server in servers for key in server.versions}
@@ -159,32 +161,32 @@ def _somewhere(world: GlobalState) -> list[dict[str, list[Any]]]:
 
 
 @target("dynamo", QuorumStore, QuorumStore, TreeStore, sizes=(None,))
-def siblings(node: type[Any], size: int | None) -> Trials:
+def dynamo_models(node: type[Any], size: int | None) -> Models:
     """No acknowledged write is lost. After disk loss, assumes no clock goes back.
 
-    The trials use strict quorums, sloppy quorums, and strict quorums with one server that loses its
+    The models use strict quorums, sloppy quorums, and strict quorums with one server that loses its
     disk. In the last case, each acknowledged write is restored from another replica.
     """
+    disk_loss = Faults(restarts="either", lost_disks=1, clock_ratio=1.0)
 
-    def trial(servers: int, kept: Kept, **options: Any) -> Trial:
-        return Trial(
+    def model(servers: int, kept: Kept, **options: Any) -> Model:
+        return Model(
             partial(node.group, size or servers, order="vector", **options),
-            clients=once_clients,
+            clients=non_retrying_clients,
             properties=(acknowledged_is_kept(kept, stays=True), VECTORS_DIFFER, ANSWERED),
             features=(("hinted hand-off", "HandOff"),) if "sloppy" in options else (),
-            clock_ratio=1.0 if "synchronize_ms" in options else None,
-            lost=int("synchronize_ms" in options),
             determinism_ignore=("restart",),
+            faults=disk_loss if "synchronize_ms" in options else Faults(),
         )
 
     return (
-        trial(3, in_read_quorums),
-        trial(5, _somewhere, sloppy=True),
-        trial(3, _somewhere, synchronize_ms=300),
+        model(3, in_read_quorums),
+        model(5, _values_in_cluster, sloppy=True),
+        model(3, _values_in_cluster, synchronize_ms=300),
     )
 
 
-def _everywhere(world: GlobalState) -> list[dict[str, list[Any]]]:
+def _values_per_replica(world: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key at each replica."""
     return [
         {key: [version.value for version in versions] for key, versions in replica.payload}
@@ -193,7 +195,7 @@ def _everywhere(world: GlobalState) -> list[dict[str, list[Any]]]:
 
 
 @target("convergent", ConvergentStore, sizes=(None,))
-def convergent(node: type[Any], size: int | None) -> Trials:
+def convergent_store_models(node: type[Any], size: int | None) -> Models:
     """Replicas reply on their own and converge. Same clock assumption as dynamo.
 
     If a replica loses its disk before it has shared an acknowledged write, that write is lost. The
@@ -203,16 +205,15 @@ def convergent(node: type[Any], size: int | None) -> Trials:
         *(crdt.MERGE_COMMUTATIVE, crdt.MERGE_IDEMPOTENT, crdt.INFLATES, VECTORS_DIFFER),
         crdt.EVENTUAL_CONVERGENCE,
     )
-    whole = Trial(
+    whole = Model(
         partial(node.group, size or 3),
-        clients=once_clients,
-        properties=(*laws, acknowledged_is_kept(_everywhere), ANSWERED),
+        clients=non_retrying_clients,
+        properties=(*laws, acknowledged_is_kept(_values_per_replica), ANSWERED),
     )
-    losing = Trial(
+    losing = Model(
         partial(node.group, size or 5),
-        clients=once_clients,
+        clients=non_retrying_clients,
         properties=(*laws, ANSWERED),
-        clock_ratio=1.0,
-        lost=2,
+        faults=Faults(restarts="either", clock_ratio=1.0, lost_disks=2),
     )
     return whole, losing

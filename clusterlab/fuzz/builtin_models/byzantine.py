@@ -6,11 +6,12 @@ from typing import Any
 
 from clusterlab.check.invariants.byzantine import GENERALS, LOYAL_GENERALS_DECIDE, PBFT_SAFETY
 from clusterlab.check.invariants.clients import answered
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import KeyValue
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
+from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.protocols.byzantine import PBFT, OralGeneral, PBFTClient, SignedGeneral, with_twins
 from clusterlab.protocols.byzantine.attacks import LyingReplica, with_lying_general
 from clusterlab.protocols.client import mixed_workload
@@ -26,25 +27,25 @@ def _generals(node: type[Any], size: int, traitor: NodeId) -> list[Node]:
     return with_lying_general(node.group(size, round_ms=100), traitor, delay_ms=(0, 250))
 
 
-def _generals_trials(node: type[Any], size: int) -> Trials:
+def _generals_models(node: type[Any], size: int) -> Models:
     properties = (*GENERALS, LOYAL_GENERALS_DECIDE)
-    trial = Trial(list, properties=properties, fault_phase_ms=0, without=(Fault,))
+    model = Model(list, properties=properties, faults=Faults(fault_phase_ms=0, without=(Fault,)))
     return tuple(
-        replace(trial, nodes=partial(_generals, node, size, traitor))
+        replace(model, nodes=partial(_generals, node, size, traitor))
         for traitor in ("commander", "ada")
     )
 
 
 @target("oral-generals", OralGeneral, sizes=(4,))
-def oral_generals(node: type[Any], size: int) -> Trials:
+def oral_generals_models(node: type[Any], size: int) -> Models:
     """Loyal generals agree despite one traitor. Assumes 4 or more generals, and synchrony."""
-    return _generals_trials(node, size)
+    return _generals_models(node, size)
 
 
 @target("signed-generals", SignedGeneral, sizes=(3,))
-def signed_generals(node: type[Any], size: int) -> Trials:
+def signed_generals_models(node: type[Any], size: int) -> Models:
     """Loyal generals agree despite one traitor. Assumes signatures and synchrony."""
-    return _generals_trials(node, size)
+    return _generals_models(node, size)
 
 
 def _clients(kind: type[Any], servers: tuple[NodeId, ...], seed: int) -> list[Node]:
@@ -74,8 +75,8 @@ def _with_false_replies(size: int) -> list[Node]:
     return [*_replicas(PBFT, size)[:-1], _replicas(LyingReplica, size)[-1]]
 
 
-def _pbft_trial(nodes: Any, client: type[Any]) -> Trial:
-    return Trial(
+def _pbft_model(nodes: Any, client: type[Any]) -> Model:
+    return Model(
         nodes,
         clients=partial(_clients, client),
         properties=(*PBFT_SAFETY, answered(ANSWERED_MS)),
@@ -85,14 +86,14 @@ def _pbft_trial(nodes: Any, client: type[Any]) -> Trial:
 
 
 @target("pbft", PBFT, sizes=(4,))
-def pbft(node: type[Any], size: int) -> Trials:
+def pbft_models(node: type[Any], size: int) -> Models:
     """A linearizable store, although the first or the second primary is a pair of twins."""
     return tuple(
-        _pbft_trial(partial(_with_twins, node, size, name), PBFTClient) for name in ("n1", "n2")
+        _pbft_model(partial(_with_twins, node, size, name), PBFTClient) for name in ("n1", "n2")
     )
 
 
 @target("pbft-client", PBFTClient, sizes=(4,))
-def pbft_client(node: type[Any], size: int) -> Trial:
+def pbft_client_model(node: type[Any], size: int) -> Model:
     """A PBFT client accepts only true results, although one replica sends false ones."""
-    return _pbft_trial(partial(_with_false_replies, size), node)
+    return _pbft_model(partial(_with_false_replies, size), node)

@@ -6,12 +6,13 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import isolated
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Answer, eventually
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Txn
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS, client
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS, client
 from clusterlab.protocols.transactions import (
     LockingStore,
     OptimisticStore,
@@ -40,8 +41,8 @@ def _store_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     return [_client(servers, n, transaction_workload(f"c{n}", 3 * seed + n)) for n in (1, 2, 3)]
 
 
-def _store_trial(node: type[Any], **options: Any) -> Trial:
-    return Trial(
+def _store_model(node: type[Any], **options: Any) -> Model:
+    return Model(
         partial(node.group, 1, statement_ms=(5, 60), **options),
         clients=_store_clients,
         properties=(isolated(node.level), ANSWERED),
@@ -49,27 +50,27 @@ def _store_trial(node: type[Any], **options: Any) -> Trial:
 
 
 @target("read-committed", ReadCommittedStore, sizes=())
-def read_committed(node: type[Any], _: None) -> Trials:
+def read_committed_models(node: type[Any], _: None) -> Models:
     """Transactions see only committed writes, and deadlocks are resolved."""
-    return _store_trial(node), _store_trial(node, deadlocks="wait-die")
+    return _store_model(node), _store_model(node, deadlocks="wait-die")
 
 
 @target("two-phase-locking", LockingStore, sizes=())
-def two_phase_locking(node: type[Any], _: None) -> Trials:
+def two_phase_locking_models(node: type[Any], _: None) -> Models:
     """Transactions are strictly serializable, and deadlocks are resolved."""
-    return _store_trial(node), _store_trial(node, deadlocks="wait-die")
+    return _store_model(node), _store_model(node, deadlocks="wait-die")
 
 
 @target("snapshot-isolation", SnapshotStore, sizes=())
-def snapshot_isolation(node: type[Any], _: None) -> Trials:
+def snapshot_isolation_models(node: type[Any], _: None) -> Models:
     """Transactions have snapshot isolation, with or without write locks."""
-    return _store_trial(node), _store_trial(node, lock_writes=True)
+    return _store_model(node), _store_model(node, lock_writes=True)
 
 
 @target("optimistic", OptimisticStore, sizes=())
-def optimistic(node: type[Any], _: None) -> Trials:
+def optimistic_models(node: type[Any], _: None) -> Models:
     """Transactions that pass validation are serializable."""
-    return _store_trial(node), _store_trial(node, lock_writes=True)
+    return _store_model(node), _store_model(node, lock_writes=True)
 
 
 @eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
@@ -98,25 +99,25 @@ def _sharded_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     return [*writers, *(_client((at,), n, _audit) for n, at in enumerate(coordinators, 3))]
 
 
-def _sharded_trial(coordinator: type[Any], size: int, **options: Any) -> Trial:
-    return Trial(
+def _sharded_model(coordinator: type[Any], size: int, **options: Any) -> Model:
+    return Model(
         partial(coordinator.group, size, uncertainty_ms=UNCERTAINTY_MS, **options),
         clients=_sharded_clients,
         properties=(isolated("strict-serializable"), ANSWERED, LOCKS_ARE_RELEASED),
-        clock_error_ms=UNCERTAINTY_MS,
+        faults=Faults(clock_error_ms=UNCERTAINTY_MS),
     )
 
 
 @target("sharded-transactions", ShardCoordinator)
-def sharded(node: type[Any], size: int) -> Trial:
+def sharded_transaction_model(node: type[Any], size: int) -> Model:
     """Transactions across shards are strictly serializable. Assumes bounded clock error."""
-    return _sharded_trial(node, size, replicas=1)
+    return _sharded_model(node, size, replicas=1)
 
 
 @target("transaction-shards", Shard)
-def shards(node: type[Any], size: int) -> Trial:
+def replicated_shard_model(node: type[Any], size: int) -> Model:
     """The same guarantee, with replicated shards. Assumes bounded clock error."""
-    return _sharded_trial(ShardCoordinator, 1, replicas=size, shard=node)
+    return _sharded_model(ShardCoordinator, 1, replicas=size, shard=node)
 
 
 @eventually("SagasEnd", within_ms=CONVERGES_MS)
@@ -130,9 +131,9 @@ def SAGAS_END(world: GlobalState) -> Answer:
 
 
 @target("saga", SagaService)
-def saga(node: type[Any], size: int) -> Trial:
+def saga_model(node: type[Any], size: int) -> Model:
     """Every saga is eventually completed everywhere or compensated everywhere."""
-    return Trial(
+    return Model(
         partial(node.group, size, places=4),
         invoke=tuple(("desk", Book(f"trip{number}")) for number in range(1, 9)),
         properties=(SAGA_IS_ATOMIC, PLACES_ADD_UP, SAGAS_END),

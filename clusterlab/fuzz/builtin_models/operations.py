@@ -5,14 +5,20 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, always, eventually
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import target
-from clusterlab.fuzz.trials.services import WORKS_AGAIN, as_declared, users, with_hosts
-from clusterlab.fuzz.trials.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz.builtin_models.services import (
+    SERVICE_RECOVERS,
+    reaches_desired_state,
+    users,
+    with_hosts,
+)
+from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
 from clusterlab.protocols.load_balancing import Visit, behind_balancer
 from clusterlab.protocols.load_balancing.deployments import Customers, Install, Version, Versioned
 from clusterlab.protocols.load_balancing.sessions import (
@@ -24,10 +30,10 @@ from clusterlab.protocols.monitoring.collector import Collector
 from clusterlab.protocols.systems.controller import Controller, PodStore
 from clusterlab.protocols.systems.ecs import EcsScheduler, UpdateService
 
-FEW: dict[str, Any] = {"keys": 3, "requests_max": 40}
+LIGHT_LOAD: dict[str, Any] = {"keys": 3, "requests_max": 40}
 
 
-def _balanced(node: type[Any], count: int, **options: Any) -> list[Node]:
+def _balanced_servers(node: type[Any], count: int, **options: Any) -> list[Node]:
     return behind_balancer(
         servers=count, server=node, balancer={"check_ms": 50}, service_ms=5, **options
     )
@@ -37,7 +43,7 @@ def _balanced(node: type[Any], count: int, **options: Any) -> list[Node]:
 
 
 @always("SessionsLast", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SESSIONS_LAST(world: GlobalState) -> Answer:
+def SESSIONS_SURVIVE(world: GlobalState) -> Answer:
     """A visit's count is higher than that of every earlier completed visit by the same user."""
     visits = history(world.ghost).ok()
     for later in visits:
@@ -52,22 +58,20 @@ def SESSIONS_LAST(world: GlobalState) -> Answer:
 
 
 @target("sessions", SessionServer, StatelessServer, MemberServer)
-def sessions(node: type[Any], size: int) -> Trial:
+def web_session_model(node: type[Any], size: int) -> Model:
     """Sessions survive server crashes. Assumes the session store stays up."""
     options: dict[str, Any] = {}
     if issubclass(node, StatelessServer):
         options["store"] = "store"
     if issubclass(node, MemberServer):
         options["members"] = tuple(f"n{number}" for number in range(1, size + 1))
-    lasting = () if options.get("members") else (SESSIONS_LAST,)
-    return Trial(
-        partial(_balanced, node, size, **options),
-        clients=(
-            users("lb", **FEW),
-            SessionServer("store", service_ms=1),
-        ),  # as a client, the store never crashes
+    lasting = () if options.get("members") else (SESSIONS_SURVIVE,)
+    return Model(
+        partial(_balanced_servers, node, size, **options),
+        # As a client, the store never crashes.
+        clients=(users("lb", **LIGHT_LOAD), SessionServer("store", service_ms=1)),
         invoke=(("users", Visit(1)),),
-        properties=(*lasting, WORKS_AGAIN),
+        properties=(*lasting, SERVICE_RECOVERS),
     )
 
 
@@ -75,31 +79,31 @@ def sessions(node: type[Any], size: int) -> Trial:
 
 
 @always("EverybodyReadsTheNewFormat", reads=("runs", "errors"))
-def EVERYBODY_READS(world: GlobalState) -> Answer:
+def SESSIONS_ARE_READABLE(world: GlobalState) -> Answer:
     for server in world.having("runs", "errors"):
         if server.errors:
             return f"{server.id} runs {server.runs}, and received a session that it can't read"
     return True
 
 
-def _that_read_both(node: type[Any], count: int) -> list[Node]:
+def _servers_that_read_both_formats(node: type[Any], count: int) -> list[Node]:
     """Create servers that can already read the new format but don't write it yet."""
-    balancer, *servers = _balanced(node, count)
+    balancer, *servers = _balanced_servers(node, count)
     for server in servers:
         server.installed = Version(1, reads=2)
     return [balancer, *servers]
 
 
 @target("versions", Versioned)
-def versions(node: type[Any], size: int) -> Trial:
+def rolling_upgrade_model(node: type[Any], size: int) -> Model:
     """Sessions survive a rolling upgrade. Assumes all servers read both formats."""
     news = Install(Version(2, reads=2, writes=2))
     installs = tuple((f"n{number}", news) for number in range(1, size + 1))
-    return Trial(
-        partial(_that_read_both, node, size),
-        clients=(users("lb", Customers, **FEW),),
+    return Model(
+        partial(_servers_that_read_both_formats, node, size),
+        clients=(users("lb", Customers, **LIGHT_LOAD),),
         invoke=(*installs, ("users", Visit(1))),
-        properties=(EVERYBODY_READS, WORKS_AGAIN),
+        properties=(SESSIONS_ARE_READABLE, SERVICE_RECOVERS),
     )
 
 
@@ -149,7 +153,7 @@ class Machine(Node):
 
 
 @always("RespectsCauses", reads=("merged",))
-def RESPECTS_CAUSES(world: GlobalState) -> Answer:
+def CAUSAL_ORDER(world: GlobalState) -> Answer:
     for collector in world.having("merged"):
         lines: dict[NodeId, int] = {}
         sent: set[int | None] = {None}
@@ -174,23 +178,23 @@ def _machines(node: type[Any], count: int) -> list[Node]:
 
 
 @target("logs", Collector)
-def logs(node: type[Any], size: int) -> Trial:
+def log_collector_model(node: type[Any], size: int) -> Model:
     """The merged log is complete and in causal order. Assumes no message loss."""
     nodes = partial(_machines, node, max(2, size))
-    return Trial(nodes, properties=(RESPECTS_CAUSES, ALL_MERGED), reliable=True)
+    return Model(nodes, properties=(CAUSAL_ORDER, ALL_MERGED), faults=Faults(reliable=True))
 
 
 # --- controllers ---------------------------------------------------------------------------------
 
 
 @eventually("PodsAsWanted", within_ms=CONVERGES_MS, stays=True)
-def PODS_AS_WANTED(world: GlobalState) -> Answer:
+def PODS_CONVERGE(world: GlobalState) -> Answer:
     (api,) = world.having("pods", "wanted")
     names = tuple(f"web-{number}" for number in range(api.wanted))
     return api.pods == names or f"the pods are {api.pods}, but should be {names}"
 
 
-def _controlled(node: type[Any], count: int) -> list[Node]:
+def _controllers(node: type[Any], count: int) -> list[Node]:
     names = tuple(f"c{number}" for number in range(1, count + 1))
     first = ("web-1", "web-7")
     store = PodStore("api", watchers=names, wanted=3, first=first)
@@ -198,10 +202,10 @@ def _controlled(node: type[Any], count: int) -> list[Node]:
 
 
 @target("controller", Controller, sizes=(2,))
-def controller(node: type[Any], size: int) -> Trial:
+def controller_model(node: type[Any], size: int) -> Model:
     """Pods converge to the desired state. Assumes no watch event is lost."""
-    nodes = partial(_controlled, node, size)
-    return Trial(nodes, properties=(PODS_AS_WANTED,), reliable=True)
+    nodes = partial(_controllers, node, size)
+    return Model(nodes, properties=(PODS_CONVERGE,), faults=Faults(reliable=True))
 
 
 def _services(manager: NodeView) -> dict[str, tuple[int, int]]:
@@ -210,12 +214,12 @@ def _services(manager: NodeView) -> dict[str, tuple[int, int]]:
 
 
 @target("ecs", EcsScheduler)
-def ecs(node: type[Any], size: int) -> Trial:
+def ecs_model(node: type[Any], size: int) -> Model:
     """Each service eventually runs its desired number of tasks."""
     zones = tuple("ab"[number % 2] for number in range(size))
     updates = (UpdateService("web", 3), UpdateService("api", 2), UpdateService("web", 3, 2))
-    return Trial(
+    return Model(
         partial(with_hosts, node, size, zones=zones, gone_ms=300),
         invoke=tuple(("m", update) for update in updates),
-        properties=(as_declared(_services),),
+        properties=(reaches_desired_state(_services),),
     )

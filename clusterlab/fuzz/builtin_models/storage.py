@@ -11,11 +11,12 @@ from clusterlab.check.invariants.storage import (
     READS_ARE_FRESH,
     STRIPE_IS_REPAIRED,
 )
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import ANSWERED, client
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, client
 from clusterlab.protocols.client import scramble
 from clusterlab.protocols.storage import (
     CachingClient,
@@ -44,8 +45,8 @@ def _clients(kind: Any, servers: tuple[NodeId, ...], seed: int) -> list[Node]:
     ]
 
 
-def _file_system(meta: type[Any], size: int, **options: Any) -> Trial:
-    return Trial(
+def _file_system(meta: type[Any], size: int, **options: Any) -> Model:
+    return Model(
         partial(meta.group, size, **FAST, **options),
         clients=partial(_clients, FileClient),
         properties=(READS_ARE_FRESH, CURRENT_REPLICAS_ARE_FRESH, CHUNKS_ARE_REPLICATED, answered()),
@@ -54,22 +55,22 @@ def _file_system(meta: type[Any], size: int, **options: Any) -> Trial:
 
 
 @target("file-system", MetadataServer, sizes=(4,))
-def file_system(node: type[Any], size: int) -> Trial:
+def file_system_model(node: type[Any], size: int) -> Model:
     """No acknowledged write is lost or missed by a later read, and lost replicas are replaced."""
     return _file_system(node, size)
 
 
 @target("chunk-servers", ChunkServer, sizes=(4,))
-def chunk_servers(node: type[Any], size: int) -> Trial:
+def chunk_server_model(node: type[Any], size: int) -> Model:
     """The same guarantees as file-system, with two replicas of each chunk."""
     return _file_system(MetadataServer, size, replicas=2, chunk_server=node)
 
 
 @target("parity", Repairer, sizes=(4,))
-def parity(node: type[Any], size: int) -> Trial:
+def parity_model(node: type[Any], size: int) -> Model:
     """A lost block is rebuilt exactly. Assumes that only one server loses its block."""
     properties = (BLOCKS_ARE_INTACT, STRIPE_IS_REPAIRED)
-    return Trial(partial(node.group, size), properties=properties, crashable=1)
+    return Model(partial(node.group, size), properties=properties, faults=Faults(crashable=1))
 
 
 def _cache_nodes(server: type[Any], policy: str) -> list[Node]:
@@ -80,15 +81,15 @@ def _cache_nodes(server: type[Any], policy: str) -> list[Node]:
 
 
 @target("file-cache", FileServer, sizes=())
-def file_cache(node: type[Any], _: None) -> Trials:
+def file_cache_models(node: type[Any], _: None) -> Models:
     """Caches with leases or callbacks are linearizable. Leases assume equal clock rates."""
     return tuple(
-        Trial(
+        Model(
             partial(_cache_nodes, node, policy),
             clients=partial(_clients, CachingClient),
             properties=(ANSWERED,),
             spec=KeyValue(),
-            clock_ratio=1.0 if policy == "leases" else None,
+            faults=Faults(clock_ratio=1.0 if policy == "leases" else None),
         )
         for policy in ("leases", "callbacks")
     )

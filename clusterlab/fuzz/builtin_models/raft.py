@@ -9,16 +9,17 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import differ_at, last_index
-from clusterlab.check.model.model import Clients
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import Answer, eventually, sometimes
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.workloads import (
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.workloads import (
     ANSWERED,
     CONVERGES_MS,
     KEYS,
@@ -78,46 +79,46 @@ PROPERTIES = (
 
 
 @target("raft", Raft, sizes=(None,))
-def raft(node: type[Any], size: int | None, **options: Any) -> Trials:
+def raft_models(node: type[Any], size: int | None, **options: Any) -> Models:
     """The paper's five safety properties, linearizability and liveness."""
 
-    def trial(usual: int, clients: Clients, spec: Spec, **more: Any) -> Trial:
+    def model(usual: int, clients: Clients, spec: Spec, **more: Any) -> Model:
         servers = usual if size is None else size
-        return Trial(
+        return Model(
             partial(node.group, servers, spec=spec, **options, **more),
             clients=clients,
             properties=PROPERTIES,
             spec=spec,
-            spare=(servers - 1) // 2,
+            faults=Faults(tolerated_failures=(servers - 1) // 2),
         )
 
     return (
         # With one entry per message, old and new entries arrive separately (Figure 8).
-        trial(3, store_clients, KeyValue(), entries_max=1),
-        trial(5, counter_clients, Counter()),
-        trial(4, store_clients, KeyValue()),  # with an even size, half is not a majority
+        model(3, store_clients, KeyValue(), entries_max=1),
+        model(5, counter_clients, Counter()),
+        model(4, store_clients, KeyValue()),  # with an even size, half is not a majority
     )
 
 
 @target("raft-disk", DiskQueue, sizes=(None,))
-def disk_queue(node: type[Any], size: int | None) -> Trials:
+def disk_queue_models(node: type[Any], size: int | None) -> Models:
     """Raft with asynchronous disk writes, several of which can be in flight."""
-    return raft(node, size, sync_ms=(1, 25), sync_entries_max=1)
+    return raft_models(node, size, sync_ms=(1, 25), sync_entries_max=1)
 
 
 @target("replica-set", ReplicaSetMember, sizes=(None,))
-def replica_sets(node: type[Any], size: int | None) -> Trials:
+def replica_set_models(node: type[Any], size: int | None) -> Models:
     """A MongoDB replica set is linearizable with majority reads and writes."""
     times = {"election_timeout_ms": (150, 300), "heartbeat_ms": 50}
-    three, _, four = raft(node, size, w="majority", read_concern="linearizable", **times)
+    three, _, four = raft_models(node, size, w="majority", read_concern="linearizable", **times)
     return three, four
 
 
 @target("raft-sessions", Sessions, sizes=(None,))
-def sessions(node: type[Any], size: int | None) -> Trials:
+def session_models(node: type[Any], size: int | None) -> Models:
     """Raft with a bounded session table, including session eviction."""
-    store = raft(node, size, sessions_max=3)[0]
-    counter = raft(node, size or 3, sessions_max=2)[1]
+    store = raft_models(node, size, sessions_max=3)[0]
+    counter = raft_models(node, size or 3, sessions_max=2)[1]
     return (
         replace(store, clients=partial(store_clients, keys=KEYS, kind=SessionClient)),
         replace(counter, clients=partial(counter_clients, kind=SessionClient)),
@@ -125,11 +126,11 @@ def sessions(node: type[Any], size: int | None) -> Trials:
 
 
 @target("raft-snapshots", Snapshots, sizes=(None,))
-def snapshots(node: type[Any], size: int | None, **options: Any) -> Trials:
+def snapshot_models(node: type[Any], size: int | None, **options: Any) -> Models:
     """Raft with short logs, so snapshots are taken and sent constantly."""
     taken = (*raft_snapshots.SAFETY, raft_snapshots.SNAPSHOT_TAKEN, raft_snapshots.SNAPSHOT_SENT)
-    trials = raft(node, size, snapshot_entries=6, chunk_pieces=2, **options)
-    return tuple(replace(trial, properties=(*trial.properties, *taken)) for trial in trials)
+    models = raft_models(node, size, snapshot_entries=6, chunk_pieces=2, **options)
+    return tuple(replace(model, properties=(*model.properties, *taken)) for model in models)
 
 
 # --- leadership transfer and leases --------------------------------------------------------------
@@ -144,17 +145,17 @@ PRODUCTION_FEATURES = (
 )
 
 
-def transfers(node: type[Any], size: int | None, **options: Any) -> Trials:
-    """Return trials with repeated leadership transfers."""
+def transfer_models(node: type[Any], size: int | None, **options: Any) -> Models:
+    """Return models with repeated leadership transfers."""
 
-    def with_transfers(trial: Trial) -> Trial:
-        names = [server.id for server in trial.nodes()]
+    def with_transfers(model: Model) -> Model:
+        names = [server.id for server in model.servers()]
         others = [*names[1:], *names[:1]]
         requests = [(name, TransferLeadership(to)) for name, to in zip(names, others, strict=True)]
         invoke = tuple(2 * requests)
-        return replace(trial, invoke=invoke, features=PRODUCTION_FEATURES, for_leaders=True)
+        return replace(model, invoke=invoke, features=PRODUCTION_FEATURES, invoke_on_leader=True)
 
-    return tuple(with_transfers(trial) for trial in snapshots(node, size, **options))
+    return tuple(with_transfers(model) for model in snapshot_models(node, size, **options))
 
 
 def writer_and_readers(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
@@ -169,11 +170,11 @@ def writer_and_readers(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
     return [writer, *readers]
 
 
-def reads(node: type[Any], size: int | None, **options: Any) -> Trial:
-    """Return a trial with reads from any server during repeated leadership transfers."""
+def read_model(node: type[Any], size: int | None, **options: Any) -> Model:
+    """Return a model with reads from any server during repeated leadership transfers."""
     servers = partial(node.group, size or 3, spec=Register(), **options)
     names = [server.id for server in servers()]
-    return Trial(
+    return Model(
         servers,
         clients=writer_and_readers,
         invoke=tuple(4 * [(a, TransferLeadership(b)) for a in names for b in names if a != b]),
@@ -184,26 +185,30 @@ def reads(node: type[Any], size: int | None, **options: Any) -> Trial:
         spec=Register(),
         network=Network(delay_ms=(1.0, 6.0)),  # so a bug can occur within one lease
         features=PRODUCTION_FEATURES,
-        for_leaders=True,
+        invoke_on_leader=True,
     )
 
 
 @target("raft-production", ProductionRaft, sizes=(None,))
-def production(node: type[Any], size: int | None) -> Trials:
+def production_models(node: type[Any], size: int | None) -> Models:
     """Raft with pre-vote, leadership transfer and ReadIndex reads."""
-    return (*transfers(node, size), reads(node, size))
+    return (*transfer_models(node, size), read_model(node, size))
 
 
 LEASE_BOUND = 1.25
 """The maximum ratio between two clock rates that leases tolerate."""
 
 
-def leases(node: type[Any], size: int | None) -> Trial:
-    """Return a trial with lease-based reads."""
-    trial = reads(node, size, clock_rate_bound=LEASE_BOUND)
+def lease_read_model(node: type[Any], size: int | None) -> Model:
+    """Return a model with lease-based reads."""
+    model = read_model(node, size, clock_rate_bound=LEASE_BOUND)
     lease_invariants = (raft_membership.LEASED_ALONE, raft_membership.LEASE_IS_PROMISED)
-    properties = (*trial.properties, *lease_invariants)
-    return replace(trial, properties=properties, clock_ratio=LEASE_BOUND, without=(Pause,))
+    properties = (*model.properties, *lease_invariants)
+    return replace(
+        model,
+        properties=properties,
+        faults=replace(model.faults, clock_ratio=LEASE_BOUND, without=(Pause,)),
+    )
 
 
 # --- membership changes --------------------------------------------------------------------------
@@ -218,7 +223,7 @@ def MEMBERS_CONVERGE(world: GlobalState) -> Answer:
     return _all_follow(leader, (world[name] for name in leader.config.servers))
 
 
-Wishes: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[AdminOperation]]
+MembershipChanges: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[AdminOperation]]
 
 
 def _membership_changes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
@@ -229,71 +234,80 @@ def _membership_changes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
     yield from (ChangeMembers(names[-half:]), ChangeMembers(names[:half]))
 
 
-def with_changes(trial: Trial, wishes_of: Wishes = _membership_changes) -> Trial:
-    """Return the trial with membership change requests added throughout the run."""
-    names = tuple(server.id for server in trial.nodes())
-    requests = tuple((name, request) for request in wishes_of(names) for name in names)
-    kept = (prop for prop in trial.properties if prop not in (CONVERGES, *invariants.SAFETY))
+@aliases(trial="model", wishes_of="changes_for")
+def with_membership_changes(
+    model: Model, changes_for: MembershipChanges = _membership_changes
+) -> Model:
+    """Return the model with membership change requests added throughout the run."""
+    names = tuple(server.id for server in model.servers())
+    requests = tuple((name, request) for request in changes_for(names) for name in names)
+    kept = (prop for prop in model.properties if prop not in (CONVERGES, *invariants.SAFETY))
     return replace(
-        trial,
-        invoke=(*trial.invoke, *requests),
+        model,
+        invoke=(*model.invoke, *requests),
         properties=(
             *raft_membership.SAFETY,
             *(raft_membership.CONFIGURATION_CHANGED, raft_membership.JOINT_CONSENSUS),
             *kept,
             MEMBERS_CONVERGE,
         ),
-        spare=0,  # the cluster may shrink to two members, and then needs both
+        faults=replace(
+            model.faults,
+            tolerated_failures=0,  # the cluster may shrink to two members, and then needs both
+        ),
     )
 
 
-DAMAGE_FOUND = sometimes(
+CORRUPTION_DETECTED = sometimes(
     "a server misses a part of its log",
     lambda world: any(server.lost[1] for server in world.having("lost", "log")),
     reads=("lost", "log"),
 )
 
 
-def with_damage(trial: Trial, voters_min: int) -> Trial:
-    """Return the trial with disk corruption, and with at least `voters_min` voters at all times.
+@aliases(trial="model")
+def with_disk_corruption(model: Model, voters_min: int) -> Model:
+    """Return the model with disk corruption, and with at least `voters_min` voters at all times.
 
     The servers with corrupted disks are a minority of every possible configuration.
     """
 
-    def wishes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
+    def changes(names: tuple[NodeId, ...]) -> Iterator[AdminOperation]:
         if len(names) > voters_min:
             yield from (AddServer(names[-1]), ChangeMembers(names[1:]))
             yield from (ChangeMembers(names[-voters_min:]), ChangeMembers(names[:voters_min]))
             yield AddLearner(names[-1])
 
-    changing = with_changes(trial, wishes)
+    changing = with_membership_changes(model, changes)
     properties = tuple(
         invariants.INDICES_MONOTONIC if prop is invariants.MONOTONIC else prop
         for prop in changing.properties
     )
     damaged = (voters_min - 1) // 2
     if damaged:
-        properties += (DAMAGE_FOUND,)
-    return replace(changing, properties=properties, damaged=damaged)
+        properties += (CORRUPTION_DETECTED,)
+    return replace(
+        changing, properties=properties, faults=replace(changing.faults, corrupted_disks=damaged)
+    )
 
 
 @target("raft-membership", LeasedRaft, sizes=(None,))
-def membership(node: type[Any], size: int | None) -> Trials:
+def membership_models(node: type[Any], size: int | None) -> Models:
     """Raft with membership changes. Leases assume clock rates within 4x."""
     voters = ("n1", "n2", "n3")[:size]
-    trials = transfers(node, size or 5, voters=voters, clock_rate_bound=SKEW_MAX)
-    return (*(with_changes(trial) for trial in trials), leases(node, size))
+    models = transfer_models(node, size or 5, voters=voters, clock_rate_bound=SKEW_MAX)
+    return (*(with_membership_changes(model) for model in models), lease_read_model(node, size))
 
 
 @target("raft-complete", CompleteRaft, sizes=(None,))
-def complete(node: type[Any], size: int | None) -> Trials:
+def complete_raft_models(node: type[Any], size: int | None) -> Models:
     """Raft with every extension enabled, plus disk corruption."""
     options = {"clock_rate_bound": SKEW_MAX, "sync_ms": (1, 60), "sync_entries_max": 2}
-    three = transfers(node, size or 4, voters=("n1", "n2", "n3")[:size], **options)[0]
-    five, always_five = transfers(node, size or 5, **options)[1:]
+    three = transfer_models(node, size or 4, voters=("n1", "n2", "n3")[:size], **options)[0]
+    five, always_five = transfer_models(node, size or 5, **options)[1:]
     fewest = min(3, size or 3)
     return (
-        with_damage(three, fewest),
-        with_damage(five, fewest),
-        with_damage(always_five, size or 5),
+        with_disk_corruption(three, fewest),
+        with_disk_corruption(five, fewest),
+        with_disk_corruption(always_five, size or 5),
     )

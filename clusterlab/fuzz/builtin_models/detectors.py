@@ -5,11 +5,12 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import membership
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Answer, always, eventually
 from clusterlab.core.faults import Pause
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import target
-from clusterlab.fuzz.trials.workloads import CONVERGES_MS
+from clusterlab.fuzz.builtin_models import target
+from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
 from clusterlab.protocols.election.bully import Bully
 from clusterlab.protocols.election.lease import LeaseCandidate, Worker
 from clusterlab.protocols.election.ring import Ring
@@ -20,14 +21,14 @@ LEADER = "leader"
 
 @target("heartbeats", HeartbeatDetector, HeartbeatDetector, PhiDetector, sizes=(5,))
 @target("swim", Swim, Swim, Lifeguard, sizes=(5,))
-def watching(node: type[Any], size: int) -> Trial:
+def failure_detector_model(node: type[Any], size: int) -> Model:
     """Crashes are eventually detected, and false suspicions are cleared."""
     gossip = membership.SAFETY if "known" in node.__dataclass_fields__ else ()
-    return Trial(
+    return Model(
         partial(node.group, size),
         properties=(*gossip, membership.ACCURACY, membership.COMPLETENESS),
-        spare=1,
         determinism_ignore=("restart",),
+        faults=Faults(tolerated_failures=1),
     )
 
 
@@ -49,9 +50,11 @@ def HIGHEST_LEADS(world: GlobalState) -> Answer:
 
 @target("ring", Ring, sizes=(5,))
 @target("bully", Bully, sizes=(5,))
-def highest(node: type[Any], size: int) -> Trial:
+def highest_id_election_model(node: type[Any], size: int) -> Model:
     """The healthy node with the highest ID eventually becomes leader."""
-    return Trial(partial(node.group, size), properties=(HIGHEST_LEADS,), spare=1)
+    return Model(
+        partial(node.group, size), properties=(HIGHEST_LEADS,), faults=Faults(tolerated_failures=1)
+    )
 
 
 def _leaders(world: GlobalState) -> list[str]:
@@ -59,23 +62,22 @@ def _leaders(world: GlobalState) -> list[str]:
 
 
 @always("OneLeads", reads=("role",))
-def ONE_LEADS(world: GlobalState) -> Answer:
+def AT_MOST_ONE_LEADER(world: GlobalState) -> Answer:
     """No two nodes consider themselves leader at the same time, each by its own clock."""
     leading = [name for name in _leaders(world) if name in world.up]
     return len(leading) <= 1 or f"{' and '.join(leading)} are leader at the same time"
 
 
-SOMEBODY_LEADS = eventually("SomebodyLeads", lambda world: bool(_leaders(world)), CONVERGES_MS)
+LEADER_EXISTS = eventually("SomebodyLeads", lambda world: bool(_leaders(world)), CONVERGES_MS)
 LEASE_MS, DEADLINE_MS = 150, 100
 
 
 @target("lease-election", LeaseCandidate, Worker)
-def leased(node: type[Any], size: int) -> Trial:
+def lease_election_model(node: type[Any], size: int) -> Model:
     """At most one leader. Assumes no pauses and clock rates within 1.5x."""
     times = {"lease_ms": LEASE_MS, "deadline_ms": DEADLINE_MS, "try_ms": 20}
-    return Trial(
+    return Model(
         partial(node.group, size, **times),
-        properties=(ONE_LEADS, SOMEBODY_LEADS),
-        clock_ratio=LEASE_MS / DEADLINE_MS,
-        without=(Pause,),
+        properties=(AT_MOST_ONE_LEADER, LEADER_EXISTS),
+        faults=Faults(clock_ratio=LEASE_MS / DEADLINE_MS, without=(Pause,)),
     )

@@ -9,15 +9,16 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import crdt
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.quorums import in_read_quorums
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.preconditions import AN_OPERATION
 from clusterlab.check.properties import Answer, always, eventually
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Put, Read
-from clusterlab.fuzz.trial import Trial
-from clusterlab.fuzz.trials import Trials, target
-from clusterlab.fuzz.trials.quorums import GIVE_UP_MS
-from clusterlab.fuzz.trials.workloads import ANSWERED, CONVERGES_MS
+from clusterlab.fuzz.builtin_models import Models, target
+from clusterlab.fuzz.builtin_models.quorums import GIVE_UP_MS
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED, CONVERGES_MS
 from clusterlab.protocols.active_active import ActiveActive, AddItem
 from clusterlab.protocols.client import Client, scramble
 from clusterlab.protocols.clocks import (
@@ -62,7 +63,7 @@ def _pinned_clients(
         kind(
             f"c{number}",
             servers=(server,),
-            workload=partial(_draw, work, seed * len(servers) + number),
+            workload=partial(_operation, work, seed * len(servers) + number),
             every_ms=(0, 80),
             retry_ms=100 if give_up_ms is None else 2 * CONVERGES_MS,
             give_up_ms=give_up_ms or 2 * CONVERGES_MS,
@@ -72,23 +73,23 @@ def _pinned_clients(
     ]
 
 
-def _draw(work: Callable[[int], Message], seed: int, serial: int) -> Message:
+def _operation(work: Callable[[int], Message], seed: int, serial: int) -> Message:
     return work(scramble(scramble(seed) + serial))
 
 
 # --- sets ----------------------------------------------------------------------------------------
 
 
-def _shopping(draw: int) -> Message:
+def _add_or_remove(draw: int) -> Message:
     item = ITEMS[draw % len(ITEMS)]
     return RemoveItem(item) if draw // 10 % 3 == 0 else AddItem(item)
 
 
-def _only_adding(draw: int) -> Message:
+def _add_item(draw: int) -> Message:
     return AddItem(f"{ITEMS[draw % len(ITEMS)]} {draw // 10 % 7}")
 
 
-def _items_stay(world: GlobalState, *, again: bool) -> Answer:
+def _items_are_kept(world: GlobalState, *, again: bool) -> Answer:
     operations = history(world.ghost)
     removes = [op for op in operations if isinstance(op.call, RemoveItem)]
     for add in operations.ok():
@@ -111,36 +112,36 @@ def _before(first: Operation, other: Operation) -> bool:
     return first.outcome == "ok" and (first.returned_ms or 0.0) < other.invoked_ms
 
 
-ADDS_STAY = eventually(
+ADDED_ITEMS_ARE_KEPT = eventually(
     "AddsStay",
-    partial(_items_stay, again=False),
+    partial(_items_are_kept, again=False),
     within_ms=CONVERGES_MS,
     ghost=HISTORY,
     needs=(AN_OPERATION,),
 )
 """Every acknowledged item that no client tried to remove eventually reaches all replicas."""
-ADDS_AGAIN_STAY = eventually(
+READDED_ITEMS_ARE_KEPT = eventually(
     "AddsAgainStay",
-    partial(_items_stay, again=True),
+    partial(_items_are_kept, again=True),
     within_ms=CONVERGES_MS,
     ghost=HISTORY,
     needs=(AN_OPERATION,),
 )
-"""Like ADDS_STAY, but also covers items that were added again after a completed removal."""
+"""Like ADDED_ITEMS_ARE_KEPT, but also for items that were added again after a removal."""
 
 
 @target("sets", SharedSet, ObservedRemoveSet, VectorSet, LastWriterSet, TwoPhaseSet)
-def sets(node: type[Any], size: int) -> Trials:
+def set_models(node: type[Any], size: int) -> Models:
     """CRDT sets converge and keep every item that wasn't removed."""
-    for_good = issubclass(node, TwoPhaseSet | LastWriterSet)
+    removal_is_final = issubclass(node, TwoPhaseSet | LastWriterSet)
     return tuple(
-        Trial(
+        Model(
             partial(node.group, size, send_deltas=send_deltas),
-            clients=partial(_pinned_clients, work=_shopping),
+            clients=partial(_pinned_clients, work=_add_or_remove),
             properties=(
                 *(() if send_deltas else (crdt.STRONG_CONVERGENCE,)),  # needs full states
                 *(crdt.EVENTUAL_CONVERGENCE, ANSWERED),
-                ADDS_STAY if for_good else ADDS_AGAIN_STAY,
+                ADDED_ITEMS_ARE_KEPT if removal_is_final else READDED_ITEMS_ARE_KEPT,
             ),
         )
         for send_deltas in (False, True)
@@ -148,25 +149,25 @@ def sets(node: type[Any], size: int) -> Trials:
 
 
 @target("baskets", ActiveActive, sizes=())
-def baskets(node: type[Any], _: None) -> Trial:
+def basket_model(node: type[Any], _: None) -> Model:
     """Two active-active servers merge their baskets without losing items."""
-    clients = partial(_pinned_clients, work=_only_adding)
-    return Trial(node.pair, clients=clients, properties=(ADDS_STAY, ANSWERED))
+    clients = partial(_pinned_clients, work=_add_item)
+    return Model(node.pair, clients=clients, properties=(ADDED_ITEMS_ARE_KEPT, ANSWERED))
 
 
 # --- counters ------------------------------------------------------------------------------------
 
 
-def _counting(draw: int) -> Message:
+def _increment_or_read(draw: int) -> Message:
     return Add(1) if draw % 4 else Read()
 
 
-def _selling(draw: int) -> Message:
+def _decrement(draw: int) -> Message:
     return Add(-1 - draw % 2)
 
 
 @eventually("EverythingCountsOnce", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def COUNTS(world: GlobalState) -> Answer:
+def COUNTED_ONCE(world: GlobalState) -> Answer:
     """Eventually, each replica counts every acknowledged increment exactly once."""
     adds = [op for op in history(world.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
     least = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
@@ -181,13 +182,13 @@ def COUNTS(world: GlobalState) -> Answer:
 
 
 @target("counters", Replica, Counter, GrowOnlyCounter, NumberedOperationCounter)
-def counters(node: type[Any], size: int) -> Trials:
+def counter_models(node: type[Any], size: int) -> Models:
     """CRDT counters converge and count each increment exactly once."""
     return tuple(
-        Trial(
+        Model(
             partial(node.group, size, send_deltas=send_deltas),
-            clients=partial(_pinned_clients, work=_counting),
-            properties=(crdt.EVENTUAL_CONVERGENCE, COUNTS, ANSWERED),
+            clients=partial(_pinned_clients, work=_increment_or_read),
+            properties=(crdt.EVENTUAL_CONVERGENCE, COUNTED_ONCE, ANSWERED),
         )
         for send_deltas in (False, True)
     )
@@ -195,17 +196,17 @@ def counters(node: type[Any], size: int) -> Trials:
 
 NEVER_BELOW_ZERO = always(
     "NeverBelowZero",
-    lambda world: all((one.shown or 0) >= 0 for one in world.having("shown")),
+    lambda world: all((node.shown or 0) >= 0 for node in world.having("shown")),
     reads=("shown",),
 )
 
 
 @target("stock", DividedStock)
-def stock(node: type[Any], size: int) -> Trial:
+def stock_model(node: type[Any], size: int) -> Model:
     """The stock never goes below zero, even during a partition."""
-    return Trial(
+    return Model(
         partial(node.holding, 20, size),
-        clients=partial(_pinned_clients, work=_selling),
+        clients=partial(_pinned_clients, work=_decrement),
         properties=(NEVER_BELOW_ZERO, crdt.EVENTUAL_CONVERGENCE, ANSWERED),
     )
 
@@ -228,28 +229,28 @@ def CLOCK_CONDITION(world: GlobalState) -> Answer:
 
 
 @eventually("KeepsTheSame", within_ms=CONVERGES_MS)
-def KEEPS_THE_SAME(world: GlobalState) -> Answer:
+def REPLICAS_CONVERGE(world: GlobalState) -> Answer:
     kept = [replica.kept for replica in world.having("kept")]
     return all(state == kept[0] for state in kept)
 
 
 @target("clocks", ClockStore, LamportStore, HybridStore, VectorStore)
-def clocks(node: type[Any], size: int) -> Trial:
+def clock_model(node: type[Any], size: int) -> Model:
     """Timestamps respect causality despite clock skew. Assumes no message loss."""
     servers = node.group(size)
     puts = tuple(
         (server.id, Put("x", f"{n} of {server.id}")) for n in range(6) for server in servers
     )
-    return Trial(
+    return Model(
         partial(node.group, size),
         invoke=puts,
-        properties=(CLOCK_CONDITION, KEEPS_THE_SAME),
-        reliable=True,
+        properties=(CLOCK_CONDITION, REPLICAS_CONVERGE),
+        faults=Faults(reliable=True),
     )
 
 
 @always("TrueOrder", ghost=HISTORY, reads=("kept",), needs=(AN_OPERATION,))
-def TRUE_ORDER(world: GlobalState) -> Answer:
+def REAL_TIME_ORDER(world: GlobalState) -> Answer:
     """Timestamps respect the real-time order of non-overlapping writes (Corbett et al. 2012)."""
     puts = history(world.ghost).operations
     by_value = {put.call.value: put for put in puts}  # type: ignore[attr-defined]
@@ -264,22 +265,26 @@ def TRUE_ORDER(world: GlobalState) -> Answer:
 
 
 @target("commit-wait", CommitWaitStore)
-def commit_wait(node: type[Any], size: int) -> Trial:
+def commit_wait_model(node: type[Any], size: int) -> Model:
     """Timestamps follow real time. Assumes no loss and clock error up to 7 ms."""
-    usual = clocks(node, size)
+    usual = clock_model(node, size)
     kept = (prop for prop in usual.properties if prop is not CLOCK_CONDITION)
-    return replace(usual, properties=(TRUE_ORDER, *kept), clock_error_ms=node.uncertainty_ms)
+    return replace(
+        usual,
+        properties=(REAL_TIME_ORDER, *kept),
+        faults=replace(usual.faults, clock_error_ms=node.uncertainty_ms),
+    )
 
 
 # --- carts ---------------------------------------------------------------------------------------
 
 
-def _putting(draw: int) -> Message:
+def _put_in_cart(draw: int) -> Message:
     return Put("cart", f"item {draw}")
 
 
 @eventually("CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def CARTS_KEEP(world: GlobalState) -> Answer:
+def CART_ITEMS_ARE_KEPT(world: GlobalState) -> Answer:
     for place in in_read_quorums(world):
         held = {item for cart in place.get("cart", ()) for item in cart}
         for put in history(world.ghost).ok():
@@ -289,13 +294,13 @@ def CARTS_KEEP(world: GlobalState) -> Answer:
 
 
 @target("carts", ContextStore)
-def carts(node: type[Any], size: int) -> Trial:
+def cart_model(node: type[Any], size: int) -> Model:
     """No acknowledged item is lost. Assumes writes carry their causal context."""
-    return Trial(
+    return Model(
         partial(node.group, size),
         clients=partial(
-            _pinned_clients, work=_putting, kind=Shopper, give_up_ms=GIVE_UP_MS, each=2
+            _pinned_clients, work=_put_in_cart, kind=Shopper, give_up_ms=GIVE_UP_MS, each=2
         ),
-        properties=(CARTS_KEEP, ANSWERED),
+        properties=(CART_ITEMS_ARE_KEPT, ANSWERED),
         determinism_ignore=("restart",),
     )
