@@ -153,7 +153,7 @@ class PlanShrinker:
     def __init__(
         self, plan: Plan, scratch: Path, on_progress: ProgressCallback, deadline_s: float
     ) -> None:
-        self._original = self._best = simplification.as_case(plan)
+        self._original = self._best = simplification.without_requirements(plan)
         self._scratch, self._on_progress, self._status_line = scratch, on_progress, Line()
         self._kinds = next((k for k in _SAME_FAILURE if plan.failure in k), {plan.failure})
         workload = create_workload(plan.options, Random())
@@ -214,7 +214,7 @@ class PlanShrinker:
         parts = list(simplification.likely_parts(self._original))
         timings = list(simplification.TIMINGS)
         if not self._original.suspects:  # such as a wrong total, which a race may have caused
-            timings.sort(key=lambda retime: retime is not simplification.bunched)
+            timings.sort(key=lambda retime: retime is not simplification.with_concurrent_starts)
         for _ in range(REPRODUCTION_ROUNDS):
             self._passed.clear()
             if any(self._try_adopt(retime(part)) for retime in timings for part in parts):
@@ -224,14 +224,14 @@ class PlanShrinker:
         """Apply each pass once, and return whether any of them succeeded."""
         before = self._best
         self._speed_up()
-        self._repeat(simplification.stretches)
+        self._repeat(simplification.consecutive_slices)
         self._remove(is_fault=True)
-        self._repeat(simplification.without_a_kind)
+        self._repeat(simplification.without_one_group)
         self._remove_nodes()
         self._remove(is_fault=False)
         self._speed_up()
-        self._repeat(simplification.plainer_faults)
-        self._repeat(simplification.plainer_networks)
+        self._repeat(simplification.simpler_faults)
+        self._repeat(simplification.simpler_networks)
         self._remove_nodes()
         return self._best is not before
 

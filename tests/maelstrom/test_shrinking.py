@@ -107,7 +107,7 @@ def test_a_folder_without_a_plan_is_explained(command):
 
 
 @pytest.mark.parametrize(
-    "retime", [t for t in simplification.TIMINGS if t is not simplification.bunched]
+    "retime", [t for t in simplification.TIMINGS if t is not simplification.with_concurrent_starts]
 )
 def test_saving_time_keeps_the_order_of_all_starts_and_ends(retime):
     plan = example()
@@ -118,7 +118,7 @@ def test_saving_time_keeps_the_order_of_all_starts_and_ends(retime):
 
 def test_bunching_overlaps_different_clients_but_never_one_client_with_itself():
     pending, most = set(), 0
-    steps = simplification.bunched(example()).steps
+    steps = simplification.with_concurrent_starts(example()).steps
     for _, position, is_end in step_boundaries(steps):
         client = steps[position].client
         assert (client in pending) == is_end
