@@ -19,7 +19,15 @@ from clusterlab.core.spec import Get, Put
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
 from clusterlab.notebook.network_game import NetworkGame, be_the_network
 from clusterlab.protocols.client import Client
-from clusterlab.protocols.paxos import Accept, Accepted, Acceptor, Ballot, Nack, Propose, roles
+from clusterlab.protocols.paxos import (
+    Accept,
+    Accepted,
+    Acceptor,
+    Ballot,
+    Nack,
+    Propose,
+    paxos_cluster,
+)
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.membership import ChangeMembers, Membership
 from clusterlab.sim import Simulation
@@ -84,7 +92,7 @@ def _drop_all(sim: Simulation) -> None:
 
 
 def _paxos(acceptor: type[Acceptor] = Acceptor) -> list[Node]:
-    proposers = roles(proposers=2, acceptors=3, learners=0)[:2]
+    proposers = paxos_cluster(proposers=2, acceptors=3, learners=0)[:2]
     return [*proposers, *(acceptor(name, learners=("p1", "p2")) for name in ACCEPTORS)]
 
 

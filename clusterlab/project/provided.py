@@ -39,7 +39,7 @@ class ProvidedRaft(Snapshots):
         """Pass a committed command to the container."""
         self.send(WORLD, ProvidedCommand(self.last_applied, command))
 
-    def take_state(self, applied: dict[str, Any]) -> None:
+    def restore_state(self, applied: dict[str, Any]) -> None:
         """Pass a snapshot's state to the container. The empty first snapshot has none."""
         if applied:
             self.send(WORLD, applied["report"])

@@ -12,6 +12,6 @@ __all__ = ["AsynchronousPair"]
 class AsynchronousPair(PrimaryBackup):
     """A server in a pair whose primary acknowledges writes without waiting for the backup."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return the length of the whole log, regardless of how much the backup has."""
         return len(self.log)

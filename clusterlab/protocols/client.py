@@ -105,7 +105,12 @@ Workload: TypeAlias = Callable[[int], Message] | tuple[Message, ...]
 """A tuple of operations, or a function that maps a serial number (1, 2, ...) to an operation."""
 
 
-@aliases(back_off_ms="backoff_ms", wish="request_payload")
+@aliases(
+    back_off_ms="backoff_ms",
+    wish="request_payload",
+    ask="send_current_request",
+    after="server_after",
+)
 class BaseClient(Node):
     """The base class for clients of a protocol that has its own messages.
 
@@ -219,9 +224,9 @@ class BaseClient(Node):
         if self.server is None:
             # Raft §8: "When a client first starts up, it connects to a randomly-chosen server."
             self.server = self.choose(self.servers)
-        self.ask()
+        self.send_current_request()
 
-    def ask(self) -> None:
+    def send_current_request(self) -> None:
         """Send the current request to the presumed leader, and start the retry timer."""
         assert self.server is not None
         self.send(self.server, self.make_request(self.serial, self.request_payload()))
@@ -270,10 +275,10 @@ class BaseClient(Node):
         # most recent leader it has heard from". Ignore a hint that points to the sender, or to a
         # server that has just timed out.
         hint = leader if leader not in (src, self.silent) else None
-        self.server = hint if hint is not None else self.after(src)
+        self.server = hint if hint is not None else self.server_after(src)
         if hint is not None and not self.redirected:
             self.redirected = True
-            self.ask()
+            self.send_current_request()
         else:
             # Back off, or two servers that point to each other would cause a tight retry loop.
             self.cancel_timer(AnswerOverdue())
@@ -282,7 +287,7 @@ class BaseClient(Node):
     def on_try_again(self, t: TryAgain) -> None:
         """Resend the request after the backoff."""
         if self.operation is not None:
-            self.ask()
+            self.send_current_request()
 
     def on_answer_overdue(self, t: AnswerOverdue) -> None:
         """Retry the request on the next server, with the same serial number.
@@ -294,15 +299,15 @@ class BaseClient(Node):
         if self.operation is not None:
             self.redirected = False
             self.silent = self.server
-            self.server = self.after(self.server)
-            self.ask()
+            self.server = self.server_after(self.server)
+            self.send_current_request()
 
     def on_give_up(self, t: GiveUp) -> None:
         """Report the operation as `info`: it may have taken effect, or may still do so."""
         if self.operation is not None:
             self.end("info", None)
 
-    def after(self, server: NodeId | None) -> NodeId:
+    def server_after(self, server: NodeId | None) -> NodeId:
         """Return the server that follows `server` in round-robin order."""
         if server not in self.servers:
             return self.servers[0]
@@ -354,7 +359,7 @@ class RoundRobinClient(Client):
 
     def begin(self, operation: Message) -> None:
         """Send the operation to the next server, even if the previous one was the leader."""
-        self.server = self.after(self.server)
+        self.server = self.server_after(self.server)
         super().begin(operation)
 
 

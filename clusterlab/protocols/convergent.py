@@ -23,7 +23,7 @@ from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
 from clusterlab.protocols.dynamo.store import value_of
-from clusterlab.protocols.dynamo.versions import Version, advanced, merged
+from clusterlab.protocols.dynamo.versions import Version, latest_versions, next_vector
 
 __all__ = ["Compare", "ConvergentStore", "GossipDue", "Rumor"]
 
@@ -72,11 +72,12 @@ class ConvergentStore(Node):
         return [cls(name, members=members, **options) for name in members]
 
     @staticmethod
-    def merge(one: Registers, other: Registers) -> Registers:
+    @aliases(one="mine", other="theirs")
+    def merge(mine: Registers, theirs: Registers) -> Registers:
         """Return the join of two states: for each key, the versions that aren't superseded."""
-        both = dict(one)
-        for key, versions in other:
-            both[key] = merged((*both.get(key, ()), *versions), "vector")
+        both = dict(mine)
+        for key, versions in theirs:
+            both[key] = latest_versions((*both.get(key, ()), *versions), "vector")
         return tuple(sorted(both.items()))
 
     @property
@@ -113,7 +114,7 @@ class ConvergentStore(Node):
     def write(self, operation: Put, seen: tuple[Version, ...], request: tuple[NodeId, int]) -> None:
         """Overwrite the locally known versions of a key, and broadcast the new version."""
         self.written += 1
-        vector = advanced(seen, self.id, self.written)
+        vector = next_vector(seen, self.id, self.written)
         tag = (sum(count for _, count in vector), *request)
         rumor = ((operation.key, (Version(operation.value, tag, vector),)),)
         self.payload = self.merge(self.payload, rumor)

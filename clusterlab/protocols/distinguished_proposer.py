@@ -84,46 +84,46 @@ class Distinguished(Paxos):
         """Suspect a server whose heartbeats have stopped. A false positive only costs time."""
         self.alive.discard(t.server)
         if self.user_request is not None and self.ballot is None:
-            self.begin()
+            self.start_ballot()
 
     @property
     def distinguished(self) -> NodeId:
         """The current distinguished proposer, from this server's point of view."""
         return max({self.id, *self.alive})
 
-    def begin(self) -> None:
+    def start_ballot(self) -> None:
         """If this server is the distinguished proposer, start a ballot.
 
         Otherwise, forward the request to the distinguished proposer.
         """
         # "a distinguished proposer must be selected as the only one to try issuing proposals"
         if self.distinguished == self.id:
-            super().begin()
+            super().start_ballot()
         elif self.user_request is not None:
             self.ballot = None
             self.tries += 1
             self.send(self.distinguished, ForwardedProposal(self.user_request.value))
-            self.set_timer(ProposalOverdue(), self.wait_ms())
+            self.set_timer(ProposalOverdue(), self.retry_delay_ms())
 
     def on_forwarded_proposal(self, src: NodeId, m: ForwardedProposal) -> None:
         """Store a forwarded request, and act on it unless a ballot is already in progress."""
         self.forwarded = m
         if self.ballot is None:
-            self.begin()
+            self.start_ballot()
 
     def on_proposal_overdue(self, t: ProposalOverdue) -> None:
         """Retry if a local or forwarded request is still pending."""
         if self.user_request is not None or self.forwarded is not None:
-            self.begin()
+            self.start_ballot()
 
-    def free_value(self) -> Any:
+    def requested_value(self) -> Any:
         """Return the local user's value.
 
         If there is no local request, return the forwarded value.
         """
         if self.user_request is None and self.forwarded is not None:
             return self.forwarded.value
-        return super().free_value()
+        return super().requested_value()
 
     def learn(self, proposal: Proposal) -> None:
         """Record the chosen value, which also completes any forwarded request."""

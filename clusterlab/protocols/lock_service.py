@@ -31,7 +31,7 @@ from typing import Any, NamedTuple, Self
 from clusterlab.core.display import draw
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
-from clusterlab.protocols.records import Bystander
+from clusterlab.protocols.records import AuxiliaryNode
 
 __all__ = [
     "GraceOver",
@@ -124,8 +124,8 @@ class GraceOver(Timer):
     """Fires when the grace period ends without a reply from the service."""
 
 
-@aliases(bury="expire_session")
-class LockService(Bystander):
+@aliases(bury="expire_session", lives="check_session")
+class LockService(AuxiliaryNode):
     """A service that manages one lock and its clients' sessions.
 
     Args:
@@ -151,7 +151,7 @@ class LockService(Bystander):
             if self.holder == session:
                 self.holder = None
 
-    def lives(self, src: NodeId, session: int) -> bool:
+    def check_session(self, src: NodeId, session: int) -> bool:
         """Return whether `src` has this session open. If not, also send `SessionLost` to `src`."""
         self.expire_session()
         if self.sessions.get(session) == src:
@@ -169,13 +169,13 @@ class LockService(Bystander):
 
     def on_keep_alive(self, src: NodeId, m: KeepAlive) -> None:
         """Renew the session's lease, unless it has already expired."""
-        if self.lives(src, m.session):
+        if self.check_session(src, m.session):
             self.ends[m.session] = self.now_ms + self.lease_ms
             self.send(src, KeptAlive(m.session, m.sent_ms, self.lease_ms))
 
     def on_take_lock(self, src: NodeId, m: TakeLock) -> None:
         """Grant the lock if it is free. A retry from the current holder gets the same token."""
-        if not self.lives(src, m.session):
+        if not self.check_session(src, m.session):
             return
         if self.holder is None:
             self.holder = m.session
@@ -209,6 +209,7 @@ class LockService(Bystander):
         return [draw.Lease("lock", holder, self.token, expires)]
 
 
+@aliases(extend="extend_lease", usable="usable_lease_ms")
 class LockClient(Node):
     """A node that keeps a session alive and acquires the lock whenever it is free.
 
@@ -257,13 +258,13 @@ class LockClient(Node):
         """Start the session's first lease, and try to acquire the lock."""
         if self.session is None and m.sent_ms == self.asked_ms:
             self.session = m.session
-            self.extend(m.sent_ms, m.lease_ms)
+            self.extend_lease(m.sent_ms, m.lease_ms)
             self.send(self.service, TakeLock(m.session))
 
     def on_kept_alive(self, src: NodeId, m: KeptAlive) -> None:
         """Extend the lease, and try to acquire the lock if this node doesn't hold it."""
         if m.session == self.session:
-            self.extend(m.sent_ms, m.lease_ms)
+            self.extend_lease(m.sent_ms, m.lease_ms)
             if self.token is None:
                 self.send(self.service, TakeLock(m.session))
 
@@ -277,9 +278,9 @@ class LockClient(Node):
     def on_lock_busy(self, src: NodeId, m: LockBusy) -> None:
         """Do nothing. The client tries again after the next KeepAlive."""
 
-    def extend(self, sent_ms: int, lease_ms: int) -> None:
+    def extend_lease(self, sent_ms: int, lease_ms: int) -> None:
         """Extend the lease, counting from when the request was sent and allowing for drift."""
-        until_ms = sent_ms + self.usable(lease_ms)
+        until_ms = sent_ms + self.usable_lease_ms(lease_ms)
         if until_ms > self.until_ms and until_ms > self.now_ms:
             self.until_ms = until_ms
             if self.token is not None:
@@ -287,7 +288,7 @@ class LockClient(Node):
             self.set_timer(LeaseOver(), until_ms - self.now_ms)
             self.cancel_timer(GraceOver())
 
-    def usable(self, lease_ms: int) -> int:
+    def usable_lease_ms(self, lease_ms: int) -> int:
         """Return how much of a lease is safe to use after allowing for clock drift."""
         return int(lease_ms * (1 - self.drift))
 

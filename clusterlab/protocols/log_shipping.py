@@ -6,9 +6,9 @@ A backup uses epochs to check whether its log is a prefix of the primary's. This
 the primary of an epoch writes records in that epoch, and its first record is always a no-op.
 """
 
-from clusterlab.core.naming.aliases import formerly
+from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, NodeId, Timer, durable
-from clusterlab.protocols.records import Record, Recorder
+from clusterlab.protocols.records import LogServer, Record
 
 __all__ = ["LogGap", "Replicate", "ReplicateAck", "ReplicateDue", "Replicator"]
 
@@ -42,15 +42,16 @@ class ReplicateDue(Timer):
     """Fires when it is time to resend the records that a backup hasn't confirmed."""
 
 
-class Replicator(Recorder):
+@aliases(keep="store_records", follows="is_prefix_in_epoch")
+class Replicator(LogServer):
     """A server with a replicated log. Subclasses decide which server is the primary."""
 
     epoch: int = durable(0)
     log: tuple[Record, ...] = durable(())
 
-    def keep(self, src: NodeId, m: Replicate) -> None:
+    def store_records(self, src: NodeId, m: Replicate) -> None:
         """Store the primary's records, and discard local records that the primary doesn't have."""
-        follows = self.follows(m.epoch)
+        follows = self.is_prefix_in_epoch(m.epoch)
         if m.at > 0 and not (follows and m.at <= len(self.log)):
             self.send(src, LogGap(m.epoch))
             return
@@ -63,7 +64,7 @@ class Replicator(Recorder):
         self.log = kept
         self.send(src, ReplicateAck(m.epoch, m.at + len(m.records)))
 
-    def follows(self, epoch: int) -> bool:
+    def is_prefix_in_epoch(self, epoch: int) -> bool:
         """Return whether this log is a prefix of the primary's log in `epoch`.
 
         That is the case if the last record belongs to `epoch`. The check uses only durable state.

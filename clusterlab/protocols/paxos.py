@@ -45,7 +45,7 @@ __all__ = [
     "ProposalOverdue",
     "Propose",
     "Proposer",
-    "roles",
+    "paxos_cluster",
 ]
 
 
@@ -64,7 +64,7 @@ class Ballot(NamedTuple):
 ZERO = Ballot(0, "")
 """The initial ballot, which is lower than any ballot that a proposer uses."""
 
-LONGEST_WAIT = 16
+BACKOFF_FACTOR_MAX = 16
 """The cap on a proposer's exponential backoff, as a multiple of `retry_ms`."""
 
 
@@ -122,6 +122,7 @@ class ProposalOverdue(Timer):
     """Fires when a ballot times out, or when the backoff after a `Nack` ends."""
 
 
+@aliases(turn_down="reject_ballot")
 class Acceptor(Node):
     """A Paxos acceptor, which stores its latest promise and accepted proposal on disk.
 
@@ -146,7 +147,7 @@ class Acceptor(Node):
             self.promised = m.ballot
             self.send(src, Promise(m.ballot, self.accepted))
         else:
-            self.turn_down(src, m.ballot)
+            self.reject_ballot(src, m.ballot)
 
     def on_accept(self, src: NodeId, m: Accept) -> None:
         """Phase 2b: accept the proposal, unless a higher ballot has been promised."""
@@ -157,9 +158,9 @@ class Acceptor(Node):
             # sending them the proposal"
             self.broadcast(Accepted(m.ballot, m.value), self.learners)
         else:
-            self.turn_down(src, m.ballot)
+            self.reject_ballot(src, m.ballot)
 
-    def turn_down(self, proposer: NodeId, ballot: Ballot) -> None:
+    def reject_ballot(self, proposer: NodeId, ballot: Ballot) -> None:
         """Reject a ballot that is too low, so that the proposer can retry with a higher ballot."""
         # §2.2: "it should probably inform the proposer, who should then abandon its proposal"
         if self.nacks:
@@ -257,7 +258,17 @@ class Learner(Node):
         return [draw.Quorum("accepted", self.votes[max(self.votes)], self.acceptors)]
 
 
-@aliases(wish="user_request", wishes="queued_requests")
+@aliases(
+    wish="user_request",
+    wishes="queued_requests",
+    take_up_next="start_next_request",
+    begin="start_ballot",
+    wait_ms="retry_delay_ms",
+    has_promises="has_phase_1_quorum",
+    free_value="requested_value",
+    answer="reply_to_user",
+    back_off="backoff_factor",
+)
 class Proposer(Learner):
     """A Paxos proposer, which runs both phases on behalf of its user.
 
@@ -268,12 +279,12 @@ class Proposer(Learner):
         retry_ms: How long to wait after starting a ballot, or after a `Nack`, before retrying with
             a higher ballot. Use a range: with the same fixed delay, two proposers can preempt each
             other forever (livelock).
-        back_off: The factor by which the delay grows with each retry of the same request. A factor
-            of 1 disables exponential backoff.
+        backoff_factor: The factor by which the delay grows with each retry of the same request. A
+            factor of 1 disables exponential backoff.
     """
 
     retry_ms: Delay = (100, 300)
-    back_off: int = 1
+    backoff_factor: int = 1
 
     # §2.5: "Each proposer remembers (in stable storage) the highest-numbered proposal it has tried
     # to issue and begins phase 1 with a higher proposal number than any it has already used."
@@ -290,9 +301,9 @@ class Proposer(Learner):
         """Queue a user's request. Requests are handled one at a time."""
         self.queued_requests += (m.operation,)
         if self.user_request is None:
-            self.take_up_next()
+            self.start_next_request()
 
-    def take_up_next(self) -> None:
+    def start_next_request(self) -> None:
         """Start the next queued request. If a value is already chosen, answer immediately."""
         if self.queued_requests:
             request, self.queued_requests = self.queued_requests[0], self.queued_requests[1:]
@@ -303,23 +314,23 @@ class Proposer(Learner):
             self.tries = 0
             self.send(WORLD, Invoked(request))
             if self.chosen is None:
-                self.begin()
+                self.start_ballot()
             else:
-                self.answer()
+                self.reply_to_user()
 
-    def begin(self) -> None:
+    def start_ballot(self) -> None:
         """Phase 1a: start a new, higher ballot and ask the acceptors for promises."""
         # §2.2: "A proposer selects a proposal number n and sends a prepare request with number n
         # to a majority of acceptors." We send it to all of them, so that any majority can reply.
         self.ballot = self.next_ballot()
         self.promises, self.proposed = {}, None
         self.tries += 1
-        self.set_timer(ProposalOverdue(), self.wait_ms())
+        self.set_timer(ProposalOverdue(), self.retry_delay_ms())
         self.broadcast(Prepare(self.ballot), self.acceptors)
 
-    def wait_ms(self) -> Delay:
+    def retry_delay_ms(self) -> Delay:
         """Return the delay before the next retry, including any exponential backoff."""
-        factor: int = min(self.back_off ** max(0, self.tries - 1), LONGEST_WAIT)
+        factor: int = min(self.backoff_factor ** max(0, self.tries - 1), BACKOFF_FACTOR_MAX)
         return times(self.retry_ms, factor)
 
     def next_ballot(self) -> Ballot:
@@ -332,13 +343,13 @@ class Proposer(Learner):
         if not self.is_current(m.ballot) or self.proposed is not None:
             return
         self.promises[src] = m.accepted
-        if self.has_promises(self.promises):
+        if self.has_phase_1_quorum(self.promises):
             self.proposed = Proposal(m.ballot, self.pick_value())
             # §2.2: "This need not be the same set of acceptors that responded to the initial
             # requests."
             self.broadcast(Accept(m.ballot, self.proposed.value), self.acceptors)
 
-    def has_promises(self, promised: Collection[NodeId]) -> bool:
+    def has_phase_1_quorum(self, promised: Collection[NodeId]) -> bool:
         """Return whether these acceptors form a phase 1 quorum."""
         if self.quorums is not None:
             return self.quorums.phase_1.is_quorum(promised)
@@ -355,9 +366,9 @@ class Proposer(Learner):
         reported = [proposal for proposal in self.promises.values() if proposal is not None]
         if reported:
             return max(reported, key=lambda proposal: proposal.ballot).value
-        return self.free_value()
+        return self.requested_value()
 
-    def free_value(self) -> Any:
+    def requested_value(self) -> Any:
         """Return the value to propose if no acceptor reported an accepted proposal."""
         assert self.user_request is not None
         return self.user_request.value
@@ -369,26 +380,26 @@ class Proposer(Learner):
         if self.is_current(m.ballot) and m.promised > m.ballot:
             self.round = max(self.round, m.promised.round)
             self.ballot = None
-            self.set_timer(ProposalOverdue(), self.wait_ms())
+            self.set_timer(ProposalOverdue(), self.retry_delay_ms())
 
     def on_proposal_overdue(self, t: ProposalOverdue) -> None:
         """Retry with a higher ballot if the user is still waiting for a result."""
         if self.user_request is not None:
-            self.begin()
+            self.start_ballot()
 
     def learn(self, proposal: Proposal) -> None:
         """Record the chosen value. If a user is waiting, return the value to that user."""
         super().learn(proposal)
         if self.user_request is not None:
-            self.answer()
+            self.reply_to_user()
 
-    def answer(self) -> None:
+    def reply_to_user(self) -> None:
         """Return the chosen value to the user, and move on to the next request."""
         assert self.chosen is not None
         self.user_request = self.ballot = None
         self.cancel_timer(ProposalOverdue())
         self.send(WORLD, Returned("ok", self.chosen.value))
-        self.take_up_next()
+        self.start_next_request()
 
     def status(self) -> dict[str, Any]:
         label = "idle"
@@ -442,7 +453,9 @@ class Paxos(Acceptor, Proposer):
         return [*Acceptor.drawing(self), *Proposer.drawing(self)]
 
 
-def roles(proposers: int = 2, acceptors: int = 3, learners: int = 1, **options: Any) -> list[Node]:
+def paxos_cluster(
+    proposers: int = 2, acceptors: int = 3, learners: int = 1, **options: Any
+) -> list[Node]:
     """Create a Paxos cluster in which each node has a single role.
 
     Args:
@@ -454,7 +467,7 @@ def roles(proposers: int = 2, acceptors: int = 3, learners: int = 1, **options: 
     Returns:
         The proposers, then the acceptors, then the learners.
 
-    >>> [node.id for node in roles()]
+    >>> [node.id for node in paxos_cluster()]
     ['p1', 'p2', 'a1', 'a2', 'a3', 'l1']
     """
     proposer_ids, acceptor_ids, learner_ids = (

@@ -36,7 +36,14 @@ from clusterlab.protocols.log_shipping import (
     ReplicateDue,
     Replicator,
 )
-from clusterlab.protocols.records import BACKUP, PRIMARY, TITLES, Bystander, Record, in_records
+from clusterlab.protocols.records import (
+    BACKUP,
+    PRIMARY,
+    TITLES,
+    AuxiliaryNode,
+    Record,
+    format_record_count,
+)
 
 __all__ = [
     "Claim",
@@ -99,6 +106,11 @@ class PartnerSilent(Timer):
     on_copy="on_replicate",
     on_copied="on_replicate_ack",
     on_copy_due="on_replicate_due",
+    serve="become_primary",
+    copy_from="replicate_from",
+    copy_all="replicate_all",
+    meet_another="resolve_primary_conflict",
+    safe_length="committable_length",
 )
 class PrimaryBackup(Replicator):
     """A server in a naive primary-backup pair, which suffers split brain during a partition.
@@ -142,15 +154,15 @@ class PrimaryBackup(Replicator):
         """
         if self.role == PRIMARY:
             self.alone = True
-            self.copy_from(self.copied)
+            self.replicate_from(self.copied)
         else:
             self.take_over()
 
     def take_over(self) -> None:
         """Become primary in a new epoch. This is the flaw: a timeout doesn't prove a crash."""
-        self.serve(self.epoch + 1)
+        self.become_primary(self.epoch + 1)
 
-    def serve(self, epoch: int) -> None:
+    def become_primary(self, epoch: int) -> None:
         """Become the primary of `epoch`, and append a no-op to the log."""
         self.epoch = epoch
         self.role = PRIMARY
@@ -160,7 +172,7 @@ class PrimaryBackup(Replicator):
         self.note("leader", epoch)
         # Committing this no-op also commits the records left over from earlier epochs.
         self.log += (Record(epoch),)
-        self.copy_all()
+        self.replicate_all()
 
     def step_down(self, epoch: int) -> None:
         """Become the backup, because the other server is the primary of `epoch`."""
@@ -180,24 +192,24 @@ class PrimaryBackup(Replicator):
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Append a client's operation to the log and replicate it. Reads are logged too."""
-        if self.take(src, m, self.epoch, self.partner):
-            self.copy_from(len(self.log) - 1)
+        if self.append_request(src, m, self.epoch, self.partner):
+            self.replicate_from(len(self.log) - 1)
 
-    def copy_from(self, at: int) -> None:
+    def replicate_from(self, at: int) -> None:
         """Send the backup the log from position `at`, and commit the records that are safe."""
         self.send(self.partner, Replicate(self.epoch, at, self.log[at:]))
         self.set_timer(ReplicateDue(), self.heartbeat_ms)
-        self.commit(self.safe_length())
+        self.commit(self.committable_length())
 
-    def copy_all(self) -> None:
+    def replicate_all(self) -> None:
         """Send the whole log, either after a takeover or because the backup reported a gap."""
         self.set_timer(PartnerSilent(), self.timeout_ms)
-        self.copy_from(0)
+        self.replicate_from(0)
 
     def on_replicate_due(self, t: ReplicateDue) -> None:
         """Resend any unconfirmed records. The message doubles as a heartbeat."""
         if self.role == PRIMARY:
-            self.copy_from(self.copied)
+            self.replicate_from(self.copied)
 
     def on_replicate_ack(self, src: NodeId, m: ReplicateAck) -> None:
         """Record the backup's progress, and commit the records that it has stored."""
@@ -205,14 +217,14 @@ class PrimaryBackup(Replicator):
             self.alone = False
             self.set_timer(PartnerSilent(), self.timeout_ms)
             self.copied = max(self.copied, m.length)
-            self.commit(self.safe_length())
+            self.commit(self.committable_length())
 
     def on_log_gap(self, src: NodeId, m: LogGap) -> None:
         """Send the whole log to a backup whose log is incomplete or has diverged."""
         if self.role == PRIMARY and m.epoch == self.epoch:
-            self.copy_all()
+            self.replicate_all()
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return how many records can be committed.
 
         Normally, these are the records that the backup has confirmed. If the primary is running
@@ -225,14 +237,14 @@ class PrimaryBackup(Replicator):
     def on_replicate(self, src: NodeId, m: Replicate) -> None:
         """Store the primary's records, and discard local records that the primary doesn't have."""
         if m.epoch < self.epoch or (m.epoch == self.epoch and self.role == PRIMARY):
-            self.meet_another(src, m)
+            self.resolve_primary_conflict(src, m)
             return
         if m.epoch > self.epoch or self.role == PRIMARY:
             self.step_down(m.epoch)
         self.set_timer(PartnerSilent(), self.timeout_ms)
-        self.keep(src, m)
+        self.store_records(src, m)
 
-    def meet_another(self, src: NodeId, m: Replicate) -> None:
+    def resolve_primary_conflict(self, src: NodeId, m: Replicate) -> None:
         """Resolve a conflict between two primaries.
 
         The primary with the higher epoch wins. If the epochs are equal, the lower ID wins.
@@ -259,13 +271,14 @@ class PrimaryBackup(Replicator):
         if name == "committed" and self.committed > before.committed:
             return f"acknowledges up to record {self.committed}"
         if name == "log" and len(self.log) < len(before.log):
-            return f"discards {in_records(len(before.log) - len(self.log))}"
+            return f"discards {format_record_count(len(before.log) - len(self.log))}"
         return ""
 
     def marks(self) -> dict[str, dict[str, int]]:
         return {"log": {"committed": self.committed}}
 
 
+@aliases(trio="with_witness")
 class Witnessed(PrimaryBackup):
     """A server in a primary-backup pair that uses a witness to prevent split brain.
 
@@ -277,7 +290,7 @@ class Witnessed(PrimaryBackup):
     vouched: int = volatile(0)  # on the primary: the log length that the witness has confirmed
 
     @classmethod
-    def trio(cls, **options: Any) -> list[Node]:
+    def with_witness(cls, **options: Any) -> list[Node]:
         """Create servers n1 and n2, and their witness w."""
         return [*cls.pair(**options), Witness("w")]
 
@@ -291,9 +304,9 @@ class Witnessed(PrimaryBackup):
         """Become the primary of the epoch that the witness granted."""
         if m.epoch > self.epoch:
             self.vouched = 0
-            self.serve(m.epoch)
+            self.become_primary(m.epoch)
 
-    def copy_from(self, at: int) -> None:
+    def replicate_from(self, at: int) -> None:
         """Replicate the log, and report its length to the witness if the backup is unreachable.
 
         While the backup is healthy, the primary doesn't contact the witness. If it did, the witness
@@ -302,20 +315,21 @@ class Witnessed(PrimaryBackup):
         """
         if self.alone:
             self.send(self.witness, Vouch(self.epoch, len(self.log)))
-        super().copy_from(at)
+        super().replicate_from(at)
 
     def on_vouched(self, src: NodeId, m: Vouched) -> None:
         """Commit up to the confirmed length. A server without these records can't take over."""
         if self.role == PRIMARY and m.epoch == self.epoch:
             self.vouched = max(self.vouched, m.length)
-            self.commit(self.safe_length())
+            self.commit(self.committable_length())
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return how many records either the backup or the witness has confirmed."""
         return max(self.copied, self.vouched)
 
 
-class Witness(Bystander):
+@aliases(length_under="length_in_epoch")
+class Witness(AuxiliaryNode):
     """A tiebreaker that stores only the latest epoch and the log position needed to take over."""
 
     epoch: int = durable(0)
@@ -336,17 +350,17 @@ class Witness(Bystander):
         if m.epoch < self.epoch:
             self.send(src, Deposed(self.epoch))
             return
-        self.last, self.length = m.epoch, max(m.length, self.length_under(m.epoch))
+        self.last, self.length = m.epoch, max(m.length, self.length_in_epoch(m.epoch))
         self.send(src, Vouched(m.epoch, m.length))
 
     def describe_change(self, name: str, before: Self) -> str:
         if name == "epoch" and self.epoch != before.epoch:
             return f"grants epoch {self.epoch}"
         if name == "length" and (self.last, self.length) != (before.last, before.length):
-            return f"vouches for {in_records(self.length)}, up to epoch {self.last}"
+            return f"vouches for {format_record_count(self.length)}, up to epoch {self.last}"
         return ""
 
-    def length_under(self, epoch: int) -> int:
+    def length_in_epoch(self, epoch: int) -> int:
         """Return the log length confirmed in `epoch`. Lengths from other epochs don't apply."""
         return self.length if self.last == epoch else 0
 

@@ -1,8 +1,8 @@
 """A base class for servers that log client operations and apply them once they are committed.
 
 The servers in `primary_backup`, `shared_storage`, `replicated_log` and `view_service` all build on
-`Recorder`. They differ in where a record must be stored before it is committed: on the backup, on a
-shared disk, on a majority of replicas, or just on the primary.
+`LogServer`. They differ in where a record must be stored before it is committed: on the backup, on
+a shared disk, on a majority of replicas, or just on the primary.
 """
 
 from typing import Any, NamedTuple
@@ -13,7 +13,7 @@ from clusterlab.core.node import Message, Node, NodeId, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, invalid_in_every_state, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
 
-__all__ = ["Bystander", "Record", "Recorder", "in_records"]
+__all__ = ["AuxiliaryNode", "LogServer", "Record", "format_record_count"]
 
 PRIMARY, BACKUP = "leader", "backup"
 """The server roles. Engines and clients know the primary as the `leader`."""
@@ -21,10 +21,10 @@ TITLES = {PRIMARY: "primary"}
 """The names that views show for these roles."""
 
 
-def in_records(count: int) -> str:
+def format_record_count(count: int) -> str:
     """Format a number of records with the correct plural.
 
-    >>> in_records(1), in_records(2)
+    >>> format_record_count(1), format_record_count(2)
     ('1 record', '2 records')
     """
     return f"{count} record{'s' * (count != 1)}"
@@ -39,7 +39,7 @@ class Record(NamedTuple):
     operation: Message | None = None
 
 
-class Bystander(Node):
+class AuxiliaryNode(Node):
     """A supporting node that doesn't serve clients, such as a witness, a disk or a manager."""
 
     def on_request(self, src: NodeId, m: Request) -> None:
@@ -47,8 +47,13 @@ class Bystander(Node):
         self.send(src, NotLeader(m.serial, None))
 
 
-@aliases(begin_anew="reset_state")
-class Recorder(Node):
+@aliases(
+    begin_anew="reset_state",
+    take="append_request",
+    answer="reply_to_client",
+    turn_away="redirect_clients",
+)
+class LogServer(Node):
     """A server that appends requests to a log, and replies once they are committed.
 
     Args:
@@ -73,20 +78,21 @@ class Recorder(Node):
         self.committed = 0
         self.machine, self.sessions, self.waiting = self.spec.initial(), {}, {}
 
-    def take(self, src: NodeId, m: Request, epoch: int, ask: NodeId | None) -> bool:
+    @aliases(ask="leader")
+    def append_request(self, src: NodeId, m: Request, epoch: int, leader: NodeId | None) -> bool:
         """Append a request to the log, unless it is a duplicate, invalid or sent to a backup.
 
         Args:
             src: The client that sent the request.
             m: The request.
             epoch: The epoch to store in the new record.
-            ask: The server to redirect the client to if this server isn't the primary.
+            leader: The server to redirect the client to if this server isn't the primary.
 
         Returns:
             Whether a record was appended.
         """
         if self.role != PRIMARY:
-            self.send(src, NotLeader(m.serial, ask))
+            self.send(src, NotLeader(m.serial, leader))
             return False
         serial, result = self.sessions.get(src, (0, None))
         if m.serial == serial:
@@ -120,16 +126,17 @@ class Recorder(Node):
         if isinstance(result, Rejection):
             self.send(client, Refused(serial, result.reason))
         else:
-            self.answer(client, serial, result)
+            self.reply_to_client(client, serial, result)
 
-    def answer(self, client: NodeId, serial: int, result: Any) -> None:
+    def reply_to_client(self, client: NodeId, serial: int, result: Any) -> None:
         """Send an operation's result to its client."""
         self.send(client, Reply(serial, result))
 
-    def turn_away(self, ask: NodeId | None) -> None:
-        """Redirect all waiting clients to `ask`, because this server is stepping down."""
+    @aliases(ask="leader")
+    def redirect_clients(self, leader: NodeId | None) -> None:
+        """Redirect all waiting clients to `leader`, because this server is stepping down."""
         for client, serial in self.waiting.items():
-            self.send(client, NotLeader(serial, ask))
+            self.send(client, NotLeader(serial, leader))
         self.waiting = {}
 
     def drawing(self) -> list[draw.Figure]:

@@ -31,7 +31,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.client import Request
-from clusterlab.protocols.records import BACKUP, PRIMARY, Bystander, Record, Recorder
+from clusterlab.protocols.records import BACKUP, PRIMARY, AuxiliaryNode, LogServer, Record
 
 __all__ = [
     "AskEnd",
@@ -129,7 +129,14 @@ class LeaderSilent(Timer):
     """Fires when the leader hasn't replied within the failure timeout."""
 
 
-class Replica(Recorder):
+@aliases(
+    enter="enter_epoch",
+    begin_to_lead="become_leader",
+    count="advance_high_watermark",
+    follow="become_follower",
+    ask_end="request_epoch_end",
+)
+class Replica(LogServer):
     """A server that stores one replica of the log.
 
     Args:
@@ -159,18 +166,18 @@ class Replica(Recorder):
 
     # --- Epochs ----------------------------------------------------------------------------------
 
-    def enter(self, epoch: int, leader: NodeId | None) -> None:
+    def enter_epoch(self, epoch: int, leader: NodeId | None) -> None:
         """Move to a new epoch. `leader` is None if no leader has been appointed yet."""
         if self.role == PRIMARY:
             self.role = BACKUP
-            self.turn_away(leader)
+            self.redirect_clients(leader)
         self.epoch, self.leader, self.agrees = epoch, leader, False
         self.cancel_timer(FetchDue())
 
     def on_close(self, src: NodeId, m: Close) -> None:
         """Stop accepting records from earlier epochs, and report where the log ends."""
         if m.epoch > self.epoch:
-            self.enter(m.epoch, None)
+            self.enter_epoch(m.epoch, None)
         if m.epoch == self.epoch and self.leader is None:
             self.send(src, LogEnd(m.epoch, self.last_epoch(), len(self.log)))
 
@@ -179,11 +186,11 @@ class Replica(Recorder):
         if m.leader == self.id and m.epoch > self.epoch:
             return  # the appointed leader doesn't know this epoch, so it must have lost its disk
         if m.epoch > self.epoch or (m.epoch == self.epoch and self.leader is None):
-            self.enter(m.epoch, m.leader)
+            self.enter_epoch(m.epoch, m.leader)
             if m.leader == self.id:
-                self.begin_to_lead()
+                self.become_leader()
             else:
-                self.follow()
+                self.become_follower()
         if m.epoch == self.epoch and self.role == PRIMARY:
             self.send(src, Led(m.epoch))
 
@@ -193,19 +200,19 @@ class Replica(Recorder):
 
     # --- The leader ------------------------------------------------------------------------------
 
-    def begin_to_lead(self) -> None:
+    def become_leader(self) -> None:
         """Become leader and append a no-op. Committing it also commits all earlier records."""
         self.reset_state()
         self.role = PRIMARY
         self.fetched = {}
         self.note("leader", self.epoch)
         self.log += (Record(self.epoch),)
-        self.count()
+        self.advance_high_watermark()
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Append a client's operation to the log. Reads are logged too."""
-        if self.take(src, m, self.epoch, self.leader):
-            self.count()
+        if self.append_request(src, m, self.epoch, self.leader):
+            self.advance_high_watermark()
 
     def on_ask_end(self, src: NodeId, m: AskEnd) -> None:
         """Report where the requested epoch ends in the log.
@@ -220,10 +227,10 @@ class Replica(Recorder):
         """Record a follower's progress, and send it the next records."""
         if self.role == PRIMARY and m.epoch == self.epoch:
             self.fetched[src] = m.at  # can decrease if the follower lost its disk
-            self.count()
+            self.advance_high_watermark()
             self.send(src, Fetched(m.epoch, m.at, self.log[m.at :], self.counts))
 
-    def count(self) -> None:
+    def advance_high_watermark(self) -> None:
         """Commit the prefix that a majority has stored, if its last record is from this epoch."""
         lengths = sorted((len(self.log), *self.fetched.values()), reverse=True)
         needed = majority(len(self.members))
@@ -234,15 +241,15 @@ class Replica(Recorder):
 
     # --- Followers -------------------------------------------------------------------------------
 
-    def follow(self) -> None:
+    def become_follower(self) -> None:
         """Start following the leader, after finding the point where the two logs diverge."""
         if self.last_epoch() == self.epoch:  # the log has already been matched with this leader
             self.agrees = True
             self.fetch()
         else:
-            self.ask_end()
+            self.request_epoch_end()
 
-    def ask_end(self) -> None:
+    def request_epoch_end(self) -> None:
         """Ask the leader where this replica's last epoch ends in the leader's log."""
         assert self.leader is not None
         self.send(self.leader, AskEnd(self.epoch, self.last_epoch()))
@@ -259,7 +266,7 @@ class Replica(Recorder):
             self.agrees = True
             self.fetch()
         else:
-            self.ask_end()
+            self.request_epoch_end()
 
     def truncate(self, length: int) -> None:
         """Discard all records after the first `length`."""
@@ -280,7 +287,7 @@ class Replica(Recorder):
         if self.agrees:
             self.fetch()
         else:
-            self.ask_end()
+            self.request_epoch_end()
 
     def on_fetched(self, src: NodeId, m: Fetched) -> None:
         """Append the new records, and acknowledge them immediately with another fetch."""
@@ -300,8 +307,15 @@ class Replica(Recorder):
         return [draw.Log(self.log, committed=self.counts)]
 
 
-@aliases(patience_ms="failure_timeout_ms", beat_ms="heartbeat_ms")
-class Controller(Bystander):
+@aliases(
+    patience_ms="failure_timeout_ms",
+    beat_ms="heartbeat_ms",
+    close="close_epoch",
+    tell="announce",
+    order="announcement",
+    has_heard_enough="has_enough_replies",
+)
+class Controller(AuxiliaryNode):
     """The node that appoints the leader of each epoch.
 
     Args:
@@ -322,42 +336,42 @@ class Controller(Bystander):
     def on_start(self) -> None:
         """Start the first election, or continue from the stored state after a restart."""
         if self.epoch == 0:
-            self.close()
+            self.close_epoch()
         else:
-            self.tell()
+            self.announce()
             if self.leader is not None:
                 self.set_timer(LeaderSilent(), self.failure_timeout_ms)
 
-    def close(self) -> None:
+    def close_epoch(self) -> None:
         """Close the current epoch, and start looking for the next epoch's leader."""
         self.epoch += 1
         self.leader, self.ends = None, {}
-        self.tell()
+        self.announce()
 
-    def tell(self) -> None:
+    def announce(self) -> None:
         """Send the current `Lead` or `Close` message to all replicas."""
-        self.broadcast(self.order(), self.members)
+        self.broadcast(self.announcement(), self.members)
         self.set_timer(OrderDue(), self.heartbeat_ms)
         if self.leader is None:
             self.cancel_timer(LeaderSilent())
 
-    def order(self) -> Message:
+    def announcement(self) -> Message:
         """Return the message to send: `Lead` if there is a leader, and `Close` otherwise."""
         return Close(self.epoch) if self.leader is None else Lead(self.epoch, self.leader)
 
     def on_order_due(self, t: OrderDue) -> None:
         """Resend the current `Lead` or `Close` message, in case it was lost."""
-        self.tell()
+        self.announce()
 
     def on_log_end(self, src: NodeId, m: LogEnd) -> None:
         """Record where a replica's log ends, and appoint a leader once enough have replied."""
         if m.epoch != self.epoch or self.leader is not None:
             return
         self.ends[src] = (m.last, m.length)
-        if self.has_heard_enough():
+        if self.has_enough_replies():
             self.appoint(self.pick())
 
-    def has_heard_enough(self) -> bool:
+    def has_enough_replies(self) -> bool:
         """Return whether the replies overlap every majority, and so cover all committed records."""
         return len(self.ends) >= len(self.members) - majority(len(self.members)) + 1
 
@@ -365,7 +379,7 @@ class Controller(Bystander):
         """Make `node` the leader of the current epoch."""
         self.leader = node
         self.note("names", node)
-        self.tell()
+        self.announce()
         self.set_timer(LeaderSilent(), self.failure_timeout_ms)
 
     def pick(self) -> NodeId:
@@ -386,7 +400,7 @@ class Controller(Bystander):
 
         This is safe even if the old leader is still up, because committing requires a majority.
         """
-        self.close()
+        self.close_epoch()
 
     def status(self) -> dict[str, Any]:
         label = f"leader: {self.leader}" if self.leader else "no leader"

@@ -32,10 +32,10 @@ from clusterlab.protocols.records import (
     BACKUP,
     PRIMARY,
     TITLES,
-    Bystander,
+    AuxiliaryNode,
+    LogServer,
     Record,
-    Recorder,
-    in_records,
+    format_record_count,
 )
 
 __all__ = [
@@ -52,12 +52,12 @@ __all__ = [
     "Silence",
     "Storage",
     "WriteBlock",
-    "corrupted",
-    "readable",
-    "whole",
+    "corrupted_positions",
+    "intact_records",
+    "parse_records",
 ]
 
-HALVES = 2
+BLOCKS_PER_RECORD = 2
 """The number of blocks that hold a record."""
 
 
@@ -114,7 +114,8 @@ class Silence(Timer):
     """Fires when no heartbeat has arrived from the partner within the timeout."""
 
 
-class Storage(Bystander):
+@aliases(raise_fence="record_token", admits="accepts_token")
+class Storage(AuxiliaryNode):
     """A disk without fencing, which accepts writes from any server.
 
     The token of each write is recorded in the trace as an `applied` note.
@@ -124,24 +125,24 @@ class Storage(Bystander):
     newest: int = durable(0)  # the highest token seen so far
     owner: NodeId | None = durable(None)  # the server that first presented that token
 
-    def admits(self, src: NodeId, token: int) -> bool:
+    def accepts_token(self, src: NodeId, token: int) -> bool:
         """Return whether to accept a request from `src` with this token. Always True here."""
         return True
 
     def on_read_all(self, src: NodeId, m: ReadAll) -> None:
         """Send all blocks to a server that is mounting the disk, unless its token is rejected."""
-        if not self.admits(src, m.token):
+        if not self.accepts_token(src, m.token):
             self.send(src, Fenced(self.newest))
             return
-        self.raise_fence(src, m.token)
+        self.record_token(src, m.token)
         self.send(src, Contents(m.token, self.blocks))
 
     def on_write_block(self, src: NodeId, m: WriteBlock) -> None:
         """Write one block atomically, unless the server is fenced off."""
-        if not self.admits(src, m.token):
+        if not self.accepts_token(src, m.token):
             self.send(src, Fenced(self.newest))
             return
-        self.raise_fence(src, m.token)
+        self.record_token(src, m.token)
         self.write(src, m)
 
     def write(self, src: NodeId, m: WriteBlock) -> None:
@@ -152,7 +153,7 @@ class Storage(Bystander):
         self.note("applied", m.token)
         self.send(src, BlockWritten(m.block, m.token))
 
-    def raise_fence(self, src: NodeId, token: int) -> None:
+    def record_token(self, src: NodeId, token: int) -> None:
         """Record the highest token so far, and the server that presented it."""
         if token > self.newest:
             self.newest, self.owner = token, src
@@ -165,8 +166,8 @@ class Storage(Bystander):
         return ""
 
     def status(self) -> dict[str, Any]:
-        corrupt_count = len(corrupted(self.blocks))
-        label = in_records(len(whole(self.blocks))) + (
+        corrupt_count = len(corrupted_positions(self.blocks))
+        label = format_record_count(len(intact_records(self.blocks))) + (
             f" · {corrupt_count} corrupted" if corrupt_count else ""
         )
         return {"role": "disk", "epoch": self.newest, "label": label}
@@ -186,12 +187,12 @@ class FencedStorage(Storage):
     arrived first, much like a SCSI reservation.
     """
 
-    def admits(self, src: NodeId, token: int) -> bool:
+    def accepts_token(self, src: NodeId, token: int) -> bool:
         """Return whether the token is the highest so far and belongs to `src`."""
         return token > self.newest or (token == self.newest and src == self.owner)
 
 
-def readable(blocks: tuple[Record | None, ...]) -> tuple[Record | None, ...]:
+def parse_records(blocks: tuple[Record | None, ...]) -> tuple[Record | None, ...]:
     """Parse blocks into records, with None for each corrupted record.
 
     A record is intact if both of its blocks match and its epoch is at least as high as that of
@@ -199,40 +200,42 @@ def readable(blocks: tuple[Record | None, ...]) -> tuple[Record | None, ...]:
     writer hadn't seen the preceding records. A half-written record at the end is ignored.
 
     >>> a, b = Record(1, "c1", 1), Record(2, "c2", 1)
-    >>> readable((a, a, b, b, a, a, b)) == (a, b, None)
+    >>> parse_records((a, a, b, b, a, a, b)) == (a, b, None)
     True
     """
     found: list[Record | None] = []
     newest = 0
-    for first, second in zip(blocks[::HALVES], blocks[1::HALVES], strict=False):
+    for first, second in zip(
+        blocks[::BLOCKS_PER_RECORD], blocks[1::BLOCKS_PER_RECORD], strict=False
+    ):
         intact = first is not None and first == second and first.epoch >= newest
         found.append(first if intact else None)
         newest = max(newest, first.epoch if first else 0, second.epoch if second else 0)
     return tuple(found)
 
 
-def whole(blocks: tuple[Record | None, ...]) -> tuple[Record, ...]:
+def intact_records(blocks: tuple[Record | None, ...]) -> tuple[Record, ...]:
     """Return the intact records, in order.
 
     >>> a, b = Record(1, "c1", 1), Record(2, "c2", 1)
-    >>> whole((a, a, a, b)) == (a,)
+    >>> intact_records((a, a, a, b)) == (a,)
     True
     """
-    return tuple(record for record in readable(blocks) if record is not None)
+    return tuple(record for record in parse_records(blocks) if record is not None)
 
 
-def corrupted(blocks: tuple[Record | None, ...]) -> tuple[int, ...]:
+def corrupted_positions(blocks: tuple[Record | None, ...]) -> tuple[int, ...]:
     """Return the zero-based positions of the corrupted records.
 
     >>> a, b = Record(1, "c1", 1), Record(2, "c2", 1)
-    >>> corrupted((a, b, b, b)), corrupted((a, a, b))
+    >>> corrupted_positions((a, b, b, b)), corrupted_positions((a, a, b))
     ((0,), ())
     """
-    return tuple(number for number, record in enumerate(readable(blocks)) if record is None)
+    return tuple(number for number, record in enumerate(parse_records(blocks)) if record is None)
 
 
-@aliases(beat_ms="heartbeat_ms")
-class DiskServer(Recorder):
+@aliases(beat_ms="heartbeat_ms", ask_disk="send_to_disk", is_late="is_epoch_contested")
+class DiskServer(LogServer):
     """A server that serves clients while it has the disk mounted.
 
     Subclasses decide when to mount the disk.
@@ -263,9 +266,9 @@ class DiskServer(Recorder):
         """Start mounting the disk by reading its contents with this token."""
         self.epoch = token
         self.mounting = True
-        self.ask_disk(ReadAll(token))
+        self.send_to_disk(ReadAll(token))
 
-    def ask_disk(self, m: ReadAll | WriteBlock) -> None:
+    def send_to_disk(self, m: ReadAll | WriteBlock) -> None:
         """Send a request to the disk, and start the retry timer."""
         self.send(self.disk, m)
         self.set_timer(DiskSilent(), self.disk_ms)
@@ -277,8 +280,8 @@ class DiskServer(Recorder):
         self.mounting = False
         self.reset_state()
         # With one writer at a time, an incomplete record was never acknowledged, so drop it.
-        self.log = whole(m.blocks)
-        self.written = HALVES * len(self.log)
+        self.log = intact_records(m.blocks)
+        self.written = BLOCKS_PER_RECORD * len(self.log)
         self.image = self.epoch
         self.serve()
 
@@ -286,7 +289,7 @@ class DiskServer(Recorder):
         """Start accepting requests, and resume writing any records that aren't on disk yet."""
         self.role = PRIMARY
         self.note("leader", self.epoch)
-        self.commit(self.written // HALVES)
+        self.commit(self.written // BLOCKS_PER_RECORD)
         self.write_next()
 
     def unmount(self) -> None:
@@ -294,19 +297,19 @@ class DiskServer(Recorder):
         self.role = BACKUP
         self.mounting = False
         self.cancel_timer(DiskSilent())
-        self.turn_away(self.partner)
+        self.redirect_clients(self.partner)
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Append a client's operation to the log. Reads are logged too."""
-        idle = self.written == HALVES * len(self.log)
-        if self.take(src, m, self.epoch, self.partner) and idle:
+        idle = self.written == BLOCKS_PER_RECORD * len(self.log)
+        if self.append_request(src, m, self.epoch, self.partner) and idle:
             self.write_next()
 
     def write_next(self) -> None:
         """Write the next block. Blocks are written in order, one at a time."""
-        if self.written < HALVES * len(self.log):
-            record = self.log[self.written // HALVES]
-            self.ask_disk(WriteBlock(self.written, record, self.epoch))
+        if self.written < BLOCKS_PER_RECORD * len(self.log):
+            record = self.log[self.written // BLOCKS_PER_RECORD]
+            self.send_to_disk(WriteBlock(self.written, record, self.epoch))
         else:
             self.cancel_timer(DiskSilent())
 
@@ -316,9 +319,9 @@ class DiskServer(Recorder):
             return
         self.written += 1
         if self.role == PRIMARY:
-            self.commit(self.written // HALVES)
+            self.commit(self.written // BLOCKS_PER_RECORD)
             self.write_next()
-        elif self.written % HALVES:
+        elif self.written % BLOCKS_PER_RECORD:
             self.write_next()  # finish the current record, even after stepping down
 
     def on_fenced(self, src: NodeId, m: Fenced) -> None:
@@ -327,19 +330,19 @@ class DiskServer(Recorder):
         If the disk's newest token is this server's own, the rejection refers to a request that the
         server sent with an older token.
         """
-        if m.newest > self.epoch or (m.newest == self.epoch and self.is_late()):
+        if m.newest > self.epoch or (m.newest == self.epoch and self.is_epoch_contested()):
             self.epoch = m.newest
             self.note("fenced", m.newest)
             self.unmount()
 
-    def is_late(self) -> bool:
+    def is_epoch_contested(self) -> bool:
         """Return whether the other server may have claimed the same epoch first."""
         return False
 
     def on_disk_silent(self, t: DiskSilent) -> None:
         """Retry the disk request that timed out."""
         if self.mounting:
-            self.ask_disk(ReadAll(self.epoch))
+            self.send_to_disk(ReadAll(self.epoch))
         elif self.role == PRIMARY:
             self.write_next()
 
@@ -397,7 +400,7 @@ class DiskPair(DiskServer):
         if self.role == BACKUP:
             self.mount(self.epoch + 1)
 
-    def is_late(self) -> bool:
+    def is_epoch_contested(self) -> bool:
         """Return True while mounting, because both servers may have picked the same epoch."""
         return self.mounting
 

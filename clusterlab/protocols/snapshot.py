@@ -77,18 +77,18 @@ class PaymentDue(Timer):
     """Fires when it is time to make the next payment."""
 
 
-@aliases(on_underway="on_in_flight_amount")
+@aliases(on_underway="on_in_flight_amount", pays="payment_max", count="add_to_total")
 class Account(Node):
     """A bank account that continually makes random payments to the other accounts.
 
     Args:
         members: The IDs of all accounts. The first one coordinates snapshots.
-        pays: The maximum amount of one payment.
+        payment_max: The maximum amount of one payment.
         every_ms: The pause between payments.
     """
 
     members: tuple[NodeId, ...]
-    pays: int = 20
+    payment_max: int = 20
     every_ms: Delay = (10, 30)
 
     balance: int = durable(100)
@@ -113,7 +113,7 @@ class Account(Node):
 
     def on_payment_due(self, t: PaymentDue) -> None:
         """Pay a random amount to another account, if the balance covers it."""
-        amount = self.choose(range(1, self.pays + 1))
+        amount = self.choose(range(1, self.payment_max + 1))
         if amount <= self.balance:
             self.balance -= amount
             self.on_way += 1
@@ -163,14 +163,14 @@ class Account(Node):
         """Add an account's recorded balance to the current snapshot."""
         if m.snapshot == self.snapshot:
             self.recorded[src] = m.balance
-            self.count(m.balance, m.on_way)
+            self.add_to_total(m.balance, m.on_way)
 
     def on_in_flight_amount(self, src: NodeId, m: InFlightAmount) -> None:
         """Add an in-flight transfer to the current snapshot."""
         if m.snapshot == self.snapshot:
-            self.count(m.amount, -1)
+            self.add_to_total(m.amount, -1)
 
-    def count(self, amount: int, missing: int) -> None:
+    def add_to_total(self, amount: int, missing: int) -> None:
         """Add an amount to the total.
 
         Once all balances and transfers have been counted, return the total to the user.

@@ -149,21 +149,22 @@ class Coordinator(Node):
         return {"role": "coordinator", "epoch": 0, "label": f"{sum(self.decided.values())} booked"}
 
 
+@aliases(places="capacity", ask_ms="poll_ms")
 class Participant(Node):
     """An airline or hotel with a limited number of places, which it must not overbook.
 
     Args:
         coordinator: The ID of the coordinator.
-        places: The total number of places.
-        ask_ms: How often to poll the coordinator while in doubt.
+        capacity: The total number of places.
+        poll_ms: How often to poll the coordinator while in doubt.
 
     >>> [node.id for node in Participant.group(2)]
     ['desk', 'n1', 'n2']
     """
 
     coordinator: NodeId = "desk"
-    places: int = 2
-    ask_ms: Delay = (100, 200)
+    capacity: int = 2
+    poll_ms: Delay = (100, 200)
 
     kept: frozenset[str] = durable(frozenset())  # trips that are prepared and in doubt
     booked: frozenset[str] = durable(frozenset())
@@ -178,16 +179,16 @@ class Participant(Node):
     def on_start(self) -> None:
         """After a restart, resume polling for any transactions that are still in doubt."""
         if self.kept:
-            self.set_timer(InDoubt(), self.ask_ms)
+            self.set_timer(InDoubt(), self.poll_ms)
 
     def on_prepare(self, src: NodeId, m: Prepare) -> None:
         """Reserve a place if one is free, and vote. The reservation is saved before the vote."""
         if m.trip in self.booked:
             return
-        has_place = m.trip in self.kept or len(self.kept) + len(self.booked) < self.places
+        has_place = m.trip in self.kept or len(self.kept) + len(self.booked) < self.capacity
         if has_place:
             self.kept |= {m.trip}
-            self.set_timer(InDoubt(), self.ask_ms)
+            self.set_timer(InDoubt(), self.poll_ms)
         self.send(src, Vote(m.trip, has_place))
 
     def on_decision(self, src: NodeId, m: Decision) -> None:
@@ -202,12 +203,12 @@ class Participant(Node):
         for trip in sorted(self.kept):
             self.send(self.coordinator, Ask(trip))
         if self.kept:
-            self.set_timer(InDoubt(), self.ask_ms)
+            self.set_timer(InDoubt(), self.poll_ms)
 
     def status(self) -> dict[str, Any]:
-        free = self.places - len(self.kept) - len(self.booked)
+        free = self.capacity - len(self.kept) - len(self.booked)
         role = "in doubt" if self.kept else "participant"
-        return {"role": role, "epoch": 0, "label": f"{free} of {self.places} free"}
+        return {"role": role, "epoch": 0, "label": f"{free} of {self.capacity} free"}
 
     def drawing(self) -> list[draw.Figure]:
         in_doubt = [draw.Item(trip, "pending", note="in doubt") for trip in sorted(self.kept)]

@@ -30,10 +30,10 @@ from clusterlab.protocols.records import (
     BACKUP,
     PRIMARY,
     TITLES,
-    Bystander,
+    AuxiliaryNode,
+    LogServer,
     Record,
-    Recorder,
-    in_records,
+    format_record_count,
 )
 
 __all__ = [
@@ -125,8 +125,10 @@ class ServerSilent(Timer):
     server: NodeId
 
 
-@aliases(patience_ms="timeout_ms")
-class ViewService(Bystander):
+@aliases(
+    patience_ms="timeout_ms", hear="mark_alive", go_on="advance_view", may_go_on="may_advance_view"
+)
+class ViewService(AuxiliaryNode):
     """The service that chooses the primary and backup of each view.
 
     Args:
@@ -144,9 +146,9 @@ class ViewService(Bystander):
         """Assume that the current primary and backup are up until they time out."""
         for server in self.view[1:]:
             if server is not None:
-                self.hear(server)
+                self.mark_alive(server)
 
-    def hear(self, server: NodeId) -> None:
+    def mark_alive(self, server: NodeId) -> None:
         """Mark a server as up, and reset its timeout."""
         if server not in self.alive:
             self.alive = (*self.alive, server)
@@ -154,42 +156,42 @@ class ViewService(Bystander):
 
     def on_view_ping(self, src: NodeId, m: ViewPing) -> None:
         """Process a server's heartbeat and view acknowledgment, and reply with the current view."""
-        self.hear(src)
+        self.mark_alive(src)
         # The server may have crashed and restarted within the timeout, losing its state.
         lost_state = m.number == 0 and self.known and self.view.number > 1
         restarted = src in self.view[1:] and (lost_state or self.lives.get(src, m.life) != m.life)
         if restarted and src == self.view.primary:
             self.alive = tuple(server for server in self.alive if server != src)
-            self.go_on()
+            self.advance_view()
             if src == self.view.primary:
                 return  # no other server has the state, so none can safely take over
             restarted = False
-        if not restarted or self.may_go_on():
+        if not restarted or self.may_advance_view():
             self.lives[src] = m.life
         if src in self.view[1:] and m.number == self.view.number:
             self.known = True
-        self.go_on(anew=restarted)
+        self.advance_view(anew=restarted)
         self.send(src, ViewIs(self.view, m.life))
 
     def on_server_silent(self, t: ServerSilent) -> None:
         """Declare a server dead after a timeout. A false positive only costs time."""
         self.alive = tuple(server for server in self.alive if server != t.server)
-        self.go_on()
+        self.advance_view()
 
-    def go_on(self, *, anew: bool = False) -> None:
+    def advance_view(self, *, anew: bool = False) -> None:
         """Move to the next view if the roles need to change and the current view is acknowledged.
 
         If `anew` is True, start a new view even if the roles stay the same. This forces a state
         transfer to a backup that has restarted.
         """
-        if not self.may_go_on():
+        if not self.may_advance_view():
             return
         proposed = self.next_view()
         if (anew or proposed[1:] != self.view[1:]) and proposed.primary is not None:
             self.view, self.known = proposed, False
             self.note("view", tuple(proposed))
 
-    def may_go_on(self) -> bool:
+    def may_advance_view(self) -> bool:
         """Return whether the current view is acknowledged, which allows the next view change."""
         return self.known
 
@@ -213,7 +215,8 @@ class ViewService(Bystander):
         return {"role": "manager", "epoch": self.view.number, "label": f"{self.view.primary}"}
 
 
-class ViewServer(Recorder):
+@aliases(lead="become_primary", hand_over="transfer_state")
+class ViewServer(LogServer):
     """A server that acts as primary or backup, or stays idle, depending on the view.
 
     Args:
@@ -257,7 +260,7 @@ class ViewServer(Recorder):
         """Resend any unconfirmed messages, and ping the service."""
         if self.view.backup == self.id and not self.has_state and self.view.primary is not None:
             self.send(self.view.primary, Stateless(self.view.number, self.life))
-        self.hand_over()
+        self.transfer_state()
         self.forward_next()
         self.ping()
 
@@ -268,11 +271,11 @@ class ViewServer(Recorder):
             return
         if self.role == PRIMARY and view.primary != self.id:
             self.role = BACKUP
-            self.turn_away(view.primary)
+            self.redirect_clients(view.primary)
         self.view, self.epoch, self.ready = view, view.number, view.backup is None
         self.backup_life = 1  # until the backup reports its incarnation
         if view.primary == self.id and self.may_lead():
-            self.lead()
+            self.become_primary()
         elif view.backup == self.id:
             self.has_state = False  # until the primary sends the state
 
@@ -280,7 +283,7 @@ class ViewServer(Recorder):
         """Return whether this server has the state, or this is the first view."""
         return self.has_state or self.view.number == 1
 
-    def lead(self) -> None:
+    def become_primary(self) -> None:
         """Become primary.
 
         All forwarded records are kept, because the old primary may have acknowledged them.
@@ -289,12 +292,12 @@ class ViewServer(Recorder):
             self.role, self.has_state = PRIMARY, True
             self.reset_state()
             self.note("leader", self.view.number)
-        self.hand_over()
+        self.transfer_state()
         if self.view.backup is None:
             self.commit(len(self.log))
             self.ping()
 
-    def hand_over(self) -> None:
+    def transfer_state(self) -> None:
         """Send the state to the backup, unless the backup has already confirmed the transfer."""
         if self.role == PRIMARY and self.view.backup is not None and not self.ready:
             self.send(self.view.backup, Transfer(self.view.number, self.log, self.backup_life))
@@ -312,7 +315,7 @@ class ViewServer(Recorder):
         known = self.role == PRIMARY and m.number == self.view.number
         if known and m.life >= self.backup_life:
             self.ready, self.backup_life = False, m.life
-            self.hand_over()
+            self.transfer_state()
 
     def on_transferred(self, src: NodeId, m: Transferred) -> None:
         """Acknowledge the view and start serving, now that the backup has the state."""
@@ -325,7 +328,7 @@ class ViewServer(Recorder):
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Append a client's operation to the log and forward it. Reads are logged too."""
-        if self.take(src, m, self.view.number, self.view.primary):
+        if self.append_request(src, m, self.view.number, self.view.primary):
             self.forward_next()
 
     def forward_next(self) -> None:
@@ -359,5 +362,5 @@ class ViewServer(Recorder):
             "role": role,
             "title": TITLES.get(role),
             "epoch": self.view.number,
-            "label": in_records(len(self.log)),
+            "label": format_record_count(len(self.log)),
         }

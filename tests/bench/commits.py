@@ -25,7 +25,7 @@ MANY = 64
 WARM_UP_MS = 500
 ROUND_TRIPS_MAX = 10
 CATCH_UP_LIMIT_MS = 10_000
-COMPACT = {"gather_ms": 0, "snapshot_entries": 2000}
+COMPACT = {"batch_delay_ms": 0, "snapshot_entries": 2000}
 """Requests that arrive together share a round, and logs are compacted, as those of the peer."""
 
 

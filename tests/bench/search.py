@@ -3,7 +3,7 @@
 from typing import Any
 
 from clusterlab.check.explore import explore
-from clusterlab.protocols.paxos import Propose, roles
+from clusterlab.protocols.paxos import Propose, paxos_cluster
 from tests.bench.figures import Section
 from tests.bench.machine import Plan, timed
 from tests.check.naive import Naive
@@ -20,10 +20,10 @@ def measure(plan: Plan) -> Section:
     states = 0
     for number in range(1, rounds + 1):
         plan.say(f"search beside a naive one, round {number} of {rounds}")
-        naive, naive_s = timed(lambda: Naive(roles(2, 2, learners), "multiset", **world))
+        naive, naive_s = timed(lambda: Naive(paxos_cluster(2, 2, learners), "multiset", **world))
         for rates, checked in ((ours_per_s, True), (bare_per_s, False)):
             options: dict[str, Any] = {**world, "network": "multiset", "check_determinism": checked}
-            ours, ours_s = timed(lambda o=options: explore(roles(2, 2, learners), **o))
+            ours, ours_s = timed(lambda o=options: explore(paxos_cluster(2, 2, learners), **o))
             assert (ours.states, ours.transitions) == (naive.states, naive.transitions)
             rates.append(ours.transitions / ours_s)
         naive_per_s.append(naive.transitions / naive_s)

@@ -22,7 +22,7 @@ from clusterlab.core.node import (
     durable,
     volatile,
 )
-from clusterlab.protocols.paxos import Propose, roles
+from clusterlab.protocols.paxos import Propose, paxos_cluster
 
 
 class Poke(Message):
@@ -334,7 +334,7 @@ def test_a_search_reports_determinism_problems() -> None:
 
 def test_the_quick_check_covers_each_handler_but_not_restarts() -> None:
     assert quick_determinism_check(Raft.group(5)) == ()
-    assert quick_determinism_check([*roles()], [("p1", Propose("x"))]) == ()
+    assert quick_determinism_check([*paxos_cluster()], [("p1", Propose("x"))]) == ()
     assert quick_determinism_check([Lives("n1")]) == ()
     assert quick_determinism_check([Raising("n1"), Poker("n2", friend="n1")]) == ()
     (sentence,) = quick_determinism_check([Clock("n1"), Poker("n2", friend="n1")])

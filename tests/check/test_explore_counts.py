@@ -10,7 +10,7 @@ from clusterlab.check.properties import always
 from clusterlab.check.search.rows import weights_for
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Write
-from clusterlab.protocols.paxos import Propose, roles
+from clusterlab.protocols.paxos import Propose, paxos_cluster
 from tests.check.naive import Naive
 from tests.check.toys import Bump, relays
 
@@ -23,9 +23,14 @@ BUMP = (("a", Bump()),)
 SMALL: list[tuple[Callable[[], Sequence[Node]], str, dict[str, Any], int]] = [
     (relays, "set", {"timers": 2, "invoke": BUMP}, 678),
     (relays, "set", {"timers": 1, "crashes": 1, "restarts": "either"}, 1_819),
-    (lambda: roles(1, 2, 0), "multiset", {"timers": 0, "partitions": 1, "invoke": [X]}, 178),
-    (lambda: roles(1, 2, 0), "multiset", {"timers": 0, "crashes": 1, "invoke": [X]}, 181),
-    (lambda: roles(2, 1, 0), "set", {"timers": 0, "invoke": [X, Y]}, 508),
+    (
+        lambda: paxos_cluster(1, 2, 0),
+        "multiset",
+        {"timers": 0, "partitions": 1, "invoke": [X]},
+        178,
+    ),
+    (lambda: paxos_cluster(1, 2, 0), "multiset", {"timers": 0, "crashes": 1, "invoke": [X]}, 181),
+    (lambda: paxos_cluster(2, 1, 0), "set", {"timers": 0, "invoke": [X, Y]}, 508),
     (lambda: Raft.group(2), "set", {"timers": 2}, 383),
     (lambda: Raft.group(2), "fifo", {"timers": 2, "crashes": 1}, 719),
 ]

@@ -14,7 +14,7 @@ from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.course.planted_bugs.raft_election import VotesForAll
-from clusterlab.protocols.paxos import Acceptor, Propose, roles
+from clusterlab.protocols.paxos import Acceptor, Propose, paxos_cluster
 from tests.check.naive import Naive
 from tests.check.toys import Ball, Player, duel
 
@@ -100,10 +100,10 @@ def test_partial_order_reduction_preserves_the_verdict(
 @pytest.mark.slow
 def test_ignored_messages_and_silent_nodes_are_postponed() -> None:
     world = {**PAXOS, "invoke": [X], "properties": paxos.AGREEMENT}
-    full = explore(roles(1, 3, 0), **world)
-    late = explore(roles(1, 3, 0), partial_order=True, **world)
+    full = explore(paxos_cluster(1, 3, 0), **world)
+    late = explore(paxos_cluster(1, 3, 0), partial_order=True, **world)
     assert (full.states, late.states) == (318, 204)
-    unread = explore(roles(1, 3, 1), partial_order=True, **{**world, "properties": []})
+    unread = explore(paxos_cluster(1, 3, 1), partial_order=True, **{**world, "properties": []})
     assert unread.states < 204, "two learners count votes, and nobody reads what they learn"
     assert "partial-order reduction postponed" in str(late)
 

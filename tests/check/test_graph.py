@@ -8,11 +8,11 @@ from clusterlab.check.properties import always
 from clusterlab.check.search import graph as graphs
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
-from clusterlab.protocols.paxos import Propose, roles
+from clusterlab.protocols.paxos import Propose, paxos_cluster
 
 
 def paxos(**options: object) -> Report:
-    nodes = roles(proposers=1, acceptors=2, learners=1)
+    nodes = paxos_cluster(proposers=1, acceptors=2, learners=1)
     wishes = [("p1", Propose("red"))]
     return explore(nodes, invoke=wishes, timers=0, keep_graph=True, **options)  # type: ignore[arg-type]
 

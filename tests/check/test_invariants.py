@@ -18,7 +18,7 @@ from clusterlab.protocols.paxos import (
     Learner,
     Proposal,
     Propose,
-    roles,
+    paxos_cluster,
 )
 from clusterlab.protocols.raft import Entry, Raft, RequestVote
 
@@ -38,7 +38,7 @@ def servers(*fields: dict[str, Any], letters: tuple[Envelope, ...] = ()) -> Glob
 
 def paxos_world(letters: tuple[Envelope, ...] = (), **fields: dict[str, Any]) -> GlobalState:
     """The state of two proposers and three acceptors with these fields."""
-    nodes: dict[str, Node] = {node.id: node for node in roles(2, 3, 0)}
+    nodes: dict[str, Node] = {node.id: node for node in paxos_cluster(2, 3, 0)}
     for name, values in fields.items():
         for field, value in values.items():
             setattr(nodes[name], field, value)

@@ -74,12 +74,12 @@ def test_a_later_read_that_returns_an_older_value() -> None:
 def test_replicas_that_differ_in_the_end() -> None:
     nodes = {node.id: node for node in AtomicStore.group(2)}
     assert quorums.REPLICAS_CONVERGE.predicate(global_state_of(nodes)) is True
-    nodes["n1"].keep("x", (Version(1, (1, "c1", 1)),))
+    nodes["n1"].store_versions("x", (Version(1, (1, "c1", 1)),))
     assert "replicas of 'x' differ: n1 has" in str(
         quorums.REPLICAS_CONVERGE.predicate(global_state_of(nodes))
     )
     for node, client in (("n1", "c1"), ("n2", "c2")):
-        nodes[node].keep("y", (Version(client, (1, client, 1), (("n1", 1),)),))
+        nodes[node].store_versions("y", (Version(client, (1, client, 1), (("n1", 1),)),))
     words = "'c1' and 'c2' of 'y' have the same version vector"
     assert words in str(quorums.VECTORS_DIFFER.predicate(global_state_of(nodes)))
 
@@ -147,8 +147,8 @@ def test_replicas_that_never_converge() -> None:
 class Gullible(Swim):
     """A SWIM member that believes any news, even outdated ones."""
 
-    def hear(self, news: MemberUpdate) -> None:
-        self.believe(news)
+    def handle_update(self, update: MemberUpdate) -> None:
+        self.apply_update(update)
 
 
 def of_n2(incarnation: int, state: str) -> Ping:

@@ -240,7 +240,7 @@ def with_vote(rule):
 
 
 class CommitsWithHalf(Raft):
-    def held_by_quorum(self):
+    def quorum_match_index(self):
         held = sorted((self.synced_index, *self.match_index.values()), reverse=True)
         return held[len(self.members) // 2 - 1]
 

@@ -30,7 +30,7 @@ from clusterlab.protocols.delivery import (
     deliveries,
 )
 from clusterlab.protocols.dynamo import QuorumStore
-from clusterlab.protocols.load_balancing.ring import clockwise, place_of
+from clusterlab.protocols.load_balancing.ring import clockwise, stable_hash
 from clusterlab.protocols.sharding import Mover, Planner, SlotClient, SlotServer, slot_of
 from tests.effort import drawn
 
@@ -157,7 +157,7 @@ def test_slots_move_a_sixth_of_the_keys_and_keep_the_shares_equal():
     def moved(before, after):
         return sum(before(key) != after(key) for key in keys) / len(keys)
 
-    assert 0.8 < moved(lambda k: place_of(k) % 5, lambda k: place_of(k) % 6) < 0.87
+    assert 0.8 < moved(lambda k: stable_hash(k) % 5, lambda k: stable_hash(k) % 6) < 0.87
     on_a_ring = (lambda k, n=n: next(clockwise(n, 16, k)) for n in (FIVE, SIX))
     assert moved(*on_a_ring) < 0.3
     assert 0.13 < moved(lambda k: five[slot_of(k, 1024)], lambda k: six[slot_of(k, 1024)]) < 0.2
@@ -170,7 +170,7 @@ def rows(name, seed=0, **options):
 
 def test_a_rule_that_fails_says_so_although_its_row_is_missing(capsys):
     class Misspelt(PlainNumber):
-        def join(self, mine, theirs):
+        def merge_values(self, mine, theirs):
             return mien + theirs  # noqa: F821 - that is what is wrong
 
     assert "yours" not in rows("counting-likes", own={"yours": Misspelt})

@@ -100,7 +100,7 @@ def test_a_clock_in_memory_runs_backwards_after_a_crash_and_the_story_says_what_
             self.count += 1
             self.time = self.count
 
-        def hear(self, time):
+        def receive_timestamp(self, time):
             self.count = max(self.count, time) + 1
             self.time = self.count
 

@@ -31,8 +31,8 @@ def verdict_of(name, answer):
 class CreatesEachPodOnce(Controller):
     created: set = volatile(set())
 
-    def reconcile(self, wanted, pods):
-        names = [f"{self.app}-{number}" for number in range(wanted)]
+    def reconcile(self, replicas, pods):
+        names = [f"{self.app}-{number}" for number in range(replicas)]
         for name in names:
             if name not in pods and name not in self.created:
                 self.created.add(name)
@@ -43,20 +43,20 @@ class CreatesEachPodOnce(Controller):
 
 
 class KnowsOnlyTwoCandidates(LeaseCandidate):
-    def is_over(self):
+    def may_acquire(self):
         return self.record.name not in ("n1", "n2") or self.now_ms - self.seen_ms >= self.lease_ms
 
 
 class CountsInMemory(Swim):
     mine: int = volatile(0)
 
-    def hear(self, news):
-        if news.member != self.id:
-            super().hear(news)
-        elif news.state != ALIVE and news.incarnation >= self.mine:
+    def handle_update(self, update):
+        if update.member != self.id:
+            super().handle_update(update)
+        elif update.state != ALIVE and update.incarnation >= self.mine:
             self.mine += 1
             self.incarnation = self.mine
-            self.believe(MemberUpdate(self.id, self.mine, ALIVE))
+            self.apply_update(MemberUpdate(self.id, self.mine, ALIVE))
 
 
 class MistakesZeroForNone(Collector):
@@ -80,7 +80,7 @@ class StatusAsText(Bully):
 
     def on_election(self, src, m):
         if self.status() == "leader":
-            self.elect()
+            self.start_election()
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_a_wrong_answer_is_rejected_with_its_cause(name, answer, message):
 
 def test_a_set_may_share_fields_of_its_own():
     class Unannotated(WithVersionVector):
-        shares = ("held", "known")
+        replicated_fields = ("held", "known")
 
     verdict = verdict_of("13/set", Unannotated)
     assert verdict["passed"], verdict["sentence"]

@@ -120,10 +120,10 @@ def test_unwritten_methods_are_reported_without_running_the_answer():
             # YOUR CODE HERE
 
     class Waits(JobLeader):
-        def lost(self, worker):
+        def reassign_work(self, worker):
             yield self.doing.pop(worker, None)
 
-        def add(self, piece, counts):
+        def add_counts(self, piece, counts):
             self.missing.discard(piece)
 
     assert check_exercise("07/retry", Waits).sentence.startswith("lost is an `async def`")

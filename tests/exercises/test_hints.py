@@ -25,7 +25,7 @@ def every_answer_fails(monkeypatch, tmp_path):
 
 def attempt(body):
     names = {"Raft": Raft, "__name__": "__main__"}
-    exec(f"class Mine(Raft):\n  def see_higher_term(self, term):\n    {body}", names)  # noqa: S102
+    exec(f"class Mine(Raft):\n  def handle_higher_term(self, term):\n    {body}", names)  # noqa: S102
     return check_exercise(NAME, names["Mine"])
 
 

@@ -25,10 +25,10 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
 
 
 def test_a_hidden_function_is_restored():
-    before = convergent.merged
+    before = convergent.latest_versions
     right, _ = answers("12/merge")
     assert in_place.examine(find_exercise("12/merge"), right[0])["passed"]
-    assert convergent.merged is before
+    assert convergent.latest_versions is before
 
 
 if sys.version_info >= (3, 12):  # older versions have no sys.monitoring

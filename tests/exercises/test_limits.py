@@ -20,7 +20,7 @@ from clusterlab.exercises import in_place, subprocess_check
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.subprocess_check import get_ready
 from clusterlab.protocols.computing import JobLeader
-from clusterlab.protocols.convergent import ConvergentStore, merged
+from clusterlab.protocols.convergent import ConvergentStore, latest_versions
 from clusterlab.protocols.crdt.counters import Counter
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.load_balancing import Balancer, Coordinator
@@ -145,8 +145,10 @@ class Calls(acceptor()):
 
 class Borrows(ConvergentStore):
     @staticmethod
-    def merge(one, other):
-        return tuple((key, merged(versions, "vector")) for key, versions in (*one, *other))
+    def merge(mine, theirs):
+        return tuple(
+            (key, latest_versions(versions, "vector")) for key, versions in (*mine, *theirs)
+        )
 
 
 class DrawsUntilTwoDiffer(Balancer):
@@ -160,11 +162,11 @@ class DrawsUntilTwoDiffer(Balancer):
 class Waits(JobLeader):
     """The checker must not keep rerunning this after a failed test."""
 
-    def lost(self, worker):
+    def reassign_work(self, worker):
         while worker in self.kept.values():
             pass
 
-    def add(self, piece, counts):
+    def add_counts(self, piece, counts):
         self.missing.discard(piece)
 
 
@@ -172,10 +174,10 @@ class TellsTwice(Coordinator):
     def on_done(self, src, m):
         self.missing.get(m.request.number, set()).discard(m.request.key)
         if not self.missing.get(m.request.number):
-            self.tell(m.request.number)
+            self.respond(m.request.number)
 
     def on_deadline_over(self, t):
-        self.tell(t.number)
+        self.respond(t.number)
 
 
 class ForgetsAll(TellsTwice):
@@ -190,7 +192,7 @@ class DrawsAPair(Balancer):
 
 
 class Manager(FailoverManager):
-    def has_heard_enough(self):
+    def has_enough_replies(self):
         return len(self.ends) >= len(self.complete) - 1
 
     def pick(self):

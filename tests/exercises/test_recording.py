@@ -8,28 +8,28 @@ from clusterlab.runner.timeouts import start_watchdog, stop_watchdog
 
 
 class WaitsForW(Coordinator):
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         return len(set(replicas)) >= self.w
 
 
 class WaitsForTwo(Coordinator):
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         return len(set(replicas)) >= 2
 
 
 class Fails(Coordinator):
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         raise KeyError(replicas)
 
 
 class KeepsWhatCannotBeKept(Coordinator):
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         self.jobs = [(n for n in ())]
         return True
 
 
 class NeverEnds(Coordinator):
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         while replicas:
             pass
 
@@ -37,10 +37,10 @@ class NeverEnds(Coordinator):
 def recorded(answer, *sizes):
     """Return a recorder with one call for each of these quorum sizes."""
     cls = type(answer.__name__, (answer,), {})  # a recorder changes the class
-    recorder = Recorder(cls, ["is_written"])
+    recorder = Recorder(cls, ["has_write_quorum"])
     for w in sizes:
         with suppress(KeyError, BadValue):
-            in_a_step(cls("n1", members=("n1", "n2", "n3"), w=w)).is_written(("n1", "n2"))
+            in_a_step(cls("n1", members=("n1", "n2", "n3"), w=w)).has_write_quorum(("n1", "n2"))
     return recorder
 
 

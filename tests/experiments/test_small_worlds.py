@@ -41,7 +41,7 @@ def test_an_unexpected_result_fails_the_check():
 def test_an_infinite_model_is_searched_deeply_enough():
     class AdoptsNothing(Distinguished):
         def pick_value(self):
-            return self.free_value()
+            return self.requested_value()
 
     assert guesses().explore(node=AdoptsNothing).property == "ChosenAgreement"
 

@@ -116,7 +116,7 @@ def test_a_search_of_a_smaller_cluster_finishes_the_job() -> None:
 
 
 class Truncates(Raft):
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         self.truncate(prev)
         self.log += entries
 

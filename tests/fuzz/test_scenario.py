@@ -210,7 +210,7 @@ def test_a_message_name_refers_to_the_class_that_the_nodes_use():
         value: str
 
     assert type(read_message("Propose('x')")) is Propose
-    assert type(read_message("Propose('x')", paxos.roles(1, 3))) is paxos.Propose
+    assert type(read_message("Propose('x')", paxos.paxos_cluster(1, 3))) is paxos.Propose
 
 
 def test_a_scenario_in_windows_1252_is_read(tmp_path):

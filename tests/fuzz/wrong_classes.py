@@ -58,7 +58,7 @@ from tests.protocols import test_wrong_servers as wrong
 class TrustsClocks(Leased):
     """A lease holder that ignores the errors of clocks."""
 
-    def usable(self, lease_ms: int) -> int:
+    def usable_lease_ms(self, lease_ms: int) -> int:
         return lease_ms
 
 
@@ -98,7 +98,7 @@ class AsTheyCome(Collector):
 class AnswersAfterOne(CassandraNode):
     """A Cassandra node that answers after one reply at every consistency level."""
 
-    def awaited(self, job: Job) -> int:
+    def replies_needed(self, job: Job) -> int:
         return 1
 
 
@@ -113,8 +113,8 @@ class AnswersAlone(ReplicaSetMember):
 class CountsPods(Controller):
     """A controller that looks at the number of pods, but not at their names."""
 
-    def reconcile(self, wanted: int, pods: Collection[str]) -> None:
-        for number in range(len(pods), wanted):
+    def reconcile(self, replicas: int, pods: Collection[str]) -> None:
+        for number in range(len(pods), replicas):
             self.create(f"{self.app}-{number}")
 
 
@@ -133,7 +133,7 @@ class ReadsOne(AtomicStore):
 class HearsNobody(LamportStore):
     """A Lamport clock that ignores the timestamps of messages."""
 
-    def hear(self, time: int) -> None:
+    def receive_timestamp(self, time: int) -> None:
         self.tick()
 
 
@@ -153,7 +153,7 @@ class ServesOn(LeasedStore):
 class AnswersFirst(SemiSynchronous):
     """A primary that acknowledges writes before a standby has them."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         return len(self.log)
 
 
@@ -209,8 +209,8 @@ class CountsItsOwnWrites(ContextStore):
 class KeepsOneSibling(QuorumStore):
     """A store in which the last write wins (Kingsbury, "Jepsen: Riak", 2013)."""
 
-    def survivors(self, versions: Iterable[Version]) -> tuple[Version, ...]:
-        return super().survivors(versions)[-1:]
+    def drop_superseded(self, versions: Iterable[Version]) -> tuple[Version, ...]:
+        return super().drop_superseded(versions)[-1:]
 
 
 class EndsSessionsByItself(Sessions):
@@ -241,26 +241,26 @@ class CountsAnswers(Coordinator):
             self.missing[number].discard(m.request.key)
             self.came[number] = self.came.get(number, 0) + 1
             if self.came[number] == len(self.workers):
-                self.tell(number)
+                self.respond(number)
 
 
 class PassesToTheNextOnly(Ring):
     """A ring as in the paper, where nobody dies: it does not go past a dead server."""
 
     def on_pass_overdue(self, t: PassOverdue) -> None:
-        self.pass_on(t.message, t.to)
+        self.send_to_successor(t.message, t.to)
 
 
 class AsksNobodyFirst(Distinguished):
     """A distinguished proposer that leaves out phase 1, as nobody else should propose."""
 
-    def begin(self) -> None:
+    def start_ballot(self) -> None:
         if self.distinguished != self.id:
-            super().begin()
+            super().start_ballot()
             return
         self.ballot = self.next_ballot()
-        self.promises, self.proposed = {}, Proposal(self.ballot, self.free_value())
-        self.set_timer(ProposalOverdue(), self.wait_ms())
+        self.promises, self.proposed = {}, Proposal(self.ballot, self.requested_value())
+        self.set_timer(ProposalOverdue(), self.retry_delay_ms())
         self.broadcast(Accept(*self.proposed), self.acceptors)
 
 

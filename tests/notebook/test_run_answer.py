@@ -84,10 +84,10 @@ def test_displaying_a_different_run_stops_the_cluster(next_view, keeps_running):
 
 def test_an_unfinished_or_failing_class_gets_a_message_and_no_cluster():
     class Empty(Raft):
-        def see_higher_term(self, term): ...
+        def handle_higher_term(self, term): ...
 
     class Wrong(Raft):
-        def see_higher_term(self, term):
+        def handle_higher_term(self, term):
             self.current_term = term
 
     empty, wrong = run_answer(NAME, Empty), run_answer(NAME, Wrong)

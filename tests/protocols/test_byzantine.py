@@ -168,7 +168,7 @@ def test_the_latest_view_wins_and_gaps_are_filled():
         certificate = Certificate(Signed("n1", PrePrepare(view, 2, request)), ())
         return Signed("n1", ViewChange(2, (), (certificate,)))
 
-    carried = after()[0].carry_over(2, [prepared(1, BLUE), prepared(0, RED)])
+    carried = after()[0].new_view_pre_prepares(2, [prepared(1, BLUE), prepared(0, RED)])
     assert [signed.message.request for signed in carried] == [None, BLUE]
 
 

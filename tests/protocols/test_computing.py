@@ -15,7 +15,7 @@ from clusterlab.protocols.computing import JobClient, JobLeader, computing_clust
 from clusterlab.protocols.computing.all_reduce import Member, Part, Ring, Star, Tree
 from clusterlab.protocols.computing.batch import Job, Submitter
 from clusterlab.protocols.computing.policies import Backfill, batch_cluster
-from clusterlab.protocols.computing.word_count import count_words, divide
+from clusterlab.protocols.computing.word_count import count_words, split_text
 from clusterlab.sim import Simulation
 from tests.effort import drawn
 
@@ -31,7 +31,7 @@ def storm(seed: int) -> Simulation:
     network = Network(delay_ms=(1, 30), duplicate=random.choice((0.0, 0.2)))
     nodes = computing_cluster(4, word_ms=(4, 16), **options)
     cluster = Simulation(nodes, seed=seed, network=network, record=False)
-    cluster.add_client(JobClient("user", job=TEXT, again=True))
+    cluster.add_client(JobClient("user", job=TEXT, repeat=True))
     workers = cluster.servers[1:]
     for _ in range(10):
         cluster.run(random.uniform(0, 700))
@@ -70,7 +70,7 @@ def test_a_worker_that_restarts_undetected_gets_its_piece_again() -> None:
 
 def test_a_client_retries_at_a_restarted_leader() -> None:
     cluster = Simulation(computing_cluster(2, pieces=2, word_ms=10))
-    cluster.add_client(JobClient("user", job="to be or not to be", again=True, timeout_ms=2_000))
+    cluster.add_client(JobClient("user", job="to be or not to be", repeat=True, timeout_ms=2_000))
     cluster.run(40)
     cluster.kill("leader")
     cluster.restart("leader")
@@ -82,8 +82,8 @@ def test_a_client_retries_at_a_restarted_leader() -> None:
 
 def test_splitting_text_loses_no_words() -> None:
     for pieces in (1, 7, 20, 10_000):
-        assert " ".join(divide(TEXT, pieces)).split() == TEXT.split()
-    assert divide("", 5) == ("",)
+        assert " ".join(split_text(TEXT, pieces)).split() == TEXT.split()
+    assert split_text("", 5) == ("",)
 
 
 def test_invalid_options_get_a_clear_error() -> None:
@@ -104,7 +104,7 @@ def test_progress_resumes_after_random_faults(name: str) -> None:
 
 def test_a_ring_takes_two_steps_per_other_member() -> None:
     """Patarasuk and Yuan 2009, section 4: 2 (n - 1) steps, each with an n-th of the numbers."""
-    cluster = Simulation(Ring.group(5, numbers=10))
+    cluster = Simulation(Ring.group(5, vector_size=10))
     cluster.run(1_000)
     parts = [event.data["msg"] for event in cluster.trace.of("send") if event.node == "n3"]
     assert [part.step for part in parts if isinstance(part, Part)] == [*range(8)]
@@ -134,7 +134,7 @@ def test_all_members_wait_for_a_crashed_member_and_resume_when_it_restarts(
 
 def test_a_member_must_be_among_the_members() -> None:
     with pytest.raises(ClusterlabError, match=r"with Ring.group"):
-        Ring("n9", members=("n1", "n2"), place=0, numbers=(1,))
+        Ring("n9", members=("n1", "n2"), rank=0, vector=(1,))
 
 
 # --- the line ------------------------------------------------------------------------------------
@@ -144,13 +144,15 @@ class Promises(Backfill):
     """A scheduler that notes the promised and the real start of the first job in the queue."""
 
     def pick(self) -> Job | None:
-        if self.waiting and self.waiting[0].machines > len(self.free()):
-            self.note("promised", (self.waiting[0].number, self.promised(self.waiting[0])[0]))
+        if self.waiting and self.waiting[0].machines > len(self.free_machines()):
+            self.note(
+                "promised", (self.waiting[0].number, self.reservation_for(self.waiting[0])[0])
+            )
         return super().pick()
 
-    def begin(self, job: Job, *machines: str) -> int:
+    def start_run(self, job: Job, *machines: str) -> int:
         self.note("begins", (job.number, self.now_ms))
-        return super().begin(job, *machines)
+        return super().start_run(job, *machines)
 
 
 @pytest.mark.parametrize("seed", range(drawn(4)))

@@ -37,7 +37,7 @@ def store(
 ) -> Bench:
     """Return one of six servers. The first three are the home replicas of KEY."""
     (node,) = [one for one in kind.group(size, **options) if one.id == name]
-    assert node.homes(KEY) == HOMES
+    assert node.preference_list(KEY) == HOMES
     return Bench(node)
 
 
@@ -186,7 +186,7 @@ def test_a_coordinator_that_is_not_a_home_replica_still_counts_its_writes():
 def test_replicas_converge_when_each_has_missed_different_writes():
     nodes = TreeStore.group(5, n=3)
     for i in range(60):
-        homes = [node for node in nodes if node.id in node.homes(f"key {i}")]
+        homes = [node for node in nodes if node.id in node.preference_list(f"key {i}")]
         for home, has in zip(homes[i % 3 :] + homes[: i % 3], (NEW, OLD), strict=False):
             home.versions = {**home.versions, f"key {i}": (has,)}
     with Cluster(nodes, engine="sim") as cluster:
@@ -201,7 +201,7 @@ def test_identical_replicas_exchange_only_the_top_level_hashes():
     nodes = TreeStore.group(5, n=3)
     for i in range(60):
         for node in nodes:
-            if node.id in (*node.homes(f"key {i}"), "n5"):
+            if node.id in (*node.preference_list(f"key {i}"), "n5"):
                 node.versions = {**node.versions, f"key {i}": (NEW,)}
     with Cluster(nodes, engine="sim") as cluster:
         cluster.run(3_000)

@@ -27,7 +27,7 @@ from clusterlab.sim import Simulation
 
 SERVERS: dict[str, Callable[[], list[Any]]] = {
     "raft": partial(Raft.group, 3),
-    "raft-small-messages": partial(Raft.group, 3, entries_max=2, gather_ms=0),
+    "raft-small-messages": partial(Raft.group, 3, entries_max=2, batch_delay_ms=0),
     "raft-snapshots": partial(Snapshots.group, 3, snapshot_entries=4, chunk_pieces=2),
     "raft-recovery": partial(Recovery.group, 3, snapshot_entries=4),
     "raft-async-disk": partial(AsyncDisk.group, 3),
@@ -39,7 +39,7 @@ SERVERS: dict[str, Callable[[], list[Any]]] = {
     "replicated-log": partial(Replica.group, 3),
     "view-service": partial(ViewServer.group, 3),
     "primary-backup": PrimaryBackup.pair,
-    "primary-backup-witness": Witnessed.trio,
+    "primary-backup-witness": Witnessed.with_witness,
     "asynchronous": AsynchronousPair.pair,
     "quorums": partial(QuorumStore.group, 3, synchronize_ms=50),
     "quorums-vector": partial(QuorumStore.group, 3, synchronize_ms=50, order="vector"),

@@ -106,8 +106,8 @@ WORLD: dict[str, Any] = {
 
 
 class CountsFromTheAnswer(Holder):
-    def extend(self, sent_ms: int, lease_ms: int) -> None:
-        super().extend(self.now_ms, lease_ms)
+    def extend_lease(self, sent_ms: int, lease_ms: int) -> None:
+        super().extend_lease(self.now_ms, lease_ms)
 
 
 def test_leases_never_overlap_unless_they_are_measured_from_the_reply() -> None:

@@ -263,7 +263,7 @@ def test_a_leader_keeps_at_most_alpha_rounds_open_and_batches_the_rest() -> None
     bench = asked(leader(alpha=2), "a", "b", "x", "y")
     assert bench.sent(Accept) == []
     assert accepts(bench, 1, "n3").only_value(Accept) == Accept(ballot(1), 3, (X, Y), 1)
-    bench = asked(leader(gather_ms=0), "x", "y")  # what arrives together shares a round
+    bench = asked(leader(batch_delay_ms=0), "x", "y")  # what arrives together shares a round
     assert bench.sent(Accept) == []
     assert bench.fire(ProposeDue()).only_value(Accept) == Accept(ballot(1), 1, (X, Y), 0)
     bench = leader(3, accepted((1, "x"), (1, "y"), (1, "z")), commands_max=2)

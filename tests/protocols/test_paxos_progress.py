@@ -42,7 +42,7 @@ def proposer(**options: Any) -> Bench:
 
 
 def test_the_backoff_grows_with_each_retry() -> None:
-    bench = proposer(retry_ms=(10, 20), back_off=2)
+    bench = proposer(retry_ms=(10, 20), backoff_factor=2)
     first = bench.set_timers()
     waits = [bench.fire(ProposalOverdue()).set_timers() for _ in range(6)]
     assert [timers["ProposalOverdue"] for timers in (first, *waits)] == [
@@ -51,7 +51,7 @@ def test_the_backoff_grows_with_each_retry() -> None:
 
 
 def test_the_backoff_resets_for_the_next_request() -> None:
-    bench = proposer(retry_ms=10, back_off=3).fire(ProposalOverdue())
+    bench = proposer(retry_ms=10, backoff_factor=3).fire(ProposalOverdue())
     bench.receive("a1", Nack(ballot(2), ballot(5, "p2")))
     assert bench.set_timers() == {"ProposalOverdue": 30}, "after a refusal as for success"
     bench.node.chosen = None

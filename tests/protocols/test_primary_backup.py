@@ -73,7 +73,7 @@ def test_a_duplicate_request_is_executed_once() -> None:
 
 
 def test_a_primary_uses_the_witness_only_while_its_backup_is_unreachable() -> None:
-    primary = Bench(Witnessed.trio()[0]).receive("w", Granted(1))
+    primary = Bench(Witnessed.with_witness()[0]).receive("w", Granted(1))
     assert primary.only(Vouch) == Vouch(1, 1)
     primary.receive("n2", ReplicateAck(1, 1)).receive("c", Request(1, Put("x", 1)))
     assert primary.sent(Vouch) == []
@@ -97,7 +97,7 @@ def test_a_witness_grants_an_epoch_once_and_never_to_an_outdated_log() -> None:
 def test_a_restarted_backup_keeps_the_records_that_it_confirmed() -> None:
     """A delayed message must not replace the log. Model checking found this bug in 13 steps."""
     first = Replicate(1, 0, (Record(1),))
-    backup = Bench(Witnessed.trio()[1])
+    backup = Bench(Witnessed.with_witness()[1])
     backup.receive("n1", first, Replicate(1, 1, (Record(1, "c", 1, Put("x", 1)),)))
     assert backup.only(ReplicateAck).length == 2
     assert len(backup.restart().receive("n1", first).node.log) == 2

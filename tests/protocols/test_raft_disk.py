@@ -20,7 +20,7 @@ from clusterlab.protocols.raft.async_disk import AsyncDisk, DiskDone
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
 from clusterlab.protocols.raft.messages import EntriesLost, StillThere
 from clusterlab.protocols.raft.production import CompleteRaft
-from clusterlab.protocols.raft.recovery import WHOLE, Recovery
+from clusterlab.protocols.raft.recovery import NOTHING_LOST, Recovery
 from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, pieces
 from clusterlab.protocols.raft.transfer import TimeoutNow
 from tests.protocols.bench import Bench, append, entry, leader, put, server
@@ -155,12 +155,12 @@ def test_it_does_not_campaign() -> None:
 def test_it_is_whole_again_when_a_leader_has_brought_as_much() -> None:
     bench = damaged(2).receive("n2", append(3, (1, 2), LOG[1:3]))
     assert bench.node.lost == (2, 4), "one is still missing"
-    assert bench.receive("n2", append(3, (3, 2), LOG[3:])).node.lost == WHOLE
+    assert bench.receive("n2", append(3, (3, 2), LOG[3:])).node.lost == NOTHING_LOST
     later = damaged(2).receive("n2", append(3, (1, 2), (entry(3, 9),)))
-    assert later.node.lost == WHOLE, "an entry of a later term has all before it that counts"
+    assert later.node.lost == NOTHING_LOST, "an entry of a later term has all before it that counts"
     data = pieces({"machine": {"x": 4}, "sessions": {}})
     node = damaged(2).receive("n2", InstallSnapshot(3, 4, 2, 0, data, done=True)).node
-    assert (node.lost, node.start, node.machine) == (WHOLE, 4, {"x": 4})
+    assert (node.lost, node.start, node.machine) == (NOTHING_LOST, 4, {"x": 4})
 
 
 def test_a_leader_that_counts_on_what_is_lost_is_told() -> None:

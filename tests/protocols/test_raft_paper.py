@@ -598,7 +598,7 @@ def test_commands_are_batched_until_a_majority_is_ready():
 
 
 def test_gather_ms_batches_commands_even_when_followers_are_ready():
-    bench = established(options={"gather_ms": 0}).receive("c1", Request(1, put(1)))
+    bench = established(options={"batch_delay_ms": 0}).receive("c1", Request(1, put(1)))
     assert (bench.sent(AppendEntries), bench.set_timers()) == ([], {"AppendDue": 0})
     assert bench.receive("c2", Request(1, put(1))).effects == ()
     assert len(bench.fire(AppendDue()).to("n2", AppendEntries).entries) == 2

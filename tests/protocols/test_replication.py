@@ -178,16 +178,16 @@ def test_a_wrongly_suspected_leader_cannot_acknowledge_writes() -> None:
 
 def test_a_manager_that_promotes_the_first_responder_loses_a_write() -> None:
     class TakesTheFirst(FailoverManager):
-        def has_heard_enough(self) -> bool:
+        def has_enough_replies(self) -> bool:
             return bool(self.ends)
 
-    world = death_of_the_leader(SemiSynchronous, size=3, by=TakesTheFirst)
+    world = death_of_the_leader(SemiSynchronous, size=3, manager_class=TakesTheFirst)
     assert world.explore().property == "AckedIsKept"
 
 
 def test_a_rejoining_server_that_keeps_diverged_records_is_detected() -> None:
     class KeepsItsOwn(Asynchronous):
-        def keep(self, src: str, m: Replicate) -> None:
+        def store_records(self, src: str, m: Replicate) -> None:
             length = m.at + len(m.records)
             if len(self.log) < length:
                 self.log = self.log[: m.at] + m.records

@@ -15,7 +15,7 @@ import pytest
 from clusterlab import Client, Node, Raft
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.protocols.paxos import roles
+from clusterlab.protocols.paxos import paxos_cluster
 from clusterlab.replay.story import explain_run
 
 FOLDER = Path(__file__).parent.parent / "scenarios"
@@ -49,7 +49,7 @@ def nodes_of(file: str, scenario: str) -> Sequence[Node]:
     if file.startswith("raft"):
         return raft_of(scenario)
     if file.startswith("paxos"):
-        return roles(2, 3, "l1" in names)
+        return paxos_cluster(2, 3, "l1" in names)
     base: Any = max(known, key=lambda one: len(one.name)).base
     return list(base.group(sum(name.startswith("n") for name in names)))
 

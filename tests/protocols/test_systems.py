@@ -34,7 +34,7 @@ def test_a_cassandra_level_sets_how_many_replicas_must_be_up(
     level: str, dead: int, is_answered: bool
 ) -> None:
     nodes = CassandraNode.group(4, write=level)
-    homes = nodes[0].homes("x")
+    homes = nodes[0].preference_list("x")
     [coordinator] = {node.id for node in nodes} - set(homes)
     with Simulation(nodes) as cluster:
         cluster.add_client(client("c", (coordinator,)))

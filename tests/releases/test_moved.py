@@ -17,7 +17,7 @@ def test_every_redirect_has_a_target():
     for old, new in moved.MOVED.items():
         for place in (old, *new.split()):
             module, _, name = place.removesuffix("()").partition(":")
-            found = import_module(f"clusterlab.{module}")
+            found = import_module(f"clusterlab.{module}".rstrip("."))
             assert hasattr(found, name) if name else found, (old, place)
 
 

@@ -56,7 +56,7 @@ def test_partitions_and_pauses_are_named(five: BaseCluster) -> None:
 
 
 def test_a_healthy_leader_is_not_replaced() -> None:
-    pair = Cluster(Asynchronous.group(2, managing={"failure_timeout_ms": 300}), engine="sim")
+    pair = Cluster(Asynchronous.group(2, manager_options={"failure_timeout_ms": 300}), engine="sim")
     assert pair.run_until_leader() == "n1"
     assert failed_wait(pair, "n2 to take over") == (
         "Every node is up and reachable, so the wait for n2 to take over would never end. "

@@ -9,7 +9,7 @@ from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.paxos import Acceptor, Propose, Proposer
 from clusterlab.protocols.primary_backup import PrimaryBackup
-from clusterlab.protocols.sharding import Mover, Planner, SlotServer, moves
+from clusterlab.protocols.sharding import Mover, Planner, SlotServer, moves_between
 from clusterlab.protocols.systems import ControlPlane, Host
 from clusterlab.sim import Simulation
 
@@ -130,7 +130,7 @@ def sharding():
     """A fourth server has joined, and slots move to it one at a time."""
     servers = SlotServer.group(4, slots=12, serving=3)
     before = dict(enumerate(servers[0].owners))
-    plan = moves(2, before, Planner("p").plan(before, [server.id for server in servers]))
+    plan = moves_between(2, before, Planner("p").plan(before, [server.id for server in servers]))
     cluster = simulate([Mover("m1", plan=plan, copy_ms=100), *servers])
     cluster.run_until(lambda: cluster.state("m1")["done"] == 1 and cluster.state("m1")["carries"])
     cluster.run(106)

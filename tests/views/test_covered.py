@@ -11,7 +11,7 @@ from clusterlab.protocols.crdt.counters import Add, GrowOnlyCounter
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.membership import Swim
 from clusterlab.protocols.multi_paxos import MultiPaxos
-from clusterlab.protocols.paxos import roles
+from clusterlab.protocols.paxos import paxos_cluster
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.protocols.replication import Asynchronous
 from clusterlab.views.arrangements import LayoutName
@@ -48,14 +48,14 @@ def pictures() -> Iterator[tuple[str, Any, LayoutName]]:
     yield "a ring", run(Raft.group(5), office("writer", *five)), "auto"
     yield "a ring that is cut", run(Raft.group(5), office("free", *five), cut=five[:2]), "auto"
     yield "three regions", run(MultiPaxos.group(5), office("shop", *five)), SITES
-    for nodes in (PrimaryBackup.pair(), Witnessed.trio()):
+    for nodes in (PrimaryBackup.pair(), Witnessed.with_witness()):
         offices = office("west", "n1"), office("east", "n2")
         yield f"{len(nodes)} nodes that are cut", run(nodes, *offices, cut=("n1", "west")), "auto"
-    managed = Asynchronous.group(3, lag_ms=20, managing={"failure_timeout_ms": 300})
+    managed = Asynchronous.group(3, lag_ms=20, manager_options={"failure_timeout_ms": 300})
     yield "a manager", run(managed, office("shop", *five[:3])), "auto"
     balanced = behind_balancer(servers=5, service_ms=(20, 60))
     yield "a balancer", run(balanced, Users("users", to=("lb",))), "auto"
-    yield "proposers, acceptors and a learner", run(roles(2, 3, 1), ms=50), "auto"
+    yield "proposers, acceptors and a learner", run(paxos_cluster(2, 3, 1), ms=50), "auto"
     yield "fifty", run(Swim.group(50), ms=300), "auto"
     likes = {"workload": lambda _: Add(1), "every_ms": 30}
     fans = [Client(name, servers=tuple(near), **likes) for name, near in REGIONS.items()]

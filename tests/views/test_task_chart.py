@@ -15,10 +15,15 @@ from clusterlab.views.charts.jobs import CUT, OPEN, UNUSED, USED, tasks_of
 
 
 def run(
-    victim: str = "", pieces: int = 9, *, again: bool = False, before_ms: int = 350, ms: int = 4_000
+    victim: str = "",
+    pieces: int = 9,
+    *,
+    repeat: bool = False,
+    before_ms: int = 350,
+    ms: int = 4_000,
 ) -> Trace:
     cluster = Simulation(computing_cluster(3, pieces=pieces, word_ms=10))
-    cluster.add_client(JobClient("user", job="to be or not to be " * 18, again=again))
+    cluster.add_client(JobClient("user", job="to be or not to be " * 18, repeat=repeat))
     cluster.run(before_ms)
     if victim:
         cluster.kill(victim)
@@ -45,7 +50,7 @@ def test_a_death_leaves_what_was_finished_for_nothing_and_what_was_begun() -> No
 
 
 def test_what_nobody_has_fetched_yet_is_not_taken_for_lost() -> None:
-    trace = run(again=True, ms=650)
+    trace = run(repeat=True, ms=650)
     became = Counter(task.became for task in tasks_of(trace))
     assert set(became) == {USED, OPEN}
     assert became[USED] % 9 == 0
@@ -53,7 +58,7 @@ def test_what_nobody_has_fetched_yet_is_not_taken_for_lost() -> None:
 
 
 def test_of_many_jobs_the_one_with_a_death_can_be_shown_alone() -> None:
-    trace = run("n2", again=True, before_ms=1_150, ms=9_000)
+    trace = run("n2", repeat=True, before_ms=1_150, ms=9_000)
     assert len(trace.of("return")) > 5
     chart = charts.tasks(trace, with_crash=True)
     assert ": 9 tasks completed by 2 workers" in chart.says

@@ -50,7 +50,7 @@ ENDLESS = "all(True for _ in iter(int, 1))"
 STEP_DOWN = """from clusterlab import Raft, check_exercise, progress, run_answer
 
 class Mine(Raft):
-    def see_higher_term(self, term):
+    def handle_higher_term(self, term):
         {body}
 
 check_exercise("15/step-down", Mine)

@@ -76,7 +76,7 @@ def in_read_quorums(world: GlobalState) -> list[dict[str, list[Any]]]:
     return [
         {key: values_of(reader, (servers[home].versions.get(key, ()) for home in homes))}
         for key in keys
-        for homes in combinations(reader.homes(key), reader.r)
+        for homes in combinations(reader.preference_list(key), reader.r)
     ]
 
 
@@ -116,7 +116,7 @@ def REPLICAS_CONVERGE(world: GlobalState) -> Answer:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
     servers = world.having("versions", "homes")
     for key in sorted({key for server in servers for key in server.versions}):
-        homes = [server for server in servers if server.id in server.homes(key)]
+        homes = [server for server in servers if server.id in server.preference_list(key)]
         for a, b in pairwise(homes):
             if a.versions.get(key) != b.versions.get(key):
                 return (

@@ -11,8 +11,10 @@ HICCUP = ((0, Pause("n1")), (350, Resume("n1")))
 
 
 def scene(seed: int) -> Scene:
-    managing = {"failure_timeout_ms": 250, "timeout_ms": 100}
-    servers = Busy.group(2, managing=managing, service_ms=20, cold_ms=50, cache_requests=50)
+    manager_options = {"failure_timeout_ms": 250, "timeout_ms": 100}
+    servers = Busy.group(
+        2, manager_options=manager_options, service_ms=20, cold_ms=50, cache_requests=50
+    )
     users = customers("c", ("n1", "n2"), 6, every_ms=(60, 180), retry_ms=400)
     plan = [(3_000 + at_ms, what) for at_ms, what in HICCUP]
     return Scene(servers, users, plan, Network(delay_ms=(1, 4)), seed)

@@ -18,7 +18,7 @@ AHEAD_MS, EVERY_MS, LOOKS_MS = 4_000, 50, 30
 class Logs(WallClockStore):
     """A replica that logs each write with its origin and its timestamp."""
 
-    def tell(self, what: str, about: Written) -> None:  # noqa: ARG002 - the origin implies it
+    def note_event(self, what: str, about: Written) -> None:  # noqa: ARG002 - the origin implies it
         """Log a local or replicated write."""
         origin = "a client" if about.writer == self.id else about.writer
         self.note(f"write from {origin}: {about.key} = {about.value}, timestamp {about.time}")
@@ -27,7 +27,7 @@ class Logs(WallClockStore):
 class NeverBehind(Logs):
     """A replica that never issues a timestamp earlier than one it has seen."""
 
-    def hear(self, time: int) -> None:
+    def receive_timestamp(self, time: int) -> None:
         """Advance the clock to a received timestamp."""
         self.last = max(self.last, time)
 

@@ -11,7 +11,7 @@ SERVERS = ("n1", "n2", "n3", "n4")
 
 def scene(seed: int) -> Scene:
     balancer = {"check_ms": 200, "deep": True}
-    servers = {"servers": 4, "service_ms": (5, 15), "needs": "db", "balancer": balancer}
+    servers = {"servers": 4, "service_ms": (5, 15), "dependency": "db", "balancer": balancer}
     plan = [(3_000, Pause("db"))]
     return web(seed, plan, {"per_s": 60}, servers, others=[Server("db")])
 

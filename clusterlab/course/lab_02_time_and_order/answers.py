@@ -12,7 +12,7 @@ class Vector(VectorStore):
     def tick(self):
         self.counts[self.id] += 1
 
-    def hear(self, counts):
+    def receive_timestamp(self, counts):
         for member, count in counts.items():
             self.counts[member] = max(self.counts[member], count)
         self.counts[self.id] += 1
@@ -31,7 +31,7 @@ class HasAClock(VectorStore):
         self.clock.own += 1
         self.counts = {**self.counts, **self.clock.others, self.id: self.clock.own}
 
-    def hear(self, counts):
+    def receive_timestamp(self, counts):
         for node, count in counts.items():
             if node != self.id:
                 self.clock.others[node] = max(count, self.clock.others.get(node, 0))
@@ -42,26 +42,28 @@ class HasAClock(VectorStore):
 
 
 class Before(VectorStore):
-    def is_before(self, one, other):
-        none_is_higher = all(one[member] <= other[member] for member in one)
-        return none_is_higher and one != other
+    def happened_before(self, first, second):
+        none_is_higher = all(first[member] <= second[member] for member in first)
+        return none_is_higher and first != second
 
 
 class NeedsNoStore(VectorStore):
     """A static method, because the comparison needs only the two clocks."""
 
     @staticmethod
-    def is_before(one, other):
-        return one != other and other == {member: max(one[member], other[member]) for member in one}
+    def happened_before(first, second):
+        return first != second and second == {
+            member: max(first[member], second[member]) for member in first
+        }
 
 
 class ChangesWhatItIsGiven(VectorStore):
     """Computes the differences in place, modifying its argument."""
 
-    def is_before(self, one, other):
-        for member in one:
-            other[member] -= one[member]
-        return min(other.values()) >= 0 and max(other.values()) > 0
+    def happened_before(self, first, second):
+        for member in first:
+            second[member] -= first[member]
+        return min(second.values()) >= 0 and max(second.values()) > 0
 
 
 # --- a Lamport clock ------------------------------------------------------------------------------
@@ -71,7 +73,7 @@ class Lamport(LamportStore):
     def tick(self):
         self.time += 1
 
-    def hear(self, time):
+    def receive_timestamp(self, time):
         self.time = max(self.time, time) + 1
 
 

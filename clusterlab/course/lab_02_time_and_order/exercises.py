@@ -126,7 +126,7 @@ LAMPORT = Exercise(
     name="02/lamport",
     base=LamportStore,
     demo=_lamport_demo,
-    writes=("tick", "hear"),
+    writes=("tick", "receive_timestamp"),
     survives=True,
     source="Lamport 1978, rules IR1 and IR2",
     tries=(),
@@ -206,7 +206,7 @@ VECTOR = Exercise(
     name="02/vector",
     base=VectorStore,
     demo=_vector_demo,
-    writes=("tick", "hear"),
+    writes=("tick", "receive_timestamp"),
     survives=True,
     source="Fidge 1988; Mattern 1989",
     tries=(),
@@ -243,7 +243,7 @@ def _pairs() -> Iterator[Ask]:
                 "The second clock is at least as high for every node, and higher for at least one."
             )
         node, setup = _with(dict.fromkeys(one, 0)), "n1 compares two writes"
-        yield Ask(says, node, "is_before", (one, other), because, setup)
+        yield Ask(says, node, "happened_before", (one, other), because, setup)
 
 
 def _siblings_demo(answer: Answer) -> Demo:
@@ -264,7 +264,7 @@ CONCURRENT = Exercise(
     name="02/concurrent",
     base=VectorStore,
     demo=_siblings_demo,
-    writes=("is_before",),
+    writes=("happened_before",),
     source="Mattern 1989",
     tries=(),
     looks=(

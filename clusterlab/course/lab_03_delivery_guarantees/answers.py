@@ -29,7 +29,7 @@ class Remembers(IdempotentBank):
         if m.number < oldest:
             return
         if (src, m.number) not in self.made:
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.made.add((src, m.number))
         self.send(src, Paid(m.number))
         self.oldest[src] = oldest
@@ -43,7 +43,7 @@ class InSteps(IdempotentBank):
         self.oldest[src] = max(m.oldest, self.oldest.get(src, 1))
         self.forget(src, self.oldest[src])
         if self.is_new(src, m.number):
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.made.add((src, m.number))
         self.send(src, Paid(m.number))
 
@@ -61,7 +61,7 @@ class AnswersLateCopies(IdempotentBank):
         self.oldest[src] = max(m.oldest, self.oldest.get(src, 0))
         known = m.number < self.oldest[src] or (src, m.number) in self.made
         if not known:
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.made.add((src, m.number))
         self.send(src, Paid(m.number))
         for one in sorted(self.made):
@@ -80,7 +80,7 @@ class WithFieldsOfItsOwn(IdempotentBank):
         if m.number >= begin:
             if m.number not in made:
                 made.append(m.number)
-                self.make(src, m)
+                self.execute_payment(src, m)
             self.send(src, Paid(m.number))
         self.numbers[src] = (begin, *sorted(n for n in made if n >= begin))
 

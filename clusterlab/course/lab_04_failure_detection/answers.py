@@ -37,16 +37,16 @@ class WithAHelper(Detector):
 
 
 class Suspicion(Swim):
-    def hear(self, news):
-        if news.member != self.id:
-            if self.is_new(news, self.known[news.member]):
-                self.believe(news)
-        elif news.state != ALIVE and news.incarnation >= self.incarnation:
+    def handle_update(self, update):
+        if update.member != self.id:
+            if self.is_new(update, self.known[update.member]):
+                self.apply_update(update)
+        elif update.state != ALIVE and update.incarnation >= self.incarnation:
             self.incarnation += 1
-            self.believe(MemberUpdate(self.id, self.incarnation, ALIVE))
+            self.apply_update(MemberUpdate(self.id, self.incarnation, ALIVE))
 
-    def is_new(self, news, known):
-        return (news.incarnation, news.severity) > (known.incarnation, known.severity)
+    def is_new(self, update, known):
+        return (update.incarnation, update.severity) > (known.incarnation, known.severity)
 
 
 RIGHT = {

@@ -220,7 +220,7 @@ def believes(expected: MemberUpdate, *, is_new: bool) -> Want:
         if is_new and expected.state == SUSPECT and not timers:
             return (
                 f"{me.id} should start a suspicion timer for {member} by calling "
-                "`self.believe(...)`"
+                "`self.apply_update(...)`"
             )
         # A count of 1 means that the node accepted the update as new in this step.
         if not is_new and me.fresh.get(member) == 1:
@@ -297,7 +297,7 @@ SUSPICION = Exercise(
     name="04/suspicion",
     base=Swim,
     demo=_member_demo,
-    writes=("hear",),
+    writes=("handle_update",),
     source="Das, Gupta and Motivala 2002, section 4.2",
     tries=(
         Try(
@@ -305,7 +305,7 @@ SUSPICION = Exercise(
             _member,
             (Start(), _gossip(MemberUpdate(OTHER, 0, SUSPECT))),
             (has(incarnation=0), believes(MemberUpdate(OTHER, 0, SUSPECT), is_new=True)),
-            "`self.believe(news)` stores the update and gossips it.",
+            "`self.apply_update(update)` stores the update and gossips it.",
             NEWS,
         ),
         Try(

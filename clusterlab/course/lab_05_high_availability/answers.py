@@ -10,7 +10,7 @@ from clusterlab.protocols.replication import Asynchronous
 
 
 class Manager(FailoverManager):
-    def has_heard_enough(self):
+    def has_enough_replies(self):
         return len(self.ends) >= len(self.complete) - 1
 
     def pick(self):
@@ -20,7 +20,7 @@ class Manager(FailoverManager):
 class KeepsWhoLed(FailoverManager):
     """Breaks ties in favor of the previous leader, which avoids an unnecessary failover."""
 
-    def has_heard_enough(self):
+    def has_enough_replies(self):
         return len([node for node in self.complete if node not in self.ends]) <= 1
 
     def pick(self):
@@ -34,19 +34,19 @@ class KeepsWhoLed(FailoverManager):
 
 
 class CatchUp(Asynchronous):
-    def keep(self, src, m):
-        if m.at > 0 and not (self.follows(m.epoch) and m.at <= len(self.log)):
+    def store_records(self, src, m):
+        if m.at > 0 and not (self.is_prefix_in_epoch(m.epoch) and m.at <= len(self.log)):
             self.send(src, LogGap(m.epoch))
             return
         new = self.log[: m.at] + m.records
-        if not self.follows(m.epoch) or len(new) > len(self.log):
+        if not self.is_prefix_in_epoch(m.epoch) or len(new) > len(self.log):
             self.log = new
         self.send(src, ReplicateAck(m.epoch, m.at + len(m.records)))
 
 
 class ConfirmsAllThatItHas(Asynchronous):
-    def keep(self, src, m):
-        mine = self.log if self.follows(m.epoch) else ()
+    def store_records(self, src, m):
+        mine = self.log if self.is_prefix_in_epoch(m.epoch) else ()
         if m.at > len(mine):
             self.send(src, LogGap(m.epoch))
         else:
@@ -57,8 +57,8 @@ class ConfirmsAllThatItHas(Asynchronous):
 class KnowsWhomItCopies(Asynchronous):
     copy_of: int = volatile(0)
 
-    def keep(self, src, m):
-        is_copy = self.copy_of == m.epoch or self.follows(m.epoch)
+    def store_records(self, src, m):
+        is_copy = self.copy_of == m.epoch or self.is_prefix_in_epoch(m.epoch)
         if m.at and (not is_copy or m.at > len(self.log)):
             self.send(src, LogGap(m.epoch))
             return

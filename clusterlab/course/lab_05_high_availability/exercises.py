@@ -83,7 +83,7 @@ def _every_size() -> Iterator[Try]:
 
 def three_and_a_manager(answer: Answer) -> list[Node]:
     """Create three semi-synchronous servers, a client and the learner's manager."""
-    return servers_and_client(3, SemiSynchronous, by=answer)
+    return servers_and_client(3, SemiSynchronous, manager_class=answer)
 
 
 def _shop(*servers: NodeId) -> Client:
@@ -92,7 +92,7 @@ def _shop(*servers: NodeId) -> Client:
 
 def _manager_demo(answer: Answer) -> Demo:
     return Demo(
-        SemiSynchronous.group(3, by=answer),
+        SemiSynchronous.group(3, manager_class=answer),
         [_shop("n1", "n2", "n3")],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the primary, and watch your manager promote a standby. Restart n1, wait "
@@ -104,7 +104,7 @@ def _manager_demo(answer: Answer) -> Demo:
 MANAGER = Exercise(
     name="05/manager",
     base=FailoverManager,
-    writes=("has_heard_enough", "pick"),
+    writes=("has_enough_replies", "pick"),
     demo=_manager_demo,
     source="Budhiraja et al. 1993; Oki and Liskov 1988, section 4",
     tries=(
@@ -227,7 +227,7 @@ def _catch_up_demo(answer: Answer) -> Demo:
 CATCH_UP = Exercise(
     name="05/catch-up",
     base=Asynchronous,
-    writes=("keep",),
+    writes=("store_records",),
     demo=_catch_up_demo,
     survives=True,
     source="Budhiraja et al. 1993; PostgreSQL manual, pg_rewind",

@@ -32,11 +32,13 @@ class NeverTheSameTwice(Balancer):
 
 class Bounded(BoundedLoads):
     def pick(self, m):
-        way = list(clockwise(self.up, self.points, m.key))
+        way = list(clockwise(self.up, self.virtual_nodes, m.key))
         return next((one for one in way if self.in_flight[one] < self.bound()), way[0])
 
     def bound(self):
-        return ceil(self.cap * (sum(self.in_flight[one] for one in self.up) + 1) / len(self.up))
+        return ceil(
+            self.load_factor * (sum(self.in_flight[one] for one in self.up) + 1) / len(self.up)
+        )
 
 
 RIGHT = {

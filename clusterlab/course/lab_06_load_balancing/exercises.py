@@ -132,7 +132,7 @@ def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100
     way = [*clockwise(tuple(loads), points, key)]
     return Ask(
         BOUND,
-        _balancer(loads, cap=cap, points=points),
+        _balancer(loads, load_factor=cap, virtual_nodes=points),
         "pick",
         (Work(1, "users", key),),
         f"Clockwise from {key!r}, the servers are {', '.join(way)}. The bound is {most} per "
@@ -152,7 +152,7 @@ def _every_load() -> Iterator[Ask]:
 def _hot_key_demo(answer: Answer) -> Demo:
     return Demo(
         behind_balancer(answer, servers=4, service_ms=(40, 80), balancer={"check_ms": 500}),
-        [Users("users", to=("lb",), per_s=35, keys=100, popular=0.8)],
+        [Users("users", to=("lb",), per_s=35, keys=100, hot_key_fraction=0.8)],
         network=Network(delay_ms=(10, 20)),
         invitation="Four requests in five are for one hot key, which is more than one server can "
         "handle. Find the busiest server and crash it. Which servers take over its requests?",

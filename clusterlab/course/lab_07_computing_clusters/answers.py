@@ -9,13 +9,13 @@ from clusterlab.protocols.computing import JobLeader
 
 
 class Retry(JobLeader):
-    def add(self, piece, counts):
+    def add_counts(self, piece, counts):
         if piece in self.missing:
             self.missing.remove(piece)
             for word, count in counts:
                 self.total[word] = self.total.get(word, 0) + count
 
-    def lost(self, worker):
+    def reassign_work(self, worker):
         self.doing.pop(worker, None)
         self.kept = {piece: keeper for piece, keeper in self.kept.items() if keeper != worker}
 
@@ -23,11 +23,11 @@ class Retry(JobLeader):
 class KnowsWhatIsAdded(JobLeader):
     added: set[int] = volatile(set())
 
-    def lost(self, worker):
+    def reassign_work(self, worker):
         self.doing = {w: piece for w, piece in self.doing.items() if w != worker}
         self.kept = {piece: w for piece, w in self.kept.items() if w != worker}
 
-    def add(self, piece, counts):
+    def add_counts(self, piece, counts):
         if piece not in self.added:
             self.added.add(piece)
             self.missing.discard(piece)

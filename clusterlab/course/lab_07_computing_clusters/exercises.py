@@ -82,7 +82,7 @@ LOST = "only the failed worker's tasks and results are discarded"
 
 
 def _endless_jobs() -> JobClient:
-    return JobClient("user", job="to be or not to be " * 10, again=True, timeout_ms=10_000)
+    return JobClient("user", job="to be or not to be " * 10, repeat=True, timeout_ms=10_000)
 
 
 def _retry_demo(answer: Answer) -> Demo:
@@ -98,7 +98,7 @@ def _retry_demo(answer: Answer) -> Demo:
 RETRY = Exercise(
     name="07/retry",
     base=JobLeader,
-    writes=("lost", "add"),
+    writes=("reassign_work", "add_counts"),
     demo=_retry_demo,
     source="Dean and Ghemawat 2004, section 3.3",
     tries=(

@@ -20,7 +20,7 @@ class Answers(Bully):
         if self.role == LEADER:
             self.send(src, Coordinator())
         elif self.role == FOLLOWER:
-            self.elect()
+            self.start_election()
 
     def on_alive(self, src, m):
         if self.role == CANDIDATE:
@@ -34,7 +34,7 @@ class TellsFirst(Answers):
             self.send(src, Coordinator())
         self.send(src, Alive())
         if self.role == FOLLOWER:
-            self.elect()
+            self.start_election()
 
 
 class WaitsForALeader(Answers):
@@ -51,16 +51,16 @@ class WaitsForALeader(Answers):
 
 
 class Lease(LeaseCandidate):
-    def is_over(self):
+    def may_acquire(self):
         return self.record.name is None or self.now_ms - self.seen_ms >= self.lease_ms
 
     def on_lease_is(self, src, m):
         if m.version > self.version:
             self.version, self.record, self.seen_ms = m.version, m.record, self.now_ms
             if m.record.name == self.id:
-                self.lead(m.record.renewed_ms + self.deadline_ms)
+                self.become_leader(m.record.renewed_ms + self.deadline_ms)
             else:
-                self.follow()
+                self.become_follower()
 
 
 RIGHT = {

@@ -129,7 +129,7 @@ BULLY = Exercise(
             _third,
             (ASKED,),
             (sends("n4", Election()), sends("n5", Election())),
-            "`self.elect()` sends an Election to every server with a higher ID.",
+            "`self.start_election()` sends an Election to every server with a higher ID.",
         ),
     ),
     looks=(
@@ -190,7 +190,7 @@ Each version appears with each of three lease holders.
 
 
 def _every_wait() -> Iterator[Ask]:
-    """Yield tests of `is_over` after various amounts of time."""
+    """Yield tests of `may_acquire` after various amounts of time."""
     # A wait of exactly `lease_ms` isn't tested, because both `<` and `<=` are correct.
     waits = ((1500, (0, 1000, 1499, 1501, 1600)), (4000, (1600, 3999, 4001)))
     times = [(lease_ms, waited_ms) for lease_ms, some in waits for waited_ms in some]
@@ -198,17 +198,17 @@ def _every_wait() -> Iterator[Ask]:
         yield Ask(
             FREE,
             _candidate(Holder("n2", 4, renewed_ms), -waited_ms, lease_ms),
-            "is_over",
+            "may_acquire",
             (),
             f"The local clock reads 0, the record last changed {waited_ms} ms ago, and `lease_ms` "
             f"is {lease_ms}. The timestamp in the record comes from the holder's clock.",
         )
     for holder, waited_ms in product(("n3", "n4", "n5", "n12"), (0, 1499, 1501)):
         because = f"{holder} holds the lease, and the record changed {waited_ms} ms ago."
-        yield Ask(FREE, _candidate(Holder(holder, 4), -waited_ms), "is_over", (), because)
-    yield Ask(FREE, _candidate(Holder(), 0), "is_over", (), "No node holds the lease.")
+        yield Ask(FREE, _candidate(Holder(holder, 4), -waited_ms), "may_acquire", (), because)
+    yield Ask(FREE, _candidate(Holder(), 0), "may_acquire", (), "No node holds the lease.")
     since_0 = "The local clock reads 1600, and the node saw the record change at time 0."
-    yield Ask(FREE, _candidate(Holder("n2", 4), 0), "is_over", (), since_0, at_ms=1600)
+    yield Ask(FREE, _candidate(Holder("n2", 4), 0), "may_acquire", (), since_0, at_ms=1600)
 
 
 FREE = "a lease expires once its full duration has passed on the local clock"
@@ -233,7 +233,7 @@ LEASE = Exercise(
     name="08/lease",
     base=LeaseCandidate,
     demo=_lease_demo,
-    writes=("is_over", "on_lease_is"),
+    writes=("may_acquire", "on_lease_is"),
     source="client-go, tools/leaderelection; Gray and Cheriton 1989",
     tries=(
         Try(
@@ -241,7 +241,7 @@ LEASE = Exercise(
             _candidate(Holder()),
             (Deliver("store", LeaseIs(4, OWN)),),
             (has(role="leader"),),
-            "Call `self.lead(until_ms)` to become leader.",
+            "Call `self.become_leader(until_ms)` to become leader.",
         ),
     ),
     looks=(

@@ -8,8 +8,8 @@ from clusterlab.protocols.replication.reads import After, is_read
 
 
 class OneCopyIsEnough(SemiSynchronous):
-    def safe_length(self):
-        return max(self.confirmed(), default=len(self.log))
+    def committable_length(self):
+        return max(self.confirmed_lengths(), default=len(self.log))
 
 
 # --- session tokens: the server ------------------------------------------------------------------
@@ -27,7 +27,7 @@ class Compares(WithToken):
     def request_payload(self):
         return After(self.operation, self.token) if is_read(self.operation) else self.operation
 
-    def remember(self, position):
+    def update_token(self, position):
         self.token = max(self.token, position)
 
 

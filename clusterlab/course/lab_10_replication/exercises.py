@@ -38,7 +38,7 @@ def _primary(standbys: Sequence[NodeId], copied: Mapping[NodeId, int]) -> Callab
 def _safe_length_test(
     standbys: Sequence[NodeId], copied: Mapping[NodeId, int], because: str
 ) -> Ask:
-    return Ask(ONE_IS_ENOUGH, _primary(standbys, copied), "safe_length", (), because)
+    return Ask(ONE_IS_ENOUGH, _primary(standbys, copied), "committable_length", (), because)
 
 
 ONE_IS_ENOUGH = "a write can be acknowledged once one standby has it"
@@ -76,7 +76,7 @@ def _shop(answer: Answer) -> Demo:
 SEMI_SYNCHRONOUS = Exercise(
     name="10/semi-synchronous",
     base=SemiSynchronous,
-    writes=("safe_length",),
+    writes=("committable_length",),
     demo=_shop,
     source="MySQL manual, Semisynchronous Replication",
     tries=(
@@ -214,7 +214,7 @@ def _learners_client(answer: Answer) -> Demo:
 TOKEN = Exercise(
     name="10/token",
     base=WithToken,
-    writes=("remember", "request_payload"),
+    writes=("update_token", "request_payload"),
     demo=_learners_client,
     source="Terry et al. 1994, section 4",
     tries=(

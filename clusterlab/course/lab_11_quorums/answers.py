@@ -13,11 +13,11 @@ def _tag(version):
 
 
 class Quorums(Coordinator):
-    def newest(self, answers):
-        versions = dict(answers)
+    def newest_version(self, replies):
+        versions = dict(replies)
         return max(versions.values(), key=_tag) if len(versions) >= self.r else None
 
-    def is_written(self, replicas):
+    def has_write_quorum(self, replicas):
         return len(set(replicas)) >= self.w
 
 
@@ -25,10 +25,10 @@ class Quorums(Coordinator):
 
 
 class Repairs(ReadRepair):
-    def behind(self, newest, answers):
-        return [replica for replica, version in answers.items() if version != newest]
+    def stale_replicas(self, newest, replies):
+        return [replica for replica, version in replies.items() if version != newest]
 
-    def may_answer(self, replicas):
+    def may_finish_read(self, replicas):
         return len(set(replicas)) >= self.w
 
 
@@ -36,12 +36,12 @@ class Repairs(ReadRepair):
 
 
 class Siblings(ContextStore):
-    def add(self, here, new):
-        if any(descends(old.vector, new.vector) for old in here):
-            return here
-        return (*(old for old in here if not descends(new.vector, old.vector)), new)
+    def add_version(self, stored, new):
+        if any(descends(old.vector, new.vector) for old in stored):
+            return stored
+        return (*(old for old in stored if not descends(new.vector, old.vector)), new)
 
-    def context(self, versions):
+    def causal_context(self, versions):
         seen = {}
         for version in versions:
             for writer, count in version.vector:
@@ -52,8 +52,8 @@ class Siblings(ContextStore):
 class AllAtOnce(Siblings):
     """Compares every pair of versions."""
 
-    def add(self, here, new):
-        every = {*here, new}
+    def add_version(self, stored, new):
+        every = {*stored, new}
         return [
             one
             for one in every
@@ -64,12 +64,12 @@ class AllAtOnce(Siblings):
 class DropsThenLooks(ContextStore):
     """Drops superseded versions first, then checks whether the new one is superseded."""
 
-    def add(self, here, new):
-        left = {old for old in here if not descends(new.vector, old.vector)}
+    def add_version(self, stored, new):
+        left = {old for old in stored if not descends(new.vector, old.vector)}
         late = [old for old in left if descends(old.vector, new.vector)]
         return left if late else left | {new}
 
-    def context(self, versions):
+    def causal_context(self, versions):
         pairs = sorted(pair for version in versions for pair in version.vector)
         return dict(pairs)
 

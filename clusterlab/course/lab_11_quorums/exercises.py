@@ -26,9 +26,9 @@ from clusterlab.experiments.cap.models import (
     two_readers,
 )
 from clusterlab.protocols.client import Client
-from clusterlab.protocols.dynamo.contexts import ContextStore, Shopper, together
-from clusterlab.protocols.dynamo.coordinator import NOTHING, Coordinator, ReadRepair
-from clusterlab.protocols.dynamo.versions import Version, descends, merged
+from clusterlab.protocols.dynamo.contexts import ContextStore, Shopper, merge_carts
+from clusterlab.protocols.dynamo.coordinator import NO_VERSION, Coordinator, ReadRepair
+from clusterlab.protocols.dynamo.versions import Version, descends, latest_versions
 
 HOMES = ("n1", "n2", "n3")
 HEARD = ("n2", "n3", "n1", "n5", "n4")
@@ -80,7 +80,7 @@ def _newest_test(r: int, *answers: tuple[NodeId, Version], because: str = "") ->
     return Ask(
         "a read returns the newest version among the replies from r replicas",
         _server(r=r),
-        "newest",
+        "newest_version",
         (answers,),
         because
         or (
@@ -106,7 +106,7 @@ def _arrivals(enough: int, n: int = 3) -> Iterator[tuple[NodeId, ...]]:
 
 def _every_answer() -> Iterator[Ask]:
     """Yield a test for every order of replies from replicas that hold different versions."""
-    held = ((OLD, NEW, RIVAL), (NOTHING, NEW, AGAIN), (OLD, OLD, NEW))
+    held = ((OLD, NEW, RIVAL), (NO_VERSION, NEW, AGAIN), (OLD, OLD, NEW))
     for r in (2, 1, 3):
         for versions in dict.fromkeys(order for some in held for order in permutations(some)):
             has = dict(zip(HOMES, versions, strict=True))
@@ -118,7 +118,7 @@ def _written(w: int, *replicas: NodeId) -> Ask:
     return Ask(
         "a write is acknowledged when w replicas have it",
         _server(w=w),
-        "is_written",
+        "has_write_quorum",
         (replicas,),
         f"The number of distinct replicas that have the write is {len(set(replicas))}, and "
         f"`self.w` is {w}.",
@@ -164,7 +164,7 @@ def _writes_and_reads(answer: Answer) -> Demo:
 COORDINATOR = Exercise(
     name="11/coordinator",
     base=Coordinator,
-    writes=("newest", "is_written"),
+    writes=("newest_version", "has_write_quorum"),
     demo=_writes_and_reads,
     source="Gifford 1979",
     tries=(
@@ -192,7 +192,7 @@ def _repairs(*replies: Version | None) -> Ask:
     return Ask(
         "every replica that isn't known to have the newest version is repaired",
         _server(),
-        "behind",
+        "stale_replicas",
         (newest._replace(), answers),  # an equal copy, to catch comparisons with `is`
         "None means that the replica hasn't replied, so it may be stale.",
         "a read has collected its replies",
@@ -202,8 +202,8 @@ def _repairs(*replies: Version | None) -> Ask:
 
 def _behind_tests() -> Iterator[Ask]:
     twin = Version(NEW.value, (3, "c1", 3))  # a later write of the same value
-    for replies in product((None, OLD, NEW, twin, NOTHING), repeat=len(HOMES)):
-        if any(version not in (None, NOTHING) for version in replies):
+    for replies in product((None, OLD, NEW, twin, NO_VERSION), repeat=len(HOMES)):
+        if any(version not in (None, NO_VERSION) for version in replies):
             yield _repairs(*replies)
 
 
@@ -211,7 +211,7 @@ def _may_answer(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
     return Ask(
         "a read completes only when later reads are guaranteed to see the version that it returns",
         _server(r, w, n),
-        "may_answer",
+        "may_finish_read",
         (replicas,),
         "Later reads are guaranteed to see the version once a write quorum has it.",
         f"the store has N={n}, R={r} and W={w}",
@@ -240,7 +240,7 @@ def _mostly_reads(answer: Answer) -> Demo:
 READ_REPAIR = Exercise(
     name="11/read-repair",
     base=ReadRepair,
-    writes=("behind", "may_answer"),
+    writes=("stale_replicas", "may_finish_read"),
     demo=_mostly_reads,
     source="Attiya, Bar-Noy and Dolev 1995; Cassandra manual, Read repair",
     tries=(_repairs(NEW, OLD, None),),
@@ -304,7 +304,7 @@ def _supersedes(one: Version, other: Version) -> bool:
 def _siblings() -> list[tuple[Version, ...]]:
     """Return every set of up to three mutually concurrent versions."""
     sets = (some for size in range(4) for some in combinations(CARTS, size))
-    return [some for some in sets if len(merged(some, "vector")) == len(some)]
+    return [some for some in sets if len(latest_versions(some, "vector")) == len(some)]
 
 
 def _adds(here: tuple[Version, ...], new: Version) -> Ask:
@@ -320,11 +320,11 @@ def _adds(here: tuple[Version, ...], new: Version) -> Ask:
     return Ask(
         "a new version replaces its ancestors, and concurrent versions are kept",
         _server(),
-        "add",
+        "add_version",
         (here, new),
         because,
         "a new version arrives",
-        AnyOrder(merged((*here, new), "vector")),
+        AnyOrder(latest_versions((*here, new), "vector")),
     )
 
 
@@ -337,7 +337,7 @@ def _context(versions: tuple[Version, ...]) -> Ask:
     return Ask(
         "the context covers every version that was read",
         _server(),
-        "context",
+        "causal_context",
         (versions,),
         "The context holds the highest counter for each writer.",
         "a client reads the cart",
@@ -363,7 +363,7 @@ def _carts(world: GlobalState) -> tuple[Version, ...]:
 
 
 def _kept(world: GlobalState) -> PropertyResult:
-    items = together(version.value for version in _carts(world))
+    items = merge_carts(version.value for version in _carts(world))
     for op in history(world.ghost).ok():
         if isinstance(op.call, Put) and op.call.value not in items:
             return (
@@ -419,7 +419,7 @@ def _two_shoppers(answer: Answer) -> Demo:
 SIBLINGS = Exercise(
     name="11/siblings",
     base=ContextStore,
-    writes=("add", "context"),
+    writes=("add_version", "causal_context"),
     demo=_two_shoppers,
     source="DeCandia et al. 2007, section 4.4",
     tries=(_adds((), CARTS[0]), _adds((CARTS[0],), CARTS[3]), _context((CARTS[0],))),

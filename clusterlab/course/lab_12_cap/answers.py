@@ -24,10 +24,10 @@ class KeyByKey(ConvergentStore):
     """Iterates over the sorted keys of both states."""
 
     @staticmethod
-    def merge(one, other):
-        mine, yours, merged = dict(one), dict(other), {}
-        for key in sorted(mine.keys() | yours.keys()):
-            both = (*mine.get(key, ()), *yours.get(key, ()))
+    def merge(mine, theirs):
+        local, remote, merged = dict(mine), dict(theirs), {}
+        for key in sorted(local.keys() | remote.keys()):
+            both = (*local.get(key, ()), *remote.get(key, ()))
             merged[key] = _by_tag(_unseen(both))
         return tuple(merged.items())
 
@@ -35,8 +35,8 @@ class KeyByKey(ConvergentStore):
 class AsAMethod(ConvergentStore):
     """Uses an instance method, which works because `merge` is always called on a replica."""
 
-    def merge(self, one, other):
-        return KeyByKey.merge(one, other)
+    def merge(self, mine, theirs):
+        return KeyByKey.merge(mine, theirs)
 
 
 RIGHT = {"12/merge": (KeyByKey, AsAMethod)}

@@ -21,7 +21,7 @@ from clusterlab.exercises.steps import ByHand, in_a_step
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.convergent import ConvergentStore, Registers
 from clusterlab.protocols.dynamo import Version
-from clusterlab.protocols.dynamo.versions import descends, merged
+from clusterlab.protocols.dynamo.versions import descends, latest_versions
 from clusterlab.replay.changes import abbreviate
 
 
@@ -38,8 +38,8 @@ LATER = _version("c, after a and b", "c1", ("n1", 1), ("n2", 2))
 NEWER = _version("d, after a", "c2", ("n1", 2))
 
 
-UNSEEN = partial(merged, order="vector")
-"""A reference to `merged` that keeps working while the exercise hides that function."""
+UNSEEN = partial(latest_versions, order="vector")
+"""A reference to `latest_versions` that keeps working while the exercise hides that function."""
 
 
 @dataclass(frozen=True)
@@ -219,7 +219,7 @@ MERGE = Exercise(
     name="12/merge",
     base=ConvergentStore,
     writes=("merge",),
-    hides=(merged,),
+    hides=(latest_versions,),
     demo=_shared_cart,
     source="Shapiro, Preguiça, Baquero and Zawirski 2011; DeCandia et al. 2007, section 4.4",
     tries=(
@@ -227,7 +227,7 @@ MERGE = Exercise(
             "a key that only the other replica has is added",
             (),
             _held(x=(THERE,)),
-            "`one`, `other` and the return value are all tuples of (key, versions) pairs, where "
+            "`mine`, `theirs` and the return value are all tuples of (key, versions) pairs, where "
             "`versions` is a tuple.",
         ),
         Merged(

@@ -104,7 +104,7 @@ class WithVersionVector(ObservedRemoveSet):
     held: set[tuple[str, str, int]] = durable(set())
     known: dict[str, int] = durable({})
 
-    shares: ClassVar[tuple[str, ...]] = ("held", "known")
+    replicated_fields: ClassVar[tuple[str, ...]] = ("held", "known")
 
     def add(self, item, tag):
         self.known[self.id] = self.known.get(self.id, 0) + 1

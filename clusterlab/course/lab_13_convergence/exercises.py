@@ -50,12 +50,14 @@ def _remember(ghost: frozenset[Update], node: NodeId, name: str, data: Any) -> f
 def _noting(answer: Answer) -> Answer:
     """Return a subclass that records each update and its causal context in the trace."""
 
-    def change(self: Any, operation: Message) -> str:
+    def apply_update(self: Any, operation: Message) -> str:
         self.note("updated", (operation, tuple(sorted(self.seen.items()))))
-        refusal: str = answer.change(self, operation)
+        refusal: str = answer.apply_update(self, operation)
         return refusal
 
-    return type(answer.__name__, (answer,), {"change": change, "__module__": answer.__module__})
+    return type(
+        answer.__name__, (answer,), {"apply_update": apply_update, "__module__": answer.__module__}
+    )
 
 
 UPDATES = Ghost(frozenset(), _remember)
@@ -124,7 +126,7 @@ def _model_check(right: Right, *calls: tuple[NodeId, Message]) -> Look:
     )
 
 
-SHOWS = comes_to("show", "it shows", lambda replica, _: _in_words(replica.shown))
+SHOWS = comes_to("refresh_value", "it shows", lambda replica, _: _in_words(replica.shown))
 HAPPENS = {Merge: "{m}", Request: "{m.operation}"}
 
 

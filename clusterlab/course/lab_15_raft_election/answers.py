@@ -8,7 +8,7 @@ from clusterlab.protocols.raft.snapshots import Snapshots
 
 
 class StepsDown(Raft):
-    def see_higher_term(self, term):
+    def handle_higher_term(self, term):
         self.current_term = term
         self.voted_for = None
         self.leader_id = None

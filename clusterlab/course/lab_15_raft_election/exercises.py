@@ -128,7 +128,7 @@ def _five_servers(answer: Answer) -> Demo:
 STEP_DOWN = Exercise(
     name="15/step-down",
     base=Raft,
-    writes=("see_higher_term",),
+    writes=("handle_higher_term",),
     demo=_five_servers,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.1",
     tries=(

@@ -9,7 +9,7 @@ class AppendsBehindPrev(Raft):
     def has_entry(self, index, term):
         return index == 0 or (index <= self.last_log_index and self.term_at(index) == term)
 
-    def take_over(self, prev, entries):
+    def merge_entries(self, prev, entries):
         for i, entry in enumerate(entries):
             place = prev + i
             if place >= len(self.log) or self.log[place].term != entry.term:

@@ -122,7 +122,7 @@ APPEND_ENTRIES = Exercise(
     name="16/append-entries",
     demo=_follower_demo,
     base=Raft,
-    writes=("has_entry", "take_over"),
+    writes=("has_entry", "merge_entries"),
     survives=True,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.3",
     tries=(
@@ -218,7 +218,7 @@ COMMIT_RULE = Exercise(
     demo=_leader_demo,
     base=Raft,
     writes=("advance_commit_index",),
-    hides=("held_by_quorum", "may_commit"),
+    hides=("quorum_match_index", "may_commit"),
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.4.2",
     tries=(
         Try(

@@ -23,10 +23,10 @@ class Reads(ReadIndex):
 
 
 class Installs(Snapshots):
-    def needs(self, m):
+    def needs_snapshot(self, m):
         return m.last_included_index > self.commit_index
 
-    def entries_behind(self, snapshot):
+    def entries_to_keep(self, snapshot):
         if self.has_entry(snapshot.last_index, snapshot.last_term):
             return self.entries_after(snapshot.last_index)
         return ()
@@ -36,23 +36,23 @@ class Installs(Snapshots):
 
 
 class Changes(Membership):
-    def has_committed(self):
+    def has_committed_in_term(self):
         return self.term_at(self.commit_index) == self.current_term
 
-    def transition(self, wanted):
+    def next_configuration(self, target):
         present = self.config.voters
-        if len(set(present) ^ set(wanted.voters)) <= 1:
-            return wanted
-        return Configuration(wanted.voters, wanted.learners, old=present)
+        if len(set(present) ^ set(target.voters)) <= 1:
+            return target
+        return Configuration(target.voters, target.learners, old=present)
 
 
 class WhereMajoritiesMeet(Changes):
-    def transition(self, wanted):
-        now, then = set(self.config.voters), set(wanted.voters)
+    def next_configuration(self, target):
+        now, then = set(self.config.voters), set(target.voters)
         needed = [len(one) // 2 + 1 - len(one - other) for one, other in ((now, then), (then, now))]
         if sum(max(0, one) for one in needed) > len(now & then):
-            return wanted
-        return Configuration(wanted.voters, wanted.learners, old=self.config.voters)
+            return target
+        return Configuration(target.voters, target.learners, old=self.config.voters)
 
 
 RIGHT = {

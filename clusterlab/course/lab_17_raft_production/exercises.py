@@ -210,7 +210,7 @@ def _every_need() -> Iterator[Ask]:
         yield Ask(
             "",
             _following((1, 1, 2, 2, 3), committed),
-            "needs",
+            "needs_snapshot",
             (_install(index, 1 if index < 3 else 2 if index < 5 else 3),),
             f"n1 hasn't committed entry {index}, so it can't rely on its own log up to that index."
             if index > committed
@@ -226,7 +226,7 @@ def _every_rest() -> Iterator[Ask]:
         yield Ask(
             "",
             _following(log, 0),
-            "entries_behind",
+            "entries_to_keep",
             (Snapshot(index, term, PIECES),),
             "Fig. 13: “If existing log entry has same index and term as snapshot's last included "
             "entry, retain log entries following it”. Otherwise, “discard the entire log”.",
@@ -248,20 +248,20 @@ SNAPSHOT = Exercise(
     name="17/snapshot",
     demo=_snapshot_demo,
     base=Snapshots,
-    writes=("needs", "entries_behind"),
+    writes=("needs_snapshot", "entries_to_keep"),
     source="Ongaro and Ousterhout 2014, section 7 and Figure 13",
     tries=(
         Ask(
             "a server with an empty log needs the snapshot",
             _following((), 0),
-            "needs",
+            "needs_snapshot",
             (_install(3, 1),),
             begins="n1 has an empty log",
         ),
         Ask(
             "a server with an empty log keeps no entries after the snapshot",
             _following((), 0),
-            "entries_behind",
+            "entries_to_keep",
             (Snapshot(3, 1, PIECES),),
             begins="n1 has an empty log",
         ),
@@ -320,7 +320,7 @@ def _every_change() -> Iterator[Ask]:
             yield Ask(
                 "",
                 _with(voters),
-                "transition",
+                "next_configuration",
                 (Configuration(tuple(wanted), learners),),
                 "Only one server is added or removed, so the old and new majorities always overlap."
                 if single
@@ -347,13 +347,13 @@ MEMBERS = Exercise(
     name="17/members",
     demo=_members_demo,
     base=Membership,
-    writes=("transition", "has_committed"),
+    writes=("next_configuration", "has_committed_in_term"),
     source="Ongaro 2014, sections 4.1 and 4.3; Ongaro 2015, raft-dev, bug in membership changes",
     tries=(
         Ask(
             "a fourth server is added in one step",
             _with("abc"),
-            "transition",
+            "next_configuration",
             (Configuration(tuple("abcd")),),
             begins="the voters are a, b and c",
         ),
@@ -380,7 +380,7 @@ MEMBERS = Exercise(
         ByHand(
             "the result depends on the term of the last committed entry",
             lambda: (
-                Ask("", _commits(terms, index, term), "has_committed", (), MEND, begins)
+                Ask("", _commits(terms, index, term), "has_committed_in_term", (), MEND, begins)
                 for terms, index, term, begins in OWN_TERM
             ),
         ),

@@ -13,7 +13,7 @@ from clusterlab.protocols.sharding.messages import Frozen, Installed
 class InOrder(SlotServer):
     def on_freeze(self, src, m):
         if m.number < self.newest[m.slot]:
-            return self.refuse(src, m)
+            return self.reject_outdated(src, m)
         self.remember(m)
         content = self.values[m.slot], self.answers[m.slot]
         self.serving.discard(m.slot)
@@ -21,7 +21,7 @@ class InOrder(SlotServer):
 
     def on_install(self, src, m):
         if m.number < self.newest[m.slot]:
-            return self.refuse(src, m)
+            return self.reject_outdated(src, m)
         is_new = m.number > self.newest[m.slot]
         if is_new:
             self.remember(m)
@@ -45,7 +45,7 @@ class KeepsRecords(SlotServer):
 
     def on_freeze(self, src, m):
         if m.number < self.newest[m.slot]:
-            self.refuse(src, m)
+            self.reject_outdated(src, m)
             return
         self.slots[m.slot] = _Slot(m.number)
         self.newest[m.slot] = m.number
@@ -54,7 +54,7 @@ class KeepsRecords(SlotServer):
 
     def on_install(self, src, m):
         if m.number < self.newest[m.slot]:
-            self.refuse(src, m)
+            self.reject_outdated(src, m)
             return
         slot = self.slots.setdefault(m.slot, _Slot())
         if not slot.is_here or slot.number < m.number:

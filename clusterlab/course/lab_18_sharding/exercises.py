@@ -18,9 +18,9 @@ from clusterlab.experiments.sharding.models import BACK, BOUNDS, DIES, THERE, on
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.histories.verdict import pluralize
 from clusterlab.protocols.client import Request, counting_writes
-from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer, moves
+from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer, moves_between
 from clusterlab.protocols.sharding.messages import Answers, Freeze, Install, Pairs
-from clusterlab.protocols.sharding.slots import Planner, held_by
+from clusterlab.protocols.sharding.slots import Planner, slots_by_server
 
 # --- planning a rebalance ------------------------------------------------------------------------
 
@@ -29,7 +29,7 @@ Owners = Mapping[int, NodeId]
 
 def _shares(owners: Owners, servers: tuple[NodeId, ...]) -> str:
     """Format each server's slot count, as in "n1: 3, n2: 3, n3: 0"."""
-    held = held_by(owners, servers)
+    held = slots_by_server(owners, servers)
     return ", ".join(f"{server}: {len(slots)}" for server, slots in held.items())
 
 
@@ -38,7 +38,7 @@ def fewest_moves(owners: Owners, servers: tuple[NodeId, ...]) -> int:
 
     The slots are balanced when the servers' slot counts differ by at most one.
     """
-    held = [len(slots) for slots in held_by(owners, servers).values()]
+    held = [len(slots) for slots in slots_by_server(owners, servers).values()]
     least, more = divmod(len(owners), len(servers))
     too_many = sum(max(0, count - least - bool(more)) for count in held)
     too_few = sum(max(0, least - count) for count in held)
@@ -78,7 +78,7 @@ class Joined:
         unknown = [server for server in after.values() if server not in self.servers]
         if unknown:
             return f"the plan uses {unknown[0]!r}, which isn't one of the servers"
-        held = [len(slots) for slots in held_by(after, self.servers).values()]
+        held = [len(slots) for slots in slots_by_server(after, self.servers).values()]
         if max(held) - min(held) > 1:
             return f"the plan leaves the servers unbalanced ({_shares(after, self.servers)})"
         moved = sum(before[slot] != after[slot] for slot in before)
@@ -116,7 +116,7 @@ def _rebalancing(server: type[SlotServer], planner: Planner) -> tuple[list[Node]
     """Create four servers, two users, and a mover that follows the planner's plan."""
     names = ("n1", "n2", "n3", "n4")
     before = {slot: names[slot // 4] for slot in range(12)}
-    plan = moves(2, before, planner.plan(before, names))
+    plan = moves_between(2, before, planner.plan(before, names))
     users = [
         SlotClient(user, servers=names, workload=counting_writes(user), every_ms=200)
         for user in ("pat", "sam")

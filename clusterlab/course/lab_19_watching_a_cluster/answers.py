@@ -21,13 +21,13 @@ class Merge(Collector):
 
 
 class FiveMinutes(Alarm):
-    def should_wake(self):
+    def should_page(self):
         last = self.samples[-5:]
         return sum(one.errors for one in last) > 0.2 * sum(one.requests for one in last)
 
 
 class ThreeInARow(Alarm):
-    def should_wake(self):
+    def should_page(self):
         last = self.samples[-3:]
         return len(last) == 3 and all(one.errors > 0.25 * one.requests for one in last)
 
@@ -37,7 +37,7 @@ class TwoWindows(Alarm):
         some = self.samples[-minutes:]
         return sum(one.errors for one in some) / sum(one.requests for one in some)
 
-    def should_wake(self):
+    def should_page(self):
         return self.share(10) > 0.1 and self.share(2) > 0.1
 
 

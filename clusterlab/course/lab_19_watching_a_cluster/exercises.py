@@ -141,7 +141,7 @@ def _minutes(*errors: int, busy: float = 0.5, requests: int = 400) -> list[Sampl
 
 
 def _wakes(says: str, samples: Sequence[Sample], expected: bool, because: str, begins: str) -> Ask:
-    return Ask(says, _alarm(samples), "should_wake", (), because, begins, expected)
+    return Ask(says, _alarm(samples), "should_page", (), because, begins, expected)
 
 
 ONLY_OUTAGES = "the alarm fires during an outage and at no other time"
@@ -262,7 +262,7 @@ def _describe_false_alarm(measured: Nights, minute: int) -> str:
 ALARM = Exercise(
     name="19/alarm",
     base=Alarm,
-    writes=("should_wake",),
+    writes=("should_page",),
     source="Beyer et al. 2018, The Site Reliability Workbook, chapter 5",
     tries=(
         _wakes(

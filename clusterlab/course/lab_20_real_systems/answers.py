@@ -11,13 +11,13 @@ class TableByTable(CassandraNode):
     prices = ("ALL", "ONE")
     clicks = ("ONE", "ONE")
 
-    def level(self, operation):
+    def consistency_level(self, operation):
         write, read = getattr(self, operation.key.partition("/")[0])
         return write if isinstance(operation, Put) else read
 
 
 class InATable(CassandraNode):
-    def level(self, operation):
+    def consistency_level(self, operation):
         levels = {"stock": ("QUORUM", "QUORUM"), "prices": ("ALL", "ONE"), "clicks": ("ANY", "ONE")}
         write, read = levels[operation.key.split("/")[0]]
         return write if isinstance(operation, Put) else read
@@ -26,7 +26,7 @@ class InATable(CassandraNode):
 class WithTwo(CassandraNode):
     """Uses TWO, which is a quorum when there are three replicas."""
 
-    def level(self, operation):
+    def consistency_level(self, operation):
         table, _, _ = operation.key.partition("/")
         if table == "stock":
             return "TWO"

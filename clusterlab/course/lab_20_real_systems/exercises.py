@@ -52,7 +52,7 @@ class Shop:
 
 @dataclass(frozen=True)
 class Named:
-    """Checks that `level` returns a known level for each operation on each table."""
+    """Checks that `consistency_level` returns a known level for each operation on each table."""
 
     says: str = "every operation has a valid consistency level"
 
@@ -61,11 +61,12 @@ class Named:
         for table, writes in product(TABLES, (True, False)):
             key = f"{table}/pen"
             asked = Put(key, "new") if writes else Get(key)
-            level = in_a_step(answer.group(3)[0]).level(asked)
+            level = in_a_step(answer.group(3)[0]).consistency_level(asked)
             known = LEVELS if writes else LEVELS[1:]  # ANY is valid only for writes
             if level not in known:
                 return (
-                    f"for {asked!r}, `level` returns {level!r}. It must return one of these "
+                    f"for {asked!r}, `consistency_level` returns {level!r}. It must return "
+                    "one of these "
                     f"strings: {', '.join(known)}."
                 )
         return ""
@@ -152,7 +153,7 @@ NEWEST = "a read returns the latest acknowledged write"
 SHOP = Exercise(
     name="20/levels",
     base=CassandraNode,
-    writes=("level",),
+    writes=("consistency_level",),
     demo=_demo,
     source="cassandra.apache.org, Dynamo, Tunable Consistency",
     tries=(Named(),),

@@ -114,9 +114,9 @@ TOO_FEW_COPIES = (
 class ForgetsCommitsInANewTerm(Raft):
     """Resets its commit index when it sees a higher term."""
 
-    def see_higher_term(self, term: int) -> None:
+    def handle_higher_term(self, term: int) -> None:
         """Step down, and reset the commit index."""
-        super().see_higher_term(term)
+        super().handle_higher_term(term)
         self.commit_index = 0
 
 

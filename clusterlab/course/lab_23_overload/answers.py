@@ -8,8 +8,8 @@ from clusterlab.protocols.load_balancing.server import AdmissionControl
 
 
 class Budget(Users):
-    def earn(self, part):
-        self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + part)
+    def earn_tokens(self, tokens):
+        self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + tokens)
 
     def may_retry(self):
         if self.retry_tokens < 1:
@@ -22,8 +22,9 @@ class Budget(Users):
 
 
 class WithAList(AdmissionControl):
-    def is_in_time(self, m):
-        return not sum(map(self.takes_ms, [*self.ahead(), m])) > self.deadline_ms
+    def can_meet_deadline(self, m):
+        requests = [*self.requests_ahead(), m]
+        return not sum(map(self.expected_service_ms, requests)) > self.deadline_ms
 
 
 RIGHT = {

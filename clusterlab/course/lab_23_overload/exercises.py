@@ -37,7 +37,7 @@ def _users(tokens: float, budget: float = EARNS) -> Callable[[Answer], Any]:
         node = in_a_step(answer("users", to=("n1",), attempts=4, budget=budget))
         for _ in range(math.ceil(RETRY_TOKENS_MAX - tokens)):
             node.may_retry()
-        node.earn(tokens % 1)
+        node.earn_tokens(tokens % 1)
         node.retry_tokens = tokens
         return node
 
@@ -107,7 +107,7 @@ def _budget_demo(answer: Answer) -> Demo:
 BUDGET = Exercise(
     name="23/retry-budget",
     base=Users,
-    writes=("earn", "may_retry"),
+    writes=("earn_tokens", "may_retry"),
     demo=_budget_demo,
     acts=("may_retry",),
     source="Brooker 2022",
@@ -122,7 +122,7 @@ BUDGET = Exercise(
             "a success earns a fraction of a token",
             0.0,
             "s",
-            "The amount is passed to `earn`. In this test, it is 0.25.",
+            "The amount is passed to `earn_tokens`. In this test, it is 0.25.",
         ),
         _try(
             "a client with less than one token gives up",
@@ -171,7 +171,7 @@ def _comes(work: float, working: float | None, *waiting: float, deadline_ms: int
     return Ask(
         IN_TIME,
         _server(working, waiting, deadline_ms),
-        "is_in_time",
+        "can_meet_deadline",
         (Work(len(waiting) + 2, "users", None, work),),
         f"The requests ahead of it take {EACH_MS * ahead:g} ms, so it would finish after "
         f"{done_ms:g} ms. Its deadline is {deadline_ms} ms.",
@@ -214,7 +214,7 @@ def _admission_demo(answer: Answer) -> Demo:
 ADMISSION = Exercise(
     name="23/admission",
     base=AdmissionControl,
-    writes=("is_in_time",),
+    writes=("can_meet_deadline",),
     demo=_admission_demo,
     source="Beyer et al. 2016, chapter 21",
     tries=(_comes(1.0, None), _comes(1.0, 1.0, *[1.0] * 9), _comes(1.0, 1.0, 1.0, 1.0, 0.5)),

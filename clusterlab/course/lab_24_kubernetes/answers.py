@@ -4,8 +4,8 @@ from clusterlab.protocols.systems.controller import Controller
 
 
 class WithSets(Controller):
-    def reconcile(self, wanted, pods):
-        should = {f"{self.app}-{i}" for i in range(wanted)}
+    def reconcile(self, replicas, pods):
+        should = {f"{self.app}-{i}" for i in range(replicas)}
         for pod in sorted(should - set(pods)):
             self.create(pod)
         for pod in sorted(set(pods) - should):
@@ -15,8 +15,8 @@ class WithSets(Controller):
 class OneAtATime(Controller):
     """Makes one change per call, which works because each change triggers another call."""
 
-    def reconcile(self, wanted, pods):
-        should = [f"{self.app}-{i}" for i in range(wanted)]
+    def reconcile(self, replicas, pods):
+        should = [f"{self.app}-{i}" for i in range(replicas)]
         missing = [pod for pod in should if pod not in pods]
         surplus = [pod for pod in pods if pod not in should]
         if missing:
@@ -28,11 +28,11 @@ class OneAtATime(Controller):
 class AsksForAll(Controller):
     """Creates every desired pod, and relies on the API server to reject duplicates."""
 
-    def reconcile(self, wanted, pods):
-        for number in range(wanted):
+    def reconcile(self, replicas, pods):
+        for number in range(replicas):
             self.create(f"{self.app}-{number}")
         for pod in pods:
-            if int(pod.rpartition("-")[2]) >= wanted:
+            if int(pod.rpartition("-")[2]) >= replicas:
                 self.delete(pod)
 
 

@@ -162,7 +162,7 @@ CONTROLLER = Exercise(
             "only desired pods are created, and only surplus pods are deleted",
             _controller("db"),
             _every_state,
-            "Here `self.app` is `db`, so the names are `db-0`, `db-1`, ... up to `wanted - 1`.",
+            "Here `self.app` is `db`, so the names are `db-0`, `db-1`, ... up to `replicas - 1`.",
         ),
         every_schedule(
             "every interleaving of two replicas of your controller, with one pod crash",

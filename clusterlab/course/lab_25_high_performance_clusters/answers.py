@@ -1,27 +1,27 @@
 """Correct answers to the exercises in lab 25. `answers.toml` derives known mistakes from them."""
 
-from clusterlab.protocols.computing.all_reduce import Ring, added
+from clusterlab.protocols.computing.all_reduce import Ring, vector_sum
 from clusterlab.protocols.computing.policies import Backfill
 
 # --- ring all-reduce -----------------------------------------------------------------------------
 
 
 class PartAfterPart(Ring):
-    def go_on(self):
+    def process_buffer(self):
         while self.is_ready and (self.round, self.step) in self.early:
-            self.use(self.early.pop((self.round, self.step)))
+            self.process_chunk(self.early.pop((self.round, self.step)))
 
-    def use(self, numbers):
+    def process_chunk(self, chunk):
         size = len(self.members)
-        which = (self.place - self.step - 1) % size
+        index = (self.rank - self.step - 1) % size
         if self.step < size - 1:
-            numbers = added(self.shares[which], numbers)
-        self.shares[which] = numbers
+            chunk = vector_sum(self.shares[index], chunk)
+        self.shares[index] = chunk
         self.step += 1
         if self.step < 2 * (size - 1):
-            self.tell(self.right, self.step, numbers)
+            self.send_chunk(self.right_neighbor, self.step, chunk)
         else:
-            self.end(tuple(one for share in self.shares for one in share))
+            self.finish_round(tuple(value for sums in self.shares for value in sums))
 
 
 # --- backfill scheduling -------------------------------------------------------------------------
@@ -29,13 +29,13 @@ class PartAfterPart(Ring):
 
 class JobAfterJob(Backfill):
     def pick(self):
-        line, free = self.line(), len(self.free())
-        if not line or line[0].machines <= free:
-            return line[0] if line else None
-        begins_ms, spare = self.promised(line[0])
-        for job in line[1:]:
-            is_over = self.now_ms + job.most_ms <= begins_ms
-            if job.machines <= free and (is_over or job.machines <= spare):
+        queue, free = self.job_queue(), len(self.free_machines())
+        if not queue or queue[0].machines <= free:
+            return queue[0] if queue else None
+        start_ms, spare = self.reservation_for(queue[0])
+        for job in queue[1:]:
+            ends_in_time = self.now_ms + job.time_limit_ms <= start_ms
+            if job.machines <= free and (ends_in_time or job.machines <= spare):
                 return job
         return None
 

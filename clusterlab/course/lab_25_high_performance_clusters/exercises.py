@@ -27,7 +27,7 @@ from clusterlab.protocols.computing.policies import Backfill, batch_cluster
 def _second(members: int = 4, numbers: int = 4) -> Any:
     """Return a factory for member n2 of a ring, just after it has computed its numbers."""
     return lived_through(
-        lambda answer: answer.group(members, numbers=numbers, rounds=2)[1],
+        lambda answer: answer.group(members, vector_size=numbers, rounds=2)[1],
         [Start(), Fire(Computed())],
     )
 
@@ -49,7 +49,7 @@ LAST_STEP = 4
 RING = Exercise(
     name="25/ring",
     base=Ring,
-    writes=("go_on", "use"),
+    writes=("process_buffer", "process_chunk"),
     demo=_ring_demo,
     source="Patarasuk and Yuan 2009, section 4",
     tries=(
@@ -90,8 +90,8 @@ RING = Exercise(
         every_schedule(
             "every interleaving of three members over two rounds",
             small_ring,
-            idle="A round is over after 2 × (members - 1) steps. Then call `self.end` with all "
-            "the numbers.",
+            idle="A round is over after 2 × (members - 1) steps. Then call "
+            "`self.finish_round` with all the numbers.",
             # Without this bound, an answer that never ends a round would run forever.
             bound=lambda member: member.step <= LAST_STEP and member.round <= ROUNDS + 1,
             states_max=20_000,

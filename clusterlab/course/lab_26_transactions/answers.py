@@ -20,7 +20,7 @@ class AsksAtOnce(Participant):
     def poll(self):
         for trip in sorted(self.kept):
             self.send(self.coordinator, Ask(trip))
-        self.set_timer(InDoubt(), self.ask_ms)
+        self.set_timer(InDoubt(), self.poll_ms)
 
 
 class CountsAgain(SagaService):

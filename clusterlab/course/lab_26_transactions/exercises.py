@@ -120,7 +120,7 @@ def _participant(answer: Answer) -> Any:
 def _bookings(answer: Answer) -> Demo:
     names = ("n1", "n2")
     return Demo(
-        [Coordinator("desk", participants=names), *(answer(name, places=200) for name in names)],
+        [Coordinator("desk", participants=names), *(answer(name, capacity=200) for name in names)],
         invoke=TRIPS,
         every_ms=500,
         network=NETWORK,
@@ -180,7 +180,7 @@ MESSAGES = tuple(Deliver("kiosk", m(trip)) for trip in ("ada", "bob") for m in (
 
 def _full_hotel(answer: Answer) -> list[Node]:
     desk = Orchestrator("desk", services=("airline", "hotel"))
-    return [desk, answer("airline", places=3), answer("hotel", places=0)]
+    return [desk, answer("airline", capacity=3), answer("hotel", capacity=0)]
 
 
 def _failing_trips(answer: Answer) -> Demo:

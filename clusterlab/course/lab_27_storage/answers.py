@@ -4,7 +4,7 @@ from clusterlab.protocols.storage import MetadataServer, Repairer, xor
 
 
 class ChecksEachReport(MetadataServer):
-    def up_to_date(self, chunk):
+    def up_to_date_servers(self, chunk):
         current = self.versions[chunk]
         servers = []
         for server, report in sorted(self.reports.items()):
@@ -14,7 +14,7 @@ class ChecksEachReport(MetadataServer):
 
 
 class SwapsTheLast(MetadataServer):
-    def place(self, holders, candidates, count):
+    def place_replicas(self, holders, candidates, count):
         chosen = candidates[:count]
         used = {self.racks[server] for server in holders + chosen}
         elsewhere = [server for server in candidates if self.racks[server] not in used]
@@ -24,7 +24,7 @@ class SwapsTheLast(MetadataServer):
 
 
 class ChoosesAtRandom(MetadataServer):
-    def place(self, holders, candidates, count):
+    def place_replicas(self, holders, candidates, count):
         chosen = []
         while len(chosen) < count:
             used = {self.racks[server] for server in holders + chosen}

@@ -45,7 +45,7 @@ def _file_system(answer: Answer, size: int, invitation: str) -> Demo:
 
 @dataclass(frozen=True)
 class Reported:
-    """A test of `up_to_date`, given the version that each server has reported."""
+    """A test of `up_to_date_servers`, given the version that each server has reported."""
 
     says: str
     current: int
@@ -64,14 +64,17 @@ class Reported:
         meta.reports = {s: {"e.0": 9} | ({chunk: v} if v else {}) for s, v in reported.items()}
         before = meta.state()
         try:
-            found = in_a_step(meta).up_to_date(chunk)
+            found = in_a_step(meta).up_to_date_servers(chunk)
         except KeyError as error:
             if error.args != (chunk,) or None not in self.versions:
                 raise
             return f"up_to_date({chunk!r}) raises KeyError. Not every report contains the chunk."
         expected = {s for s, version in reported.items() if version and version >= self.current}
         if meta.state() != before:
-            return "`up_to_date` should only return a value, but it changes the server's fields."
+            return (
+                "`up_to_date_servers` should only return a value, but it changes the server's "
+                "fields."
+            )
         if _is_collection_of_names(found) and set(found) == expected:
             return ""
         has = [f"{s} has {f'version {v}' if v else 'no replica'}" for s, v in reported.items()]
@@ -92,7 +95,7 @@ def _every_report() -> Iterator[Reported]:
 STALE_REPLICA = Exercise(
     name="27/up-to-date",
     base=MetadataServer,
-    writes=("up_to_date",),
+    writes=("up_to_date_servers",),
     source=f"{GFS}, section 4.5",
     tries=(
         Reported("replicas with the current version are up to date", 2, (2, 2, 2)),
@@ -133,7 +136,7 @@ RACKS = {"n1": "a", "n2": "a", "n3": "a", "n4": "b", "n5": "b", "n6": "c"}
 
 @dataclass(frozen=True)
 class Placed:
-    """A test of `place`. Any choice passes if the replicas then survive the loss of one rack."""
+    """A test of `place_replicas`. Any choice that survives the loss of one rack passes."""
 
     says: str
     holders: tuple[NodeId, ...]
@@ -147,7 +150,7 @@ class Placed:
         meta = answer("meta", racks=RACKS, replicas=len(self.holders) + self.count)
         meta.reports = {server: {} for server in (*self.holders, *self.candidates)}
         in_a_step(meta).__dict__["_env"] = Drawn(self.seed)
-        chosen = meta.place(list(self.holders), list(self.candidates), self.count)
+        chosen = meta.place_replicas(list(self.holders), list(self.candidates), self.count)
         if not (wrong := self._wrong(chosen)):
             return ""
         racks = {server: RACKS[server] for server in sorted(meta.reports)}
@@ -187,7 +190,7 @@ def _every_placement() -> Iterator[Placed]:
 PLACEMENT = Exercise(
     name="27/placement",
     base=MetadataServer,
-    writes=("place",),
+    writes=("place_replicas",),
     hides=(across_racks,),
     source=f"{GFS}, sections 4.2 and 4.3",
     tries=(

@@ -85,7 +85,9 @@ def _safety_trial(replica: type[Any]) -> Trial:
 class ForgetsPreparedRequests(PBFT):
     """Starts a new view without the requests that earlier views have prepared."""
 
-    def carry_over(self, view: int, view_changes: Collection[Signed]) -> tuple[Signed, ...]:
+    def new_view_pre_prepares(
+        self, view: int, view_changes: Collection[Signed]
+    ) -> tuple[Signed, ...]:
         return ()
 
 

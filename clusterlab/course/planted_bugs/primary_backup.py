@@ -47,7 +47,7 @@ from clusterlab.protocols.view_service import ViewServer, ViewService
 class ChecksNoToken(FencedStorage):
     """Accepts every write without checking its fencing token."""
 
-    def admits(self, src: NodeId, token: int) -> bool:
+    def accepts_token(self, src: NodeId, token: int) -> bool:
         return True
 
 
@@ -82,7 +82,7 @@ class NumbersProcesses(LockService):
 class AcknowledgesAtOnce(Witnessed):
     """Acknowledges a write before it is replicated."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         return len(self.log)
 
 
@@ -90,7 +90,7 @@ class AcknowledgesAtOnce(Witnessed):
 class PromotesAtOnce(Stonith):
     """Promotes the backup while the old primary may still accept writes."""
 
-    def replace(self) -> None:
+    def fail_over(self) -> None:
         self.promote(self.successor())
 
 
@@ -110,7 +110,7 @@ class PromotesAtOnce(Stonith):
 class TrustsItsHighWatermark(Replica):
     """A follower truncates its log to its high watermark, which lags behind the leader's."""
 
-    def follow(self) -> None:
+    def become_follower(self) -> None:
         self.truncate(self.counts)
         self.agrees = True
         self.fetch()
@@ -214,7 +214,7 @@ class ReadsWithoutItsBackup(ViewServer):
 class GoesOnTooEarly(ViewService):
     """Moves to the next view before the primary has acknowledged the current one."""
 
-    def may_go_on(self) -> bool:
+    def may_advance_view(self) -> bool:
         """Never wait. This can promote a backup that hasn't received the state yet."""
         return True
 

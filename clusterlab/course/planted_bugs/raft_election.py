@@ -144,7 +144,7 @@ class CountsOldReplies(Raft):
 class LeadsOnInAHigherTerm(Raft):
     """A leader adopts a higher term without stepping down."""
 
-    def see_higher_term(self, term: int) -> None:
+    def handle_higher_term(self, term: int) -> None:
         self.current_term = term
         self.voted_for = None
 
@@ -347,7 +347,7 @@ class VotesWhileItLeads(CheckQuorum):
     """A leader doesn't count itself as a live leader, so it votes for its own replacement."""
 
     @property
-    def hears_leader(self) -> bool:
+    def has_recent_leader(self) -> bool:
         return self.in_contact
 
 

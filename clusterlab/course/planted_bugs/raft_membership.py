@@ -144,7 +144,7 @@ changing = partial(
 class ChangesAtOnce(Membership):
     """A new leader changes the membership before committing an entry from its own term."""
 
-    def has_committed(self) -> bool:
+    def has_committed_in_term(self) -> bool:
         return True
 
 
@@ -161,9 +161,9 @@ class ChangesAtOnce(Membership):
 class KeepsWhatWasTaken(Membership):
     """Keeps using a configuration after its log entry has been overwritten."""
 
-    def configure(self) -> None:
+    def reload_configuration(self) -> None:
         last = self.config
-        super().configure()
+        super().reload_configuration()
         if last.voters and self.config_index == self.offset:
             self.config = last
 
@@ -180,7 +180,7 @@ class KeepsWhatWasTaken(Membership):
 class CountsItself(Membership):
     """A leader that is being removed still counts itself toward the majority."""
 
-    def held_by_quorum(self) -> int:
+    def quorum_match_index(self) -> int:
         """Count this server's log even if it is no longer a voter."""
         held = [self.match_index.get(peer, 0) for peer in self.config.voters if peer != self.id]
         held = sorted((self.synced_index, *held), reverse=True)

@@ -105,7 +105,7 @@ class ReadsBeforeItsNoOp(ReadIndex):
 class ReadsWithoutARound(ReadIndex):
     """Serves reads without confirming that it is still the leader."""
 
-    def ask_quorum(self) -> None:
+    def send_read_heartbeats(self) -> None:
         self.read_replies = set(self.members)
 
 
@@ -146,9 +146,9 @@ LEASE_SOURCE = "Ongaro's dissertation, sections 3.10 and 6.4.1"
 class KeepsItsLease(LeasedRaft):
     """A re-elected leader keeps using the lease from its earlier term."""
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         lease = self.leased, self.lease_began_ms
-        super().forget_leadership()
+        super().clear_leader_state()
         self.leased, self.lease_began_ms = lease
 
 

@@ -83,7 +83,7 @@ class ObeysOldLeaders(Raft):
 class AlwaysTruncates(Raft):
     """Truncates its log after the entries it receives, even without a conflict."""
 
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         self.truncate(prev)
         self.log += entries
 
@@ -108,16 +108,16 @@ class NeverTruncates(Raft):
 class TrustsLeaderCommit(Raft):
     """Commits up to the leader's commit index, including entries that it hasn't matched."""
 
-    def follow_commit(self, leader_commit: int, last_new: int) -> None:
-        super().follow_commit(leader_commit, self.last_log_index)
+    def adopt_leader_commit(self, leader_commit: int, last_new: int) -> None:
+        super().adopt_leader_commit(leader_commit, self.last_log_index)
 
 
 @searched_raft("R20", "PySyncObj #166", MONOTONIC, 2, (2, 2), (2, 2), depth=13)
 class LetsTheCommitIndexFall(Raft):
     """Adopts the leader's commit index even if it is lower than its own."""
 
-    def follow_commit(self, leader_commit: int, last_new: int) -> None:
-        super().follow_commit(leader_commit, last_new)
+    def adopt_leader_commit(self, leader_commit: int, last_new: int) -> None:
+        super().adopt_leader_commit(leader_commit, last_new)
         self.commit_index = min(leader_commit, last_new)
 
 
@@ -144,7 +144,7 @@ class AcknowledgesItsOwnLog(Raft):
 class GoesBackForEachRefusal(Raft):
     """Decrements the next index even for a delayed or duplicate rejection."""
 
-    def back_up(self, peer: NodeId, hint: int) -> None:
+    def decrement_next_index(self, peer: NodeId, hint: int) -> None:
         self.next_index[peer] = max(1, self.next_index[peer] - 1)
         self.unanswered.pop(peer, None)
 
@@ -194,7 +194,7 @@ class AcknowledgesUnwritten(AsyncDisk):
 class CountsItselfUnwritten(AsyncDisk):
     """A leader counts itself toward the majority before its own write is on disk."""
 
-    def held_by_quorum(self) -> int:
+    def quorum_match_index(self) -> int:
         held = sorted((self.last_log_index, *self.match_index.values()), reverse=True)
         return held[self.quorum - 1]
 
@@ -212,8 +212,8 @@ class CountsItselfUnwritten(AsyncDisk):
 class CommitsAlone(AsyncDisk):
     """A single-server cluster commits entries before they are on disk."""
 
-    def held_by_quorum(self) -> int:
-        return self.last_log_index if self.quorum == 1 else super().held_by_quorum()
+    def quorum_match_index(self) -> int:
+        return self.last_log_index if self.quorum == 1 else super().quorum_match_index()
 
 
 @bug("R47", "Ongaro's dissertation, section 10.2.1", QUORUM_LOG_INV, by_storm("raft-disk", 10, 1))

@@ -104,9 +104,9 @@ in_snapshots = partial(searched_raft, happens=HAPPENS)
 class AppendsBehindTheSnapshot(Snapshots):
     """Treats index 0 as a match even after compaction, and appends entries at the wrong index."""
 
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         """Treat the end of the snapshot as index 0."""
-        super().take_over(prev or self.offset, entries)
+        super().merge_entries(prev or self.offset, entries)
 
 
 @in_snapshots(
@@ -167,7 +167,7 @@ class TakesOverTheTerm(Snapshots):
 class TakesAnySnapshot(Snapshots):
     """Installs a snapshot that is older than its own state."""
 
-    def needs(self, m: InstallSnapshot) -> bool:
+    def needs_snapshot(self, m: InstallSnapshot) -> bool:
         return True
 
 
@@ -184,7 +184,7 @@ class TakesAnySnapshot(Snapshots):
 class KeepsWhatDiffers(Snapshots):
     """Keeps the entries after a snapshot without checking the snapshot's last term."""
 
-    def entries_behind(self, snapshot: Snapshot) -> tuple[Entry, ...]:
+    def entries_to_keep(self, snapshot: Snapshot) -> tuple[Entry, ...]:
         return self.entries_after(snapshot.last_index)
 
 
@@ -208,7 +208,7 @@ class KeepsWhatDiffers(Snapshots):
 class TakesPiecesAsTheyCome(Snapshots):
     """Assembles snapshot chunks in arrival order, ignoring their offsets."""
 
-    def is_next(self, m: InstallSnapshot, arriving: Snapshot) -> bool:
+    def is_next_chunk(self, m: InstallSnapshot, arriving: Snapshot) -> bool:
         return True
 
 

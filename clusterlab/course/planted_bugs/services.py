@@ -55,7 +55,7 @@ from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.computing.policies import OneByOne
 from clusterlab.protocols.computing.word_count import Counts
 from clusterlab.protocols.convergent import ConvergentStore
-from clusterlab.protocols.crdt.replica import Shared
+from clusterlab.protocols.crdt.replica import Payload
 from clusterlab.protocols.crdt.sets import Tag, Tagged, VectorSet
 from clusterlab.protocols.dynamo import AtomicStore, QuorumStore
 from clusterlab.protocols.dynamo.messages import Abandon
@@ -85,9 +85,9 @@ class TellsNoSuspect(Swim):
 class SendsTheWholeVector(VectorSet):
     """Sends each delta with the full version vector, which also covers other items."""
 
-    def news(self, before: Shared) -> Shared:
+    def delta_since(self, before: Payload) -> Payload:
         """Attach the full vector, which makes the receiver treat the omitted items as removed."""
-        return (*super().news(before)[:1], tuple(sorted(self.known.items())), ())
+        return (*super().delta_since(before)[:1], tuple(sorted(self.known.items())), ())
 
 
 @bug("C2", "riak_dt, issue 82", STRONG_CONVERGENCE, by_storm("sets", 10))
@@ -124,9 +124,9 @@ class GoesOnLeading(LeaseCandidate):
 class CountsTwice(JobLeader):
     """Adds a task's result again each time a duplicate arrives."""
 
-    def add(self, piece: int, counts: Counts) -> None:
+    def add_counts(self, piece: int, counts: Counts) -> None:
         self.missing.add(piece)
-        super().add(piece, counts)
+        super().add_counts(piece, counts)
 
 
 @bug(
@@ -138,12 +138,12 @@ class CountsTwice(JobLeader):
 class CountsTheLeaving(ControlPlane):
     """Treats a terminating pod as gone before its node has confirmed that it stopped."""
 
-    def keep_stateful_set(self, name: str, wanted: Workload) -> None:
+    def reconcile_stateful_set(self, name: str, wanted: Workload) -> None:
         leaving, self.units = (
             tuple(unit for unit in self.units if unit.deleting == is_leaving)
             for is_leaving in (True, False)
         )
-        super().keep_stateful_set(name, wanted)
+        super().reconcile_stateful_set(name, wanted)
         self.units += leaving
 
 
@@ -202,7 +202,7 @@ class LosesPatience(Bully):
     """Declares itself leader on a timeout, even though a higher-ranked node had replied."""
 
     def on_coordinator_overdue(self, t: CoordinatorOverdue) -> None:
-        self.lead()
+        self.become_leader()
 
 
 @bug(
@@ -216,9 +216,9 @@ class PassesEverythingOn(Ring):
 
     def on_stand(self, src: NodeId, m: Stand) -> None:
         if m.number == self.number:
-            self.lead()
+            self.become_leader()
         else:
-            self.pass_further(m)
+            self.forward_around(m)
 
 
 @bug(
@@ -230,7 +230,7 @@ class PassesEverythingOn(Ring):
 class WritesWithoutComparing(LeaseStore):
     """Accepts every write, even one based on a stale version."""
 
-    def admits(self, m: WriteLease) -> bool:
+    def has_current_version(self, m: WriteLease) -> bool:
         return True
 
 
@@ -243,7 +243,7 @@ class WritesWithoutComparing(LeaseStore):
 class BelievesTheRecord(LeaseCandidate):
     """Compares its own clock with the renewal time from the lease holder's clock."""
 
-    def is_over(self) -> bool:
+    def may_acquire(self) -> bool:
         return self.record.name is None or self.now_ms - self.record.renewed_ms >= self.lease_ms
 
 
@@ -271,11 +271,11 @@ class LooksAtTheClock(AtomicStore):
 class KeepsItsOwn(QuorumStore):
     """Keeps its current version if another one has the same timestamp."""
 
-    def keep(self, key: str, versions: tuple[Version, ...]) -> None:
+    def store_versions(self, key: str, versions: tuple[Version, ...]) -> None:
         """Break ties by arrival order, which differs between replicas."""
         here = self.versions.get(key, ())
         newer = tuple(v for v in versions if not here or v.tag[0] > here[0].tag[0])
-        super().keep(key, newer)
+        super().store_versions(key, newer)
 
 
 @bug("D5", "Dynamo, section 4.6", LINEARIZABLE, by_seeds(storm, range(40)))
@@ -307,7 +307,7 @@ class CallsItFailed(WritesAll):
 class ThrowsAwayAtOnce(DeletingStore):
     """Purges a tombstone before every replica has received it."""
 
-    def is_over(self, version: Version) -> bool:
+    def is_expired_tombstone(self, version: Version) -> bool:
         return version.value is None
 
 

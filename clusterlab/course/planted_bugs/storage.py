@@ -98,7 +98,7 @@ bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_world(StaleReplica.worlds[0
 class RejectsHigherVersions(MetadataServer):
     """Treats a replica whose version is higher than the recorded one as stale."""
 
-    def up_to_date(self, chunk: Chunk) -> set[NodeId]:
+    def up_to_date_servers(self, chunk: Chunk) -> set[NodeId]:
         current = self.versions.get(chunk, 0)
         return {server for server, report in self.reports.items() if report.get(chunk) == current}
 
@@ -111,7 +111,9 @@ def _full_racks(meta: type[Any]) -> Trial:
 class IgnoresRacks(MetadataServer):
     """Places replicas on the first servers, even if they are all in one rack."""
 
-    def place(self, holders: list[NodeId], candidates: list[NodeId], count: int) -> list[NodeId]:
+    def place_replicas(
+        self, holders: list[NodeId], candidates: list[NodeId], count: int
+    ) -> list[NodeId]:
         return sorted(candidates)[:count]
 
 

@@ -13,7 +13,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import Answer, Ghost, Property, always
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.clocks import Written
-from clusterlab.protocols.clocks.vector import as_text
+from clusterlab.protocols.clocks.vector import format_vector
 from clusterlab.protocols.dynamo.versions import Vector, descends
 
 NOTE = "event"
@@ -41,11 +41,13 @@ Past: TypeAlias = tuple[tuple[Happened, ...], ...]
 def witnessed(store: type[Any]) -> type[Any]:
     """Return a subclass of `store` that records each event with its timestamp."""
 
-    def tell(self: Any, what: str, about: Written) -> None:
-        self.note(NOTE, Happened(self.id, what, about.value, self.reading()))
-        store.tell(self, what, about)  # last, because views show a step's final note
+    def note_event(self: Any, what: str, about: Written) -> None:
+        self.note(NOTE, Happened(self.id, what, about.value, self.current_timestamp()))
+        store.note_event(self, what, about)  # last, because views show a step's final note
 
-    return type(store.__name__, (store,), {"tell": tell, "__module__": store.__module__})
+    return type(
+        store.__name__, (store,), {"note_event": note_event, "__module__": store.__module__}
+    )
 
 
 def _remember(past: Past, node: NodeId, name: str, data: Any) -> Past:
@@ -105,7 +107,7 @@ def _counts_tell(world: GlobalState) -> Answer:
             if actual != by_clock:
                 verb = "happened" if actual else "did not happen"
                 detail = f"“{one}” {verb} before “{other}”, but the vector clocks say otherwise"
-                return f"{detail}: {as_text(one.time)} and {as_text(other.time)}"
+                return f"{detail}: {format_vector(one.time)} and {format_vector(other.time)}"
     return True
 
 
@@ -117,7 +119,7 @@ def _effects_have_more(world: GlobalState) -> Answer:
     for cause, effect in _causes(world):
         if not _is_below(cause.time, effect.time):
             detail = f"“{cause}” happened before “{effect}”, but the vector clocks say otherwise"
-            return f"{detail}: {as_text(cause.time)} and {as_text(effect.time)}"
+            return f"{detail}: {format_vector(cause.time)} and {format_vector(effect.time)}"
     return True
 
 

@@ -76,7 +76,7 @@ class Reduced(Rounds):
 
 def messages_in_a_row(kind: type[Member], size: int) -> int:
     """Count the sequential messages in an all-reduce by simulating it with a 1 ms message delay."""
-    cluster = Simulation(kind.group(size, numbers=size), network=Network(delay_ms=(1, 1)))
+    cluster = Simulation(kind.group(size, vector_size=size), network=Network(delay_ms=(1, 1)))
     cluster.run(2 * size)
     return round(max(event.at_ms for event in cluster.trace.notes("task counts")))
 
@@ -108,7 +108,9 @@ class AllReduce(Comparison):
         algorithms = {"all to one": Star, "a tree": Tree, "a ring": Ring}
         amounts, each_ms = ((1_600,), 0.1) if self.live else ((1_600, 16), 0.01)
         return [
-            Reduced(f"{name}, {numbers:,} numbers", kind, size, numbers=numbers, number_ms=each_ms)
+            Reduced(
+                f"{name}, {numbers:,} numbers", kind, size, numbers=numbers, ms_per_value=each_ms
+            )
             for numbers in amounts
             for name, kind in algorithms.items()
         ]

@@ -18,13 +18,13 @@ GOES_ON = "SomebodyWorks"
 class AsTheyCome(Ring):
     """A buggy ring that processes chunks in arrival order instead of step order."""
 
-    def take(self, m: Part) -> None:
+    def buffer_chunk(self, m: Part) -> None:
         self.early[self.round, self.step + len(self.early)] = m.numbers
-        self.go_on()
+        self.process_buffer()
 
 
 def small_ring(member: type[Ring], size: int = 3) -> list[Node]:
-    return list(member.group(size, numbers=size, rounds=ROUNDS, timeout_ms=None))
+    return list(member.group(size, vector_size=size, rounds=ROUNDS, timeout_ms=None))
 
 
 def _is_over(world: GlobalState) -> bool:

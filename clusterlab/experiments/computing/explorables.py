@@ -39,7 +39,7 @@ def speedup(all_reduces: int = 1, latency_us: float = 1000) -> Plot:
     """
     speedups = {}
     for size in (1, 2, 4, 8, 16, 32, 64):
-        each_ms = _round_ms(Tree.group(size, numbers=1, timeout_ms=None), latency_us / 1000)
+        each_ms = _round_ms(Tree.group(size, vector_size=1, timeout_ms=None), latency_us / 1000)
         speedups[size] = WORK_MS / (WORK_MS / size + all_reduces * each_ms)
     best = max(speedups, key=lambda size: speedups[size])
     return Plot(
@@ -87,7 +87,7 @@ def all_reduce_time(values: int = 16) -> Plot:
     lines = {}
     for kind in (Star, Tree, Ring):
         groups = (
-            kind.group(size, numbers=values, number_ms=0.01, timeout_ms=None)
+            kind.group(size, vector_size=values, ms_per_value=0.01, timeout_ms=None)
             for size in (2, 4, 8, 16)
         )
         lines[kind.__name__] = [(len(group), _round_ms(group, 1)) for group in groups]

@@ -66,7 +66,7 @@ PROPERTIES = (
 class AddsWhatComes(JobLeader):
     """A buggy leader that counts a task's result twice if the result arrives twice."""
 
-    def add(self, piece: int, counts: Counts) -> None:
+    def add_counts(self, piece: int, counts: Counts) -> None:
         self.missing.discard(piece)
         for word, count in counts:
             self.total[word] = self.total.get(word, 0) + count
@@ -75,7 +75,7 @@ class AddsWhatComes(JobLeader):
 class TrustsWhatWasDone(JobLeader):
     """A buggy leader that doesn't rerun completed tasks whose results were lost in a crash."""
 
-    def lost(self, worker: NodeId) -> None:
+    def reassign_work(self, worker: NodeId) -> None:
         self.doing.pop(worker, None)
 
 

@@ -18,7 +18,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
 from clusterlab.experiments.summary import summary
-from clusterlab.protocols.computing.example_jobs import Spread, heat, pi, points_inside, words
+from clusterlab.protocols.computing.example_jobs import MapFunction, heat, pi, points_inside, words
 
 if TYPE_CHECKING:
     from clusterlab.live.pool import Pool
@@ -169,11 +169,11 @@ class SpeedUp(Experiment):
             f"{processes} times the work, s": f"{processes}x the work (s)",
         }
 
-    def jobs(self) -> dict[str, Callable[[Spread, int], Any]]:
+    def jobs(self) -> dict[str, Callable[[MapFunction, int], Any]]:
         """Return the jobs by name. Each takes a `map`-like function and a workload multiplier."""
         texts, count = texts_of_python(), self.processes
 
-        def plate(spread: Spread, times: int) -> Any:
+        def plate(spread: MapFunction, times: int) -> Any:
             return heat(spread, pieces=count, size=75, steps=100 * times // SLOW)
 
         return {

@@ -31,7 +31,7 @@ def ticket_sales(west: int = WEST, east: int = EAST, escrow: bool = False) -> Pl
         east: The number of customers in the east, up to ten.
         escrow: Whether each server may sell only its own half of the tickets.
     """
-    nodes = (DividedStock if escrow else Stock).holding(TICKETS)
+    nodes = (DividedStock if escrow else Stock).with_stock(TICKETS)
     cluster = Simulation(nodes, network=Network(delay_ms=(2, 5)))
     for side, server, people in (("west", "n1", west), ("east", "n2", east)):
         work = (Add(-1),) * people

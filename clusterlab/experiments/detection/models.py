@@ -43,7 +43,7 @@ def rumours(member: type[Swim]) -> type[Swim]:
         gossip(self)
 
     def on_tell(self: Swim, _: NodeId, m: Tell) -> None:
-        self.hear(MemberUpdate(*m.news))
+        self.handle_update(MemberUpdate(*m.news))
         gossip(self)
 
     handlers = (on_start, on_answer_lost, on_suspicion_over, on_tell)

@@ -14,10 +14,13 @@ TTL_MS = 5_000
 def found_by(name: str, client: type[Client], *guides: Node) -> Way:
     """Return a setup with a primary, a hot standby and nodes that point clients to the primary."""
     listeners = tuple(node.id for node in guides)
-    managing = {"failure_timeout_ms": PATIENCE_MS, "listeners": listeners}
+    manager_options = {"failure_timeout_ms": PATIENCE_MS, "listeners": listeners}
 
     def nodes() -> list[Node]:
-        return [*discovery.Reachable.group(2, by=discovery.Announcer, managing=managing), *guides]
+        return [
+            *discovery.Reachable.group(2, by=discovery.Announcer, manager_options=manager_options),
+            *guides,
+        ]
 
     return Way(name, nodes, client, listeners)
 

@@ -21,7 +21,7 @@ class FailoverFailback(Experiment):
         failover_models.return_of_the_leader(Asynchronous),
         failover_models.planned_change(Asynchronous),
     )
-    group = Asynchronous.group(2, lag_ms=LAG_MS, managing={"failure_timeout_ms": 300})
+    group = Asynchronous.group(2, lag_ms=LAG_MS, manager_options={"failure_timeout_ms": 300})
     labels = {
         "lost by the failover": "writes lost in failover",
         "lost by the switchover": "writes lost in switchover",

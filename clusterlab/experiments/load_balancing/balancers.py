@@ -78,7 +78,7 @@ class ConnectionsOrRequests(Comparison):
     name = "connections-or-requests"
 
     def parts(self) -> Sequence[ServiceRun]:
-        workload, service_ms = users(150, keys=10, popular=0.4), Exponential(SERVICE_MS)
+        workload, service_ms = users(150, keys=10, hot_key_fraction=0.4), Exponential(SERVICE_MS)
         policies = {
             "layer 4: by connection": "sticky sessions",
             "layer 7: by request": "two choices",

@@ -138,7 +138,7 @@ class Sinkhole(Comparison):
             )
             return ServiceRun(name, [lb, FailsFast("n1"), *others], users(150), 4_000)
 
-        return [run("errors do not count"), run("errors count as load", errors_count_ms=1_000)]
+        return [run("errors do not count"), run("errors count as load", error_penalty_ms=1_000)]
 
     def compare(self) -> Iterable[Check]:
         lost, mitigated = (1 - run.served().share for run in self.runs)
@@ -160,7 +160,7 @@ class PopularKey(Comparison):
         servers = 5 if self.live else 20
         popular = 0.4 if self.live else 0.2
         make = partial(behind_balancer, servers=servers, service_ms=SERVICE_MS)
-        workload = users(0.6 * servers * 50, keys=5_000, popular=popular)
+        workload = users(0.6 * servers * 50, keys=5_000, hot_key_fraction=popular)
         return [
             ServiceRun(policy, make(policy), workload, 4_000)
             for policy in ("consistent hashing", "bounded loads")

@@ -23,7 +23,7 @@ class HealthChecksEjectAll(Comparison):
 
         def run(name: str, **balancer: Any) -> ServiceRun:
             nodes = behind_balancer(
-                service_ms=(5, 15), needs="db", balancer={"check_ms": 200, **balancer}
+                service_ms=(5, 15), dependency="db", balancer={"check_ms": 200, **balancer}
             )
             outage = ((1_500, Pause("db")), (4_500, Resume("db")))
             workload = users(100, timeout_ms=1_000)

@@ -104,7 +104,7 @@ class PaxosByHand(SingleDecree):
 class SkipsPhase1(Proposer):
     """Buggy: skips phase 1 and immediately proposes its own value."""
 
-    def begin(self) -> None:
+    def start_ballot(self) -> None:
         assert self.user_request is not None
         self.ballot = self.next_ballot()
         self.proposed = Proposal(self.ballot, self.user_request.value)

@@ -13,7 +13,7 @@ from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.cap.quorum_anomalies import KEY, ask
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.dynamo import ContextStore, QuorumStore, Shopper
-from clusterlab.protocols.dynamo.contexts import together
+from clusterlab.protocols.dynamo.contexts import merge_carts
 from clusterlab.sim import Simulation
 
 __all__ = ["request", "shared_cart", "stale_reads"]
@@ -98,7 +98,7 @@ def shared_cart(pause_ms: int = 100, siblings: bool = False) -> Plot:
         if isinstance(op.call, Put)
     )
     cluster.add_client(Shopper("checkout", servers=("n3",), retry_ms=2_000))
-    cart = together(cluster.invoke("checkout", Get("cart")).values)
+    cart = merge_carts(cluster.invoke("checkout", Get("cart")).values)
     dots: dict[str, list[tuple[float, float]]] = {"In the cart": [], "Lost": []}
     for number, (at_ms, item) in enumerate(added, 1):
         dots["In the cart" if item in cart else "Lost"].append((at_ms, number))

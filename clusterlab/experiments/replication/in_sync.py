@@ -27,8 +27,8 @@ class OneAfterTheOther(Experiment):
         self.name = f"at least {at_least} in sync"
 
     def nodes(self) -> list[Node]:
-        managing = {"failure_timeout_ms": PATIENCE_MS}
-        return InSync.group(3, min_in_sync=self.at_least, managing=managing)
+        manager_options = {"failure_timeout_ms": PATIENCE_MS}
+        return InSync.group(3, min_in_sync=self.at_least, manager_options=manager_options)
 
     def script(self, cluster: BaseCluster, story: RunContext) -> Results:
         primary = settle(cluster)

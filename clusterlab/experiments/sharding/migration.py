@@ -11,7 +11,7 @@ from clusterlab.experiments.client_requests import linearizable
 from clusterlab.experiments.sharding import models as sharding_models
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.protocols.client import counting_writes
-from clusterlab.protocols.sharding import Mover, Planner, SlotClient, SlotServer, moves
+from clusterlab.protocols.sharding import Mover, Planner, SlotClient, SlotServer, moves_between
 from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, Unfenced
 from clusterlab.protocols.sharding.slots import Move
 
@@ -24,7 +24,7 @@ SLOW = Network(delay_ms=(10, 30))
 def joining(servers: Sequence[SlotServer]) -> tuple[Move, ...]:
     """Return the moves that give every server an equal number of slots."""
     before = dict(enumerate(servers[0].owners))
-    return moves(2, before, Planner("p").plan(before, [server.id for server in servers]))
+    return moves_between(2, before, Planner("p").plan(before, [server.id for server in servers]))
 
 
 class MoverDies(Experiment):

@@ -21,7 +21,7 @@ from clusterlab.protocols.shared_storage import (
     DiskServer,
     FencedStorage,
     Storage,
-    corrupted,
+    corrupted_positions,
 )
 
 WISH = Put("x", 1)
@@ -50,7 +50,7 @@ TWO_GRANTS = sometimes(
 
 def _readable(world: GlobalState) -> Answer:
     for disk in world.having("blocks"):
-        if broken := corrupted(disk.blocks):
+        if broken := corrupted_positions(disk.blocks):
             return f"the two halves of record {broken[0]} on {disk.id} come from different writes"
     return True
 

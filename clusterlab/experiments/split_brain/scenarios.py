@@ -6,7 +6,7 @@ from clusterlab.experiments.split_brain.damage import damage_on_disk
 from clusterlab.experiments.split_brain.disk import come_to_rest
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.lease import Leased
-from clusterlab.protocols.shared_storage import HALVES, FencedStorage, Storage
+from clusterlab.protocols.shared_storage import BLOCKS_PER_RECORD, FencedStorage, Storage
 from clusterlab.sim import Simulation
 
 __all__ = ["paused_holder"]
@@ -28,7 +28,7 @@ def paused_holder(pause_ms: int = 100, fencing: bool = False) -> Plot:
 
     def is_writing() -> bool:
         state = cluster.state(holder)
-        return bool(state["written"] < HALVES * len(state["log"]))
+        return bool(state["written"] < BLOCKS_PER_RECORD * len(state["log"]))
 
     cluster.run_until(is_writing, what="a record being written")
     cluster.pause(holder)

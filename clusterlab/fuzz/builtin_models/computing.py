@@ -59,10 +59,10 @@ def all_reduce_models(node: type[Any], size: int) -> Models:
     options: dict[str, Any] = {"rounds": ROUNDS, "compute_ms": (20, 100), "timeout_ms": 100}
     return tuple(
         Model(
-            partial(node.group, size, number_ms=number_ms, **options),
+            partial(node.group, size, ms_per_value=ms_per_value, **options),
             properties=(SUMS_ARE_CORRECT, ALL_ROUNDS_FINISH),
         )
-        for number_ms in (0, 0.5)  # a fast and a slow network card
+        for ms_per_value in (0, 0.5)  # a fast and a slow network card
     )
 
 

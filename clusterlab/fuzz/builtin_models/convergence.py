@@ -217,10 +217,10 @@ def stock_model(node: type[Any], size: int) -> Model:
 @always("ClockCondition")
 def CLOCK_CONDITION(world: GlobalState) -> Answer:
     """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
-    for replica in world.having("kept", "reading", "is_older"):
+    for replica in world.having("kept", "current_timestamp", "is_superseded"):
         for written in (version for versions in replica.kept.values() for version in versions):
-            mine = type(written)(written.key, None, replica.reading(), replica.id)
-            if replica.is_older(mine, written):
+            mine = type(written)(written.key, None, replica.current_timestamp(), replica.id)
+            if replica.is_superseded(mine, written):
                 return (
                     f"{replica.id} has a write with timestamp {written.time}, but its own clock "
                     f"is only at {mine.time}"

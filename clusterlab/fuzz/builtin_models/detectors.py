@@ -75,7 +75,7 @@ LEASE_MS, DEADLINE_MS = 150, 100
 @target("lease-election", LeaseCandidate, Worker)
 def lease_election_model(node: type[Any], size: int) -> Model:
     """At most one leader. Assumes no pauses and clock rates within 1.5x."""
-    times = {"lease_ms": LEASE_MS, "deadline_ms": DEADLINE_MS, "try_ms": 20}
+    times = {"lease_ms": LEASE_MS, "deadline_ms": DEADLINE_MS, "retry_ms": 20}
     return Model(
         partial(node.group, size, **times),
         properties=(AT_MOST_ONE_LEADER, LEADER_EXISTS),

@@ -176,8 +176,11 @@ def replication_model(node: type[Any], size: int) -> Model:
 
 
 def _servers_with_directory(guide: Node, count: int) -> list[Node]:
-    managing = {"listeners": (guide.id,)}
-    return [*Reachable.group(count, by=Announcer, managing=managing), guide]
+    manager_options = {"listeners": (guide.id,)}
+    return [
+        *Reachable.group(count, manager_class=Announcer, manager_options=manager_options),
+        guide,
+    ]
 
 
 def _directory_clients(kind: type[Client], _: tuple[NodeId, ...], seed: int) -> list[Node]:

@@ -219,7 +219,7 @@ def ecs_model(node: type[Any], size: int) -> Model:
     zones = tuple("ab"[number % 2] for number in range(size))
     updates = (UpdateService("web", 3), UpdateService("api", 2), UpdateService("web", 3, 2))
     return Model(
-        partial(with_hosts, node, size, zones=zones, gone_ms=300),
+        partial(with_hosts, node, size, zones=zones, instance_timeout_ms=300),
         invoke=tuple(("m", update) for update in updates),
         properties=(reaches_desired_state(_services),),
     )

@@ -133,6 +133,6 @@ def multi_paxos_models(node: type[Any], size: int | None) -> Models:
         # One command per message and frequent snapshots cause gaps and state transfers.
         model(3, busy_clients, KeyValue(), commands_max=1, snapshot_every=10),
         model(5, counter_clients, Counter(), snapshot_every=25, lease_ms=LEASE_MS),
-        model(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, gather_ms=0),
+        model(3, store_clients, KeyValue(), snapshot_every=10, lease_ms=LEASE_MS, batch_delay_ms=0),
         model(5, store_clients, KeyValue(), snapshot_every=3, alpha=1),
     )

@@ -179,7 +179,7 @@ def balancer_models(node: type[Any], size: int) -> Models:
             properties=(SERVICE_RECOVERS, ALL_SERVERS_IN_SERVICE),
         )
 
-    return model(), model(eject_after=2, eject_ms=200, errors_count_ms=50, deep=True, panic=0.5)
+    return model(), model(eject_after=2, eject_ms=200, error_penalty_ms=50, deep=True, panic=0.5)
 
 
 @always("AnswersAreWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))

@@ -134,7 +134,7 @@ def SAGAS_END(world: GlobalState) -> Answer:
 def saga_model(node: type[Any], size: int) -> Model:
     """Every saga is eventually completed everywhere or compensated everywhere."""
     return Model(
-        partial(node.group, size, places=4),
+        partial(node.group, size, capacity=4),
         invoke=tuple(("desk", Book(f"trip{number}")) for number in range(1, 9)),
         properties=(SAGA_IS_ATOMIC, PLACES_ADD_UP, SAGAS_END),
     )

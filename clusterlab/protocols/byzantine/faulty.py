@@ -14,6 +14,7 @@ from typing import Any
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -35,6 +36,7 @@ from clusterlab.protocols.byzantine.signatures import Signed, mark_forgeries
 TWINS = ("A", "B")
 
 
+@aliases(inside="current_copy", own_timer="wrap_timer")
 class Disguised(Node):
     """A faulty node that runs copies of an honest node, and controls their messages.
 
@@ -57,7 +59,7 @@ class Disguised(Node):
         for copy in range(len(self.copies)):
             self.run(copy, None, None)
 
-    def own_timer(self, copy: int, timer: Timer) -> Timer:
+    def wrap_timer(self, copy: int, timer: Timer) -> Timer:
         """Return the timer that this node sets on behalf of a copy."""
         raise NotImplementedError
 
@@ -65,7 +67,7 @@ class Disguised(Node):
         """Handle a message that a copy wants to send."""
         raise NotImplementedError
 
-    def inside(self, copy: int) -> Node:
+    def current_copy(self, copy: int) -> Node:
         """Return a copy in its current state, as a separate node."""
         node = self.copies[copy].copy()
         vars(node).update(copy_value({**self.disks.get(copy, {}), **self.memories.get(copy, {})}))
@@ -73,7 +75,7 @@ class Disguised(Node):
 
     def run(self, copy: int, src: NodeId | None, m: Message | None) -> None:
         """Let a copy take one step, and carry out its effects."""
-        node = self.inside(copy)
+        node = self.current_copy(copy)
         try:
             effects = handle_event(node, src, m, self._current_env())
         except NodeError:
@@ -88,9 +90,9 @@ class Disguised(Node):
             if kind is Send:
                 self.relay(copy, *details)
             elif kind is SetTimer:
-                self.set_timer(self.own_timer(copy, details[0]), details[1])
+                self.set_timer(self.wrap_timer(copy, details[0]), details[1])
             elif kind is CancelTimer:
-                self.cancel_timer(self.own_timer(copy, details[0]))
+                self.cancel_timer(self.wrap_timer(copy, details[0]))
 
     def describe_change(self, name: str, before: Any) -> str:
         return ""
@@ -151,7 +153,7 @@ class Twins(Disguised):
             for twin in self.listeners(src):
                 self.run(twin, src, m)
 
-    def own_timer(self, copy: int, timer: Timer) -> Timer:
+    def wrap_timer(self, copy: int, timer: Timer) -> Timer:
         """Mark a timer with its twin."""
         return TwinTimer(copy, timer)
 
@@ -177,14 +179,14 @@ class Twins(Disguised):
             self.send(dst, m)
 
     def status(self) -> dict[str, Any]:
-        roles = (self.inside(twin).status().get("role", "node") for twin in (0, 1))
+        roles = (self.current_copy(twin).status().get("role", "node") for twin in (0, 1))
         return {"role": "twins", "epoch": 0, "label": " + ".join(roles)}
 
     def drawing(self) -> list[draw.Figure]:
         return [
             replace(figure, name=f"twin {name}")
             for twin, name in enumerate(TWINS)
-            for figure in self.inside(twin).drawing()
+            for figure in self.current_copy(twin).drawing()
             if isinstance(figure, draw.Log) and figure.entries
         ]
 
@@ -316,7 +318,7 @@ class Traitor(Disguised):
         else:
             self.run(0, src, m)
 
-    def own_timer(self, copy: int, timer: Timer) -> Timer:
+    def wrap_timer(self, copy: int, timer: Timer) -> Timer:
         """Use the honest code's timers as they are."""
         return timer
 
@@ -332,7 +334,7 @@ class Traitor(Disguised):
             self.drafts += ((dst, m),)
 
     def status(self) -> dict[str, Any]:
-        honest = dict(self.inside(0).status())
+        honest = dict(self.current_copy(0).status())
         if self.is_loyal:
             return honest
         role = honest.get("title") or honest.get("role")

@@ -13,6 +13,7 @@ from typing import Any, Literal, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.protocols.byzantine.signatures import Signed
 
@@ -126,6 +127,7 @@ class General(Node):
         return ""
 
 
+@aliases(hear="record_order", missing="missing_paths")
 class OralGeneral(General):
     """A general who passes orders on by word of mouth, so a traitor can misquote them.
 
@@ -139,13 +141,13 @@ class OralGeneral(General):
 
     def on_order(self, src: NodeId, m: Order) -> None:
         """Record the commander's order."""
-        self.hear((src,), m.plan)
+        self.record_order((src,), m.plan)
 
     def on_report(self, src: NodeId, m: Report) -> None:
         """Record what another lieutenant claims to have heard."""
-        self.hear((*m.via, src), m.plan)
+        self.record_order((*m.via, src), m.plan)
 
-    def hear(self, path: Path, plan: Plan) -> None:
+    def record_order(self, path: Path, plan: Plan) -> None:
         """Keep the first plan that arrives along each path, and report it to the others."""
         if not self.is_path(path) or path in self.heard:
             return
@@ -153,18 +155,18 @@ class OralGeneral(General):
         # OM(m), step 2: each lieutenant acts as the commander in OM(m - 1).
         if len(path) <= self.traitors:
             self.broadcast(Report(plan, path), self.others(path))
-        if not any(self.missing(length) for length in range(1, self.traitors + 2)):
+        if not any(self.missing_paths(length) for length in range(1, self.traitors + 2)):
             self.decide(self.majority((self.commander,)))
 
-    def missing(self, length: int) -> list[Path]:
+    def missing_paths(self, length: int) -> list[Path]:
         """Return the paths of this length along which nothing has arrived."""
         rests = permutations(self.others((self.commander,)), length - 1)
         return [path for rest in rests if (path := (self.commander, *rest)) not in self.heard]
 
     def finish_round(self) -> None:
         """Treat each missing message as an order to retreat."""
-        for path in self.missing(self.round):
-            self.hear(path, RETREAT)
+        for path in self.missing_paths(self.round):
+            self.record_order(path, RETREAT)
 
     def majority(self, path: Path) -> Plan:
         """Work out which plan the last general on a path has passed on (OM(m), step 3)."""

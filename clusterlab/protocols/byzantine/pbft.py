@@ -18,6 +18,7 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.spec import KeyValue, Rejection, Spec, try_apply
 from clusterlab.protocols.byzantine import display
@@ -41,6 +42,12 @@ from clusterlab.protocols.byzantine.signatures import Signed
 from clusterlab.protocols.client import Request
 
 
+@aliases(
+    objection="rejection_reason",
+    carry_over="new_view_pre_prepares",
+    move_to="reset_for_view",
+    is_proof="is_checkpoint_proof",
+)
 class PBFT(Node):
     """A PBFT replica. A group of n replicas tolerates f Byzantine replicas if n >= 3f + 1.
 
@@ -196,7 +203,7 @@ class PBFT(Node):
 
     def on_pre_prepare(self, src: NodeId, m: PrePrepare) -> None:
         """Phase 1: accept the primary's assignment, and tell the other replicas about it."""
-        if objection := self.objection(src, m):
+        if objection := self.rejection_reason(src, m):
             self.note("rejects", objection)
             return
         self.accepted[m.seq] = m
@@ -204,7 +211,7 @@ class PBFT(Node):
             self.multicast(Prepare(m.view, m.seq, m.digest))
         self.advance(m.seq)
 
-    def objection(self, src: NodeId, m: PrePrepare) -> str:
+    def rejection_reason(self, src: NodeId, m: PrePrepare) -> str:
         """Return the reason to reject a PrePrepare, or "" if there is none."""
         if m.view != self.view or not self.is_active:
             return f"view {m.view} is not its current view"
@@ -310,11 +317,11 @@ class PBFT(Node):
         if self.is_in_window(m.seq):
             self.checkpoints.add(Signed(src, m))
             proof = tuple(sorted(vote for vote in self.checkpoints if vote.message == m))
-            if self.is_proof(proof):
+            if self.is_checkpoint_proof(proof):
                 self.stabilize(proof)
                 self.propose()
 
-    def is_proof(self, proof: tuple[Signed, ...]) -> bool:
+    def is_checkpoint_proof(self, proof: tuple[Signed, ...]) -> bool:
         """Whether a quorum has signed the same checkpoint. The initial state needs no proof."""
         if not self.are_signed(proof, Checkpoint) or len({vote.message for vote in proof}) > 1:
             return False
@@ -339,7 +346,11 @@ class PBFT(Node):
     def on_state_transfer(self, src: NodeId, m: StateTransfer) -> None:
         """Catch up to a stable checkpoint. The proof makes it safe to trust a single sender."""
         expected = Checkpoint(len(m.executed), short_hash(m.executed))
-        if m.checkpoint and self.is_proof(m.checkpoint) and m.checkpoint[0].message == expected:
+        if (
+            m.checkpoint
+            and self.is_checkpoint_proof(m.checkpoint)
+            and m.checkpoint[0].message == expected
+        ):
             self.stabilize(m.checkpoint)
             for request in m.executed[len(self.executed) :]:
                 self.execute(request)
@@ -365,12 +376,12 @@ class PBFT(Node):
 
     def change_view(self, view: int) -> None:
         """Stop taking part in earlier views, and tell everyone what this replica has prepared."""
-        self.move_to(view)
+        self.reset_for_view(view)
         self.failed_views += 1
         certificates = tuple(self.prepared[seq] for seq in sorted(self.prepared))
         self.multicast(ViewChange(view, self.checkpoint, certificates))
 
-    def move_to(self, view: int) -> None:
+    def reset_for_view(self, view: int) -> None:
         """Leave the current view. Only the certificates in `prepared` outlive it."""
         self.view, self.is_active = view, False
         self.accepted, self.prepares, self.commits, self.committed = {}, {}, {}, set()
@@ -386,7 +397,7 @@ class PBFT(Node):
 
     def is_valid_view_change(self, m: ViewChange) -> bool:
         """Whether a ViewChange proves all of its claims."""
-        if not self.is_proof(m.checkpoint):
+        if not self.is_checkpoint_proof(m.checkpoint):
             return False
         return all(
             signed.is_valid(PrePrepare)
@@ -408,9 +419,13 @@ class PBFT(Node):
             self.start_timer()  # the new primary may be faulty too
             votes = sorted(Signed(*v) for v in self.view_changes.items() if v[1].view == self.view)
             if self.id == self.primary(self.view) and len(votes) >= self.quorum:
-                self.multicast(NewView(self.view, tuple(votes), self.carry_over(self.view, votes)))
+                self.multicast(
+                    NewView(self.view, tuple(votes), self.new_view_pre_prepares(self.view, votes))
+                )
 
-    def carry_over(self, view: int, view_changes: Collection[Signed]) -> tuple[Signed, ...]:
+    def new_view_pre_prepares(
+        self, view: int, view_changes: Collection[Signed]
+    ) -> tuple[Signed, ...]:
         """Return the PrePrepares with which a view must begin.
 
         A committed request was prepared by a quorum, which shares an honest replica with the
@@ -433,7 +448,7 @@ class PBFT(Node):
             self.note("rejects", "the NewView doesn't follow from a quorum of ViewChanges")
             return
         if m.view > self.view:
-            self.move_to(m.view)
+            self.reset_for_view(m.view)
         self.is_active, self.new_view = True, m
         self.stop_timer()
         if self.waiting:
@@ -453,7 +468,7 @@ class PBFT(Node):
             and all(
                 v.message.view == m.view and self.is_valid_view_change(v.message) for v in votes
             )
-            and m.pre_prepares == self.carry_over(m.view, votes)
+            and m.pre_prepares == self.new_view_pre_prepares(m.view, votes)
         )
 
     # --- 6. Retransmission ------------------------------------------------------------------------

@@ -16,9 +16,9 @@ class HybridStore(ClockStore):
 
     def tick(self) -> None:
         """If the wall clock is ahead, advance to its time. Otherwise, increment the counter."""
-        self.hear(self.time)
+        self.receive_timestamp(self.time)
 
-    def hear(self, time: tuple[int, int]) -> None:
+    def receive_timestamp(self, time: tuple[int, int]) -> None:
         """Advance the clock past both its current value and the received timestamp.
 
         The new timestamp is never behind the wall clock.
@@ -26,10 +26,10 @@ class HybridStore(ClockStore):
         latest_ms, count = max(self.time, time, (self.now_ms, -1))
         self.time = (latest_ms, count + 1)
 
-    def reading(self) -> tuple[int, int]:
+    def current_timestamp(self) -> tuple[int, int]:
         """Return the timestamp: the physical time in milliseconds, and the logical counter."""
         return self.time
 
-    def shown(self) -> str:
+    def format_timestamp(self) -> str:
         """Format both parts as one number, such as 1005.2."""
         return f"{self.time[0]}.{self.time[1]}"

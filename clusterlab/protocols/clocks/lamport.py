@@ -19,10 +19,10 @@ class LamportStore(ClockStore):
         """Lamport, IR1: "Each process Pi increments Ci between any two successive events"."""
         self.time += 1
 
-    def hear(self, time: int) -> None:
+    def receive_timestamp(self, time: int) -> None:
         """Lamport, IR2: advance past both the local time and the message's timestamp."""
         self.time = max(self.time, time) + 1
 
-    def reading(self) -> int:
+    def current_timestamp(self) -> int:
         """Return the counter, which is the timestamp for a write."""
         return self.time

@@ -3,8 +3,8 @@
 Each replica answers its users immediately, sends every write to the other replicas, and keeps only
 the latest value of each key. Writes are sent only once, so a lost message is never repaired.
 
-A clock has three methods. `tick` counts a local event, `hear` takes in the timestamp of a received
-write, and `reading` returns the timestamp for a new write.
+A clock has three methods. `tick` counts a local event, `receive_timestamp` takes in the timestamp
+of a received write, and `current_timestamp` returns the timestamp for a new write.
 
 Sources: Johnson and Thomas, "The Maintenance of Duplicate Databases" (RFC 677), 1975, for the
 last-write-wins rule; Cassandra's documentation, "Dynamo", for a store that uses the rule today.
@@ -13,6 +13,7 @@ last-write-wins rule; Cassandra's documentation, "Dynamo", for a store that uses
 from typing import Any, Self
 
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.dynamo.versions import Siblings
@@ -27,6 +28,15 @@ class Written(Message):
     writer: NodeId
 
 
+@aliases(
+    hear="receive_timestamp",
+    reading="current_timestamp",
+    unpacked="decode_timestamp",
+    shown="format_timestamp",
+    tell="note_event",
+    keep="store_version",
+    is_older="is_superseded",
+)
 class ClockStore(Node):
     """A replica that users call directly, as in `cluster.invoke("n1", Put("x", 1))`."""
 
@@ -45,18 +55,20 @@ class ClockStore(Node):
     def tick(self) -> None:
         """Advance the clock for a local event. Subclasses override this."""
 
-    def hear(self, time: Any) -> None:
+    def receive_timestamp(self, time: Any) -> None:
         """Advance the clock past a received timestamp. Subclasses override this."""
 
-    def reading(self) -> Any:
+    def current_timestamp(self) -> Any:
         """Return the current timestamp. It is sent in messages, so it must be hashable."""
-        raise NotImplementedError(f"{type(self).__name__} has no clock. Define `reading(self)`.")
+        raise NotImplementedError(
+            f"{type(self).__name__} has no clock. Define `current_timestamp(self)`."
+        )
 
-    def unpacked(self, reading: Any) -> Any:
-        """Convert a received timestamp to the form that `hear` expects."""
+    def decode_timestamp(self, reading: Any) -> Any:
+        """Convert a received timestamp to the form that `receive_timestamp` expects."""
         return reading
 
-    def is_older(self, one: Written, other: Written) -> bool:
+    def is_superseded(self, one: Written, other: Written) -> bool:
         """Whether `other` supersedes `one`. The writer's ID breaks ties between timestamps."""
         return (one.time, one.writer) < (other.time, other.writer)
 
@@ -68,9 +80,9 @@ class ClockStore(Node):
         self.send(WORLD, Invoked(operation))
         if isinstance(operation, Put):
             self.tick()
-            new = Written(operation.key, operation.value, self.reading(), self.id)
-            self.tell("writes", new)
-            self.keep(new)
+            new = Written(operation.key, operation.value, self.current_timestamp(), self.id)
+            self.note_event("writes", new)
+            self.store_version(new)
             self.broadcast(new, [member for member in self.members if member != self.id])
             self.acknowledge(operation)
         elif isinstance(operation, Get):
@@ -84,14 +96,14 @@ class ClockStore(Node):
 
     def on_written(self, src: NodeId, m: Written) -> None:
         """Apply a replicated write. The clock advances even if the write is discarded."""
-        self.hear(self.unpacked(m.time))
-        self.tell("hears of", m)
-        self.keep(m)
+        self.receive_timestamp(self.decode_timestamp(m.time))
+        self.note_event("hears of", m)
+        self.store_version(m)
 
-    def keep(self, new: Written) -> None:
+    def store_version(self, new: Written) -> None:
         """Keep the versions that aren't superseded. With most clocks, only one version remains."""
         known = {*self.kept.get(new.key, ()), new}
-        left = [old for old in known if not any(self.is_older(old, other) for other in known)]
+        left = [old for old in known if not any(self.is_superseded(old, other) for other in known)]
         self.kept[new.key] = tuple(sorted(left, key=lambda old: (old.writer, repr(old))))
 
     def value_of(self, key: str) -> Any:
@@ -104,13 +116,13 @@ class ClockStore(Node):
 
     # --- Display ---
 
-    def tell(self, what: str, about: Written) -> None:
+    def note_event(self, what: str, about: Written) -> None:
         """Label the event with its timestamp in the space-time diagram."""
-        self.note(f"{what} {about.value} at {self.shown()}")
+        self.note(f"{what} {about.value} at {self.format_timestamp()}")
 
-    def shown(self) -> str:
+    def format_timestamp(self) -> str:
         """Format the current timestamp for display."""
-        return str(self.reading())
+        return str(self.current_timestamp())
 
     def status(self) -> dict[str, Any]:
         held = (f"{key} = {self._held(key)}" for key in sorted(self.kept))
@@ -120,7 +132,7 @@ class ClockStore(Node):
         if name == "kept" and self.kept != before.kept:
             return f"now holds {', '.join(f'{key}={self._held(key)}' for key in sorted(self.kept))}"
         if name in ("time", "counts") and getattr(self, name) != getattr(before, name):
-            return f"sets its clock to {self.shown()}"
+            return f"sets its clock to {self.format_timestamp()}"
         return "" if name in ("kept", "time", "counts") else None
 
     def _held(self, key: str) -> str:
@@ -136,13 +148,13 @@ class WallClockStore(ClockStore):
         """Give each local write a distinct timestamp, as Cassandra's drivers do."""
         self.last = max(self.now_ms, self.last + 1)
 
-    def reading(self) -> int:
+    def current_timestamp(self) -> int:
         """Return the local time in milliseconds, but never less than the last write's timestamp."""
         return max(self.now_ms, self.last)
 
-    def shown(self) -> str:
+    def format_timestamp(self) -> str:
         """Format the timestamp with its unit, to match the diagram's time axis."""
-        return f"{self.reading():,} ms"
+        return f"{self.current_timestamp():,} ms"
 
     def describe_change(self, name: str, before: Self) -> str | None:
         return "" if name == "last" else super().describe_change(name, before)

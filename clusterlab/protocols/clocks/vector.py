@@ -12,20 +12,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.clocks.store import ClockStore, Written
 from clusterlab.protocols.dynamo.versions import Vector
 
 
-def as_text(reading: Vector) -> str:
+def format_vector(reading: Vector) -> str:
     """Format a vector timestamp without its node IDs, as the papers do.
 
-    >>> as_text((("n1", 2), ("n2", 0), ("n3", 1)))
+    >>> format_vector((("n1", 2), ("n2", 0), ("n3", 1)))
     '[2 0 1]'
     """
     return f"[{' '.join(str(count) for _, count in reading)}]"
 
 
+@aliases(is_before="happened_before")
 class VectorStore(ClockStore):
     """A store with one counter per node, which keeps concurrent writes as siblings."""
 
@@ -39,28 +41,31 @@ class VectorStore(ClockStore):
         """Increment this node's own counter."""
         self.counts[self.id] += 1
 
-    def hear(self, counts: Mapping[NodeId, int]) -> None:
+    def receive_timestamp(self, counts: Mapping[NodeId, int]) -> None:
         """Take the element-wise maximum with the received vector, then count this event."""
         for member, count in counts.items():
             self.counts[member] = max(self.counts[member], count)
         self.counts[self.id] += 1
 
-    def is_before(self, one: Mapping[NodeId, int], other: Mapping[NodeId, int]) -> bool:
-        """Whether the event with vector `one` happened before the event with vector `other`."""
-        return one != other and all(one[member] <= other[member] for member in one)
+    @aliases(one="first", other="second")
+    def happened_before(self, first: Mapping[NodeId, int], second: Mapping[NodeId, int]) -> bool:
+        """Whether the event with vector `first` happened before the event with vector `second`."""
+        return first != second and all(first[member] <= second[member] for member in first)
 
-    def reading(self) -> Vector:
+    def current_timestamp(self) -> Vector:
         """Return the vector as (node, counter) pairs, sorted by node."""
         return tuple(sorted(self.counts.items()))
 
-    def unpacked(self, reading: Vector) -> dict[NodeId, int]:
+    def decode_timestamp(self, reading: Vector) -> dict[NodeId, int]:
         """Convert (node, counter) pairs to a dict."""
         return dict(reading)
 
-    def is_older(self, one: Written, other: Written) -> bool:
+    def is_superseded(self, one: Written, other: Written) -> bool:
         """Whether `one` happened before `other`. Only then may `other` replace `one`."""
-        return self.is_before(self.unpacked(one.time), self.unpacked(other.time))
+        return self.happened_before(
+            self.decode_timestamp(one.time), self.decode_timestamp(other.time)
+        )
 
-    def shown(self) -> str:
+    def format_timestamp(self) -> str:
         """Format the counters as the papers do, such as [2 0 1]."""
-        return as_text(self.reading())
+        return format_vector(self.current_timestamp())

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
         Ring,
         Star,
         Tree,
-        added,
+        vector_sum,
     )
     from clusterlab.protocols.computing.batch import (
         BeginJob,
@@ -112,9 +112,9 @@ __all__ = [
     "Submitter",
     "Tree",
     "Worker",
-    "added",
     "batch_cluster",
     "computing_cluster",
+    "vector_sum",
 ]
 
 

@@ -13,7 +13,7 @@ from its disk, it repeats the round and asks its neighbors to resend their data.
 continuing with fewer members, and inputs that depend on the previous round's sum.
 
 >>> from clusterlab.sim import Simulation
->>> cluster = Simulation(Ring.group(3, numbers=6))
+>>> cluster = Simulation(Ring.group(3, vector_size=6))
 >>> cluster.run(100)
 >>> cluster.state("n1")["sums"]
 (6, 12, 18, 24, 30, 36)
@@ -59,25 +59,39 @@ class Silence(Timer):
     """Fires when no part has arrived for `timeout_ms`."""
 
 
-@aliases(patience_ms="timeout_ms")
+@aliases(
+    patience_ms="timeout_ms",
+    go_on="process_buffer",
+    tell="send_chunk",
+    take="buffer_chunk",
+    lacks="missing_chunks",
+    pass_on="queue_transfer",
+    passed="finish_transfer",
+    listen="reset_timeout",
+    begin="begin_round",
+    end="finish_round",
+    place="rank",
+    number_ms="ms_per_value",
+    numbers="vector",
+)
 class Member(Node):
     """The base class for `Tree` and `Ring`, which handles rounds, bandwidth and retransmission.
 
     Args:
         members: The IDs of all members, in rank order.
-        place: This member's rank: its index in `members`.
+        rank: This member's rank: its index in `members`.
         numbers: This member's vector. In each round, it is multiplied by the round number.
         compute_ms: The time spent computing at the start of each round.
-        number_ms: The time to send or add one number. A member handles one part at a time.
+        ms_per_value: The time to send or add one number. A member handles one part at a time.
         timeout_ms: How long to wait before requesting a missing part. None waits forever.
         rounds: The number of rounds. None runs forever.
     """
 
     members: tuple[NodeId, ...]
-    place: int
-    numbers: Numbers
+    rank: int
+    vector: Numbers
     compute_ms: Delay = 0
-    number_ms: float = 0
+    ms_per_value: float = 0
     timeout_ms: int | None = 1_000
     rounds: int | None = 1
 
@@ -95,100 +109,105 @@ class Member(Node):
     """The network card's queue of (receiver, part) pairs."""
 
     def __post_init__(self) -> None:
-        if self.members[self.place : self.place + 1] != (self.id,):
+        if self.members[self.rank : self.rank + 1] != (self.id,):
             raise BadValue(
-                f"{self} is not at index {self.place} of members={self.members}. "
+                f"{self} is not at index {self.rank} of members={self.members}. "
                 f"Create the members with {type(self).__name__}.group(4)."
             )
 
     @classmethod
-    def group(cls, size: int = 4, *, numbers: int = 8, **options: Any) -> list[Self]:
+    @aliases(numbers="vector_size")
+    def group(cls, size: int = 4, *, vector_size: int = 8, **options: Any) -> list[Self]:
         """Create `size` members. n1's vector is (1, 2, 3, ...), n2's is (2, 4, 6, ...), etc."""
         members = tuple(f"n{number}" for number in range(1, size + 1))
-        vectors = [tuple(n * value for value in range(1, numbers + 1)) for n in range(1, size + 1)]
+        vectors = [
+            tuple(n * value for value in range(1, vector_size + 1)) for n in range(1, size + 1)
+        ]
         return [
-            cls(name, members=members, place=place, numbers=vectors[place], **options)
-            for place, name in enumerate(members)
+            cls(name, members=members, rank=rank, vector=vectors[rank], **options)
+            for rank, name in enumerate(members)
         ]
 
     # --- Rounds ---
 
     def on_start(self) -> None:
         """Start the first round, or repeat the round that a crash interrupted."""
-        self.begin(self.round)
+        self.begin_round(self.round)
 
-    def begin(self, number: int) -> None:
+    def begin_round(self, number: int) -> None:
         """Start a round. Keep the previous round's parts, since a neighbor may still need them."""
         self.round, self.step, self.is_ready = number, 0, False
         self.said = {key: part for key, part in self.said.items() if key[1] >= number - 1}
         self.early = {key: part for key, part in self.early.items() if key[0] >= number}
         self.note("task begins", number)
         self.set_timer(Computed(), self.compute_ms)
-        self.listen()
+        self.reset_timeout()
 
     def on_computed(self, t: Computed) -> None:
         """Join the all-reduce, now that this member's vector is ready."""
         self.is_ready = True
         self.note("task ends", self.round)
-        self.start(tuple(self.round * value for value in self.numbers))
+        self.start(tuple(self.round * value for value in self.vector))
 
-    def end(self, sums: Numbers) -> None:
+    def finish_round(self, sums: Numbers) -> None:
         """Store the result, and start the next round if there is one."""
         self.sums = sums
         self.note("task counts", (self.round, self.id))
         if self.rounds is None or self.round < self.rounds:
-            self.begin(self.round + 1)
+            self.begin_round(self.round + 1)
         else:
             self.round += 1
             self.is_ready = False
             self.cancel_timer(Silence())
 
-    def start(self, mine: Numbers) -> None:
+    @aliases(mine="vector")
+    def start(self, vector: Numbers) -> None:
         """Start the all-reduce with this member's vector. Subclasses must override this."""
         raise NotImplementedError
 
-    def take(self, m: Part) -> None:
+    def buffer_chunk(self, m: Part) -> None:
         """Buffer a part, which may be early or a duplicate, and try to make progress."""
         self.early[m.round, m.step] = m.numbers
-        self.go_on()
+        self.process_buffer()
 
-    def go_on(self) -> None:
+    def process_buffer(self) -> None:
         """Process the buffered parts that are due. Subclasses must override this."""
         raise NotImplementedError
 
-    def lacks(self) -> list[tuple[NodeId, int]]:
+    def missing_chunks(self) -> list[tuple[NodeId, int]]:
         """Return a (sender, step) pair for each part that this member is waiting for."""
         raise NotImplementedError
 
     # --- Sending and receiving ---
 
-    def tell(self, dst: NodeId, step: int, numbers: Numbers) -> None:
+    @aliases(numbers="chunk")
+    def send_chunk(self, dst: NodeId, step: int, chunk: Numbers) -> None:
         """Send a part, and keep it in case it has to be retransmitted."""
-        self.said[dst, self.round, step] = numbers
-        self.pass_on(dst, Part(self.round, step, numbers))
+        self.said[dst, self.round, step] = chunk
+        self.queue_transfer(dst, Part(self.round, step, chunk))
 
     def on_part(self, src: NodeId, m: Part) -> None:
         """Queue an incoming part for the network card, since receiving takes time too."""
-        self.listen()
-        self.pass_on(self.id, m)
+        self.reset_timeout()
+        self.queue_transfer(self.id, m)
 
-    def pass_on(self, to: NodeId, part: Part) -> None:
+    def queue_transfer(self, to: NodeId, part: Part) -> None:
         """Queue a part for the network card. Incoming parts are addressed to this member."""
-        if self.number_ms == 0:
-            self.passed(to, part)
+        if self.ms_per_value == 0:
+            self.finish_transfer(to, part)
             return
         self.line.append((to, part))
         if len(self.line) == 1:
-            self.set_timer(Passed(), self.number_ms * len(part.numbers))
+            self.set_timer(Passed(), self.ms_per_value * len(part.numbers))
 
     def on_passed(self, t: Passed) -> None:
         """Finish the first part in the queue, and start on the next."""
         to, part = self.line.pop(0)
         if self.line:
-            self.set_timer(t, self.number_ms * len(self.line[0][1].numbers))
-        self.passed(to, part)
+            self.set_timer(t, self.ms_per_value * len(self.line[0][1].numbers))
+        self.finish_transfer(to, part)
 
-    def passed(self, to: NodeId, part: Part) -> None:
+    def finish_transfer(self, to: NodeId, part: Part) -> None:
         """Send an outgoing part, or accept an incoming part.
 
         An incoming part from a round that has already ended is dropped.
@@ -196,11 +215,11 @@ class Member(Node):
         if to != self.id:
             self.send(to, part)
         elif part.round >= self.round:
-            self.take(part)
+            self.buffer_chunk(part)
 
     # --- Retransmission ---
 
-    def listen(self) -> None:
+    def reset_timeout(self) -> None:
         """Reset the timeout for the next part."""
         if self.timeout_ms is not None:
             self.set_timer(Silence(), self.timeout_ms)
@@ -208,15 +227,15 @@ class Member(Node):
     def on_silence(self, t: Silence) -> None:
         """Request the missing parts. They were lost, or arrived while this member was down."""
         if self.is_ready:
-            for sender, step in self.lacks():
+            for sender, step in self.missing_chunks():
                 self.send(sender, PartMissing(self.round, step))
-        self.listen()
+        self.reset_timeout()
 
     def on_part_missing(self, src: NodeId, m: PartMissing) -> None:
         """Resend the requested part, and any later parts that were sent in that round."""
         for (dst, number, step), numbers in sorted(self.said.items()):
             if dst == src and number == m.round and step >= m.step:
-                self.pass_on(dst, Part(number, step, numbers))
+                self.queue_transfer(dst, Part(number, step, numbers))
 
     def status(self) -> dict[str, Any]:
         last = self.round if self.rounds is None else self.rounds
@@ -225,7 +244,7 @@ class Member(Node):
         return {"role": "worker", "label": f"round {min(self.round, last)}, {activity}"}
 
 
-@aliases(fan="fan_out")
+@aliases(fan="fan_out", share="broadcast_result", above="parent", below="child_ranks")
 class Tree(Member):
     """Tree all-reduce: reduce up to the root, then broadcast the result back down.
 
@@ -240,57 +259,58 @@ class Tree(Member):
     """The partial sum so far."""
 
     @property
-    def above(self) -> NodeId:
+    def parent(self) -> NodeId:
         """The ID of this member's parent. The first member is the root."""
-        return self.members[(self.place - 1) // self.fan_out]
+        return self.members[(self.rank - 1) // self.fan_out]
 
     @property
-    def below(self) -> range:
+    def child_ranks(self) -> range:
         """The ranks of this member's children."""
-        first = self.place * self.fan_out + 1
+        first = self.rank * self.fan_out + 1
         return range(first, min(first + self.fan_out, len(self.members)))
 
-    def start(self, mine: Numbers) -> None:
+    @aliases(mine="vector")
+    def start(self, vector: Numbers) -> None:
         """Start with this member's vector, and add any parts that arrived early."""
-        self.total = mine
-        self.go_on()
+        self.total = vector
+        self.process_buffer()
 
-    def go_on(self) -> None:
+    def process_buffer(self) -> None:
         """Once all children have reported, send the partial sum to the parent.
 
         When the final result is known, pass it down to the children.
         """
-        expected = [(self.round, place) for place in self.below]
+        expected = [(self.round, rank) for rank in self.child_ranks]
         if not self.is_ready:
             return
         if self.step == 0 and all(key in self.early for key in expected):
             for key in expected:
-                self.total = added(self.total, self.early.pop(key))
+                self.total = vector_sum(self.total, self.early.pop(key))
             self.step = 1
-            if self.place == 0:
-                self.share(self.total)
+            if self.rank == 0:
+                self.broadcast_result(self.total)
                 return
-            self.tell(self.above, self.place, self.total)
+            self.send_chunk(self.parent, self.rank, self.total)
         if self.step == 1 and (self.round, 0) in self.early:
-            self.share(self.early.pop((self.round, 0)))
+            self.broadcast_result(self.early.pop((self.round, 0)))
 
-    def share(self, sums: Numbers) -> None:
+    def broadcast_result(self, sums: Numbers) -> None:
         """Send the result to the children, and end the round."""
-        for place in self.below:
-            self.tell(self.members[place], 0, sums)
-        self.end(sums)
+        for rank in self.child_ranks:
+            self.send_chunk(self.members[rank], 0, sums)
+        self.finish_round(sums)
 
-    def lacks(self) -> list[tuple[NodeId, int]]:
+    def missing_chunks(self) -> list[tuple[NodeId, int]]:
         """Return the children that haven't reported yet.
 
         If this member is only waiting for the final result, return its parent instead.
         """
         if self.step == 1:
-            return [(self.above, 0)]
+            return [(self.parent, 0)]
         return [
-            (self.members[place], place)
-            for place in self.below
-            if (self.round, place) not in self.early
+            (self.members[rank], rank)
+            for rank in self.child_ranks
+            if (self.round, rank) not in self.early
         ]
 
 
@@ -300,6 +320,7 @@ class Star(Tree):
     fan_out: int = 1_000_000
 
 
+@aliases(use="process_chunk", right="right_neighbor")
 class Ring(Member):
     """Ring all-reduce: each member sends one chunk at a time to its right-hand neighbor.
 
@@ -311,44 +332,46 @@ class Ring(Member):
     shares: list[Numbers] = volatile([])
 
     @property
-    def right(self) -> NodeId:
+    def right_neighbor(self) -> NodeId:
         """The ID of the neighbor that this member sends to."""
-        return self.members[(self.place + 1) % len(self.members)]
+        return self.members[(self.rank + 1) % len(self.members)]
 
-    def start(self, mine: Numbers) -> None:
+    @aliases(mine="vector")
+    def start(self, vector: Numbers) -> None:
         """Split the vector into chunks, and send the chunk that matches this member's rank."""
         size = len(self.members)
-        ends = [len(mine) * number // size for number in range(size + 1)]
-        self.shares = [mine[ends[number] : ends[number + 1]] for number in range(size)]
+        ends = [len(vector) * number // size for number in range(size + 1)]
+        self.shares = [vector[ends[number] : ends[number + 1]] for number in range(size)]
         if size == 1:
-            self.end(mine)
+            self.finish_round(vector)
             return
-        self.tell(self.right, 0, self.shares[self.place])
-        self.go_on()
+        self.send_chunk(self.right_neighbor, 0, self.shares[self.rank])
+        self.process_buffer()
 
-    def go_on(self) -> None:
+    def process_buffer(self) -> None:
         """Process the parts that have arrived, in step order."""
         while self.is_ready and (self.round, self.step) in self.early:
-            self.use(self.early.pop((self.round, self.step)))
+            self.process_chunk(self.early.pop((self.round, self.step)))
 
-    def use(self, numbers: Numbers) -> None:
+    @aliases(numbers="chunk")
+    def process_chunk(self, chunk: Numbers) -> None:
         """Process a chunk, and forward it to the right-hand neighbor.
 
         A partial sum is added to this member's own chunk. A finished sum is stored as it is.
         """
         size = len(self.members)
-        index = (self.place - self.step - 1) % size
+        index = (self.rank - self.step - 1) % size
         is_sum = self.step >= size - 1
-        self.shares[index] = numbers if is_sum else added(self.shares[index], numbers)
+        self.shares[index] = chunk if is_sum else vector_sum(self.shares[index], chunk)
         self.step += 1
         if self.step < 2 * (size - 1):
-            self.tell(self.right, self.step, self.shares[index])
+            self.send_chunk(self.right_neighbor, self.step, self.shares[index])
         else:
-            self.end(tuple(value for chunk in self.shares for value in chunk))
+            self.finish_round(tuple(value for sums in self.shares for value in sums))
 
-    def lacks(self) -> list[tuple[NodeId, int]]:
+    def missing_chunks(self) -> list[tuple[NodeId, int]]:
         """Return the next part, which comes from the left-hand neighbor."""
-        return [(self.members[self.place - 1], self.step)]
+        return [(self.members[self.rank - 1], self.step)]
 
     def drawing(self) -> list[draw.Figure]:
         size = len(self.members)
@@ -357,7 +380,7 @@ class Ring(Member):
             # Chunk `number` arrives in this step of the reduce-scatter, and again `size` steps
             # later, in the all-gather. The first chunk that a member sends only arrives in the
             # all-gather.
-            arrival = (self.place - number - 1) % size
+            arrival = (self.rank - number - 1) % size
             summed = 1 if self.step <= arrival else min(size, arrival + 2)
             summed = size if self.step > arrival + size else summed
             label = chr(ord("A") + number) if number < 26 else number
@@ -365,13 +388,17 @@ class Ring(Member):
                 draw.Item(label, group=number, note=f"{summed}/{size}", progress=summed / size)
             )
         is_computing = not self.is_ready and self.step == 0
-        return [draw.Arrow(self.right), draw.Items("partial sums", [] if is_computing else chunks)]
+        return [
+            draw.Arrow(self.right_neighbor),
+            draw.Items("partial sums", [] if is_computing else chunks),
+        ]
 
 
-def added(some: Numbers, others: Numbers) -> Numbers:
+@aliases(some="first", others="second")
+def vector_sum(first: Numbers, second: Numbers) -> Numbers:
     """Add two vectors element by element.
 
-    >>> added((1, 2), (10, 20))
+    >>> vector_sum((1, 2), (10, 20))
     (11, 22)
     """
-    return tuple(a + b for a, b in zip(some, others, strict=True))
+    return tuple(a + b for a, b in zip(first, second, strict=True))

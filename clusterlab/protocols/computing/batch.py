@@ -20,6 +20,7 @@ from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 
 
+@aliases(most_ms="time_limit_ms")
 class Job(Message):
     """A job that needs `machines` machines at the same time, for `for_ms`.
 
@@ -34,7 +35,7 @@ class Job(Message):
     owner: str = ""
 
     @property
-    def most_ms(self) -> int:
+    def time_limit_ms(self) -> int:
         """The longest time that the job may hold its machines, in milliseconds."""
         return self.limit_ms or self.for_ms
 
@@ -96,6 +97,7 @@ class Run(NamedTuple):
     """The latest time at which the run will end."""
 
 
+@aliases(leave="stop_run")
 class Machine(Node):
     """A machine that executes the runs that the scheduler assigns, one at a time."""
 
@@ -125,7 +127,7 @@ class Machine(Node):
         if m.run < self.run or m.run <= self.over:
             return
         if m.run != self.run:
-            self.leave()
+            self.stop_run()
             self.run, self.waits = m.run, True
             self.note("task begins", m.job)
         if self.waits and m.for_ms is not None:
@@ -135,10 +137,10 @@ class Machine(Node):
     def on_stop_job(self, src: NodeId, m: StopJob) -> None:
         """Stop the run if this machine is currently executing it."""
         if m.run == self.run:
-            self.leave()
+            self.stop_run()
             self.report()
 
-    def leave(self) -> None:
+    def stop_run(self) -> None:
         """Stop the current run."""
         if self.run:
             self.cancel_timer(RunOver(self.run))
@@ -148,7 +150,7 @@ class Machine(Node):
     def on_run_over(self, t: RunOver) -> None:
         """Report that the run has finished."""
         if t.run == self.run:
-            self.leave()
+            self.stop_run()
             self.over = t.run
             self.report()
 
@@ -166,7 +168,17 @@ class Machine(Node):
         return [draw.Items("work", [run] if self.run else [])]
 
 
-@aliases(silence_ms="failure_timeout_ms")
+@aliases(
+    silence_ms="failure_timeout_ms",
+    line="job_queue",
+    free="free_machines",
+    go_on="start_jobs",
+    begin="start_run",
+    order="send_assignment",
+    lasts_ms="run_duration_ms",
+    end="report_outcome",
+    listen="reset_failure_timer",
+)
 class Scheduler(Node):
     """Tracks the job queue and the machines. Subclasses implement `pick` to choose the next job.
 
@@ -203,11 +215,11 @@ class Scheduler(Node):
         """Return the job to start now, or None. Subclasses must override this."""
         raise NotImplementedError
 
-    def line(self) -> list[Job]:
+    def job_queue(self) -> list[Job]:
         """Return the waiting jobs in queue order."""
         return self.waiting
 
-    def free(self) -> list[NodeId]:
+    def free_machines(self) -> list[NodeId]:
         """Return the machines that are idle and healthy."""
         return [name for name in self.machines if name not in self.busy and name not in self.silent]
 
@@ -216,7 +228,7 @@ class Scheduler(Node):
     def on_start(self) -> None:
         """Start the failure timeout for every machine."""
         for machine in self.machines:
-            self.listen(machine)
+            self.reset_failure_timer(machine)
 
     def on_job(self, src: NodeId, m: Job) -> None:
         """Queue a new job. If the job has already finished, resend its outcome instead."""
@@ -226,36 +238,38 @@ class Scheduler(Node):
             self.owners[m.number] = src
             if 0 < m.machines <= len(self.machines):
                 self.waiting.append(m)
-                self.go_on()
+                self.start_jobs()
             else:
-                self.end(m, f"it needs {m.machines} machines, and there are {len(self.machines)}")
+                self.report_outcome(
+                    m, f"it needs {m.machines} machines, and there are {len(self.machines)}"
+                )
 
-    def go_on(self) -> None:
+    def start_jobs(self) -> None:
         """Keep starting jobs until `pick` returns None."""
         while (job := self.pick()) is not None:
-            self.begin(job, *self.free()[: job.machines])
+            self.start_run(job, *self.free_machines()[: job.machines])
 
-    def begin(self, job: Job, *machines: NodeId) -> int:
+    def start_run(self, job: Job, *machines: NodeId) -> int:
         """Assign machines to a job, and return the new run's number."""
         self.waiting.remove(job)
         self.numbered += 1
-        self.runs[self.numbered] = Run(job, machines, self.now_ms + job.most_ms)
+        self.runs[self.numbered] = Run(job, machines, self.now_ms + job.time_limit_ms)
         for machine in machines:
             self.busy[machine] = self.numbered
-            self.order(machine)
+            self.send_assignment(machine)
         return self.numbered
 
-    def order(self, machine: NodeId) -> None:
+    def send_assignment(self, machine: NodeId) -> None:
         """Send a machine its assignment."""
         run = self.busy[machine]
-        self.send(machine, BeginJob(run, self.runs[run].job.number, self.lasts_ms(run)))
+        self.send(machine, BeginJob(run, self.runs[run].job.number, self.run_duration_ms(run)))
 
-    def lasts_ms(self, run: int) -> int | None:
+    def run_duration_ms(self, run: int) -> int | None:
         """Return the run's duration, or None while its gang is incomplete."""
         job = self.runs[run].job
-        return min(job.for_ms, job.most_ms)
+        return min(job.for_ms, job.time_limit_ms)
 
-    def end(self, job: Job, why: str = "") -> None:
+    def report_outcome(self, job: Job, why: str = "") -> None:
         """Record a job's outcome, and send it to the submitter."""
         self.ended[job.number] = why
         self.send(self.owners.pop(job.number), JobOver(job.number, why))
@@ -265,26 +279,28 @@ class Scheduler(Node):
     def on_machine_report(self, src: NodeId, m: MachineReport) -> None:
         """Reconcile a machine's reported state with its assignment."""
         self.silent.discard(src)
-        self.listen(src)
+        self.reset_failure_timer(src)
         run = self.busy.get(src, 0)
         if run and m.over == run:
             del self.busy[src]
             if run not in self.busy.values():
                 self.finish(run)
         elif run and (m.run != run or m.waits):
-            self.order(src)
+            self.send_assignment(src)
         elif m.run and not run:
             self.send(src, StopJob(m.run))
-        self.go_on()
+        self.start_jobs()
 
     def finish(self, run: int) -> None:
         """Complete a run once all of its machines have finished."""
         job, machines, _ = self.runs.pop(run)
         for machine in machines:
             self.note("task counts", (job.number, machine))
-        self.end(job, "it was not done by its limit" if job.for_ms > job.most_ms else "")
+        self.report_outcome(
+            job, "it was not done by its limit" if job.for_ms > job.time_limit_ms else ""
+        )
 
-    def listen(self, machine: NodeId) -> None:
+    def reset_failure_timer(self, machine: NodeId) -> None:
         """Reset a machine's failure timeout."""
         if self.failure_timeout_ms is not None:
             self.set_timer(SilentFor(machine), self.failure_timeout_ms)
@@ -301,7 +317,7 @@ class Scheduler(Node):
             for machine in [name for name, assigned in self.busy.items() if assigned == run]:
                 del self.busy[machine]
                 self.send(machine, StopJob(run))
-        self.go_on()
+        self.start_jobs()
 
     def status(self) -> dict[str, Any]:
         return {"role": "leader", "title": "scheduler"}  # clients send requests to the leader

@@ -20,15 +20,15 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
-from clusterlab.protocols.computing.word_count import Counts, count_words, in_order
+from clusterlab.protocols.computing.word_count import Counts, by_frequency, count_words
 
-Spread: TypeAlias = Callable[[Callable[[Any], Any], Iterable[Any]], Iterable[Any]]
+MapFunction: TypeAlias = Callable[[Callable[[Any], Any], Iterable[Any]], Iterable[Any]]
 """A function like `map`, which may run the calls anywhere but returns the results in order."""
 Row: TypeAlias = tuple[float, ...]
-HOT = 100.0
+HOT_EDGE = 100.0
 
 
-def pi(spread: Spread, pieces: int = 8, points: int = 50_000) -> float:
+def pi(spread: MapFunction, pieces: int = 8, points: int = 50_000) -> float:
     """Estimate pi from the fraction of random points in a square that fall inside a circle.
 
     Args:
@@ -54,15 +54,15 @@ def points_inside(piece: tuple[int, int]) -> int:
     return inside
 
 
-def words(spread: Spread, texts: Sequence[str]) -> Counts:
+def words(spread: MapFunction, texts: Sequence[str]) -> Counts:
     """Count how often each word occurs in `texts`."""
     total: Counter[str] = Counter()
     for counts in spread(count_words, texts):
         total.update(dict(counts))
-    return in_order(total)
+    return by_frequency(total)
 
 
-def heat(spread: Spread, pieces: int = 2, size: int = 40, steps: int = 100) -> list[Row]:
+def heat(spread: MapFunction, pieces: int = 2, size: int = 40, steps: int = 100) -> list[Row]:
     """Simulate heat flow in a plate whose top edge is hot and whose other edges are cold.
 
     In each step, every cell becomes the mean of its four neighbors (Jacobi's method for the heat
@@ -81,13 +81,13 @@ def heat(spread: Spread, pieces: int = 2, size: int = 40, steps: int = 100) -> l
     plate: list[Row] = [(0.0,) * size] * size
     ends = [size * piece // pieces for piece in range(pieces + 1)]
     for _ in range(steps):
-        padded = [(HOT,) * size, *plate, (0.0,) * size]
+        padded = [(HOT_EDGE,) * size, *plate, (0.0,) * size]
         strips = [padded[ends[piece] : ends[piece + 1] + 2] for piece in range(pieces)]
-        plate = [row for strip in spread(warmed, strips) for row in strip]
+        plate = [row for strip in spread(diffuse, strips) for row in strip]
     return plate
 
 
-def warmed(strip: Sequence[Row]) -> list[Row]:
+def diffuse(strip: Sequence[Row]) -> list[Row]:
     """Advance a strip by one step, and return it without its two boundary rows."""
     return [
         tuple(

@@ -18,7 +18,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.computing.messages import Alive, Fetch, Fetched
-from clusterlab.protocols.computing.word_count import Counts, divide, in_order
+from clusterlab.protocols.computing.word_count import Counts, by_frequency, split_text
 from clusterlab.protocols.load_balancing.messages import Done, Work
 
 
@@ -32,7 +32,18 @@ class Prepared(Timer):
     """Fires when the leader has finished the serial setup for a job."""
 
 
-@aliases(copies="backup_tasks", silence_ms="failure_timeout_ms")
+@aliases(
+    copies="backup_tasks",
+    silence_ms="failure_timeout_ms",
+    lost="reassign_work",
+    add="add_counts",
+    go_on="assign_pieces",
+    give="send_piece",
+    ask_again="reset_fetches",
+    listen="reset_failure_timer",
+    begin="start_job",
+    end="finish_job",
+)
 class JobLeader(Node):
     """Makes sure that every piece of a job is processed, and counted exactly once.
 
@@ -85,15 +96,15 @@ class JobLeader(Node):
     def on_start(self) -> None:
         """Start the failure timeout for every worker."""
         for worker in self.workers:
-            self.listen(worker)
+            self.reset_failure_timer(worker)
 
     def on_work(self, src: NodeId, m: Work) -> None:
         """Queue a job, and start it if no other job is running."""
         self.jobs.append((src, m))
         if len(self.jobs) == 1:
-            self.begin()
+            self.start_job()
 
-    def begin(self) -> None:
+    def start_job(self) -> None:
         """Set up the first job in the queue, which takes `prepare_ms`."""
         if self.prepare_ms == 0:
             self.on_prepared(Prepared())
@@ -102,18 +113,18 @@ class JobLeader(Node):
 
     def on_prepared(self, t: Prepared) -> None:
         """Split the text into pieces, and assign them to workers."""
-        texts = divide(self.jobs[0][1].key, self.pieces)  # type: ignore[arg-type]  # key is the text
+        texts = split_text(self.jobs[0][1].key, self.pieces)  # type: ignore[arg-type]  # key is the text
         self.texts = dict(enumerate(texts, self.numbered + 1))
         self.numbered += len(texts)
         self.missing, self.total, self.kept, self.asked = set(self.texts), {}, {}, {}
-        self.go_on()
+        self.assign_pieces()
 
-    def end(self) -> None:
+    def finish_job(self) -> None:
         """Send the result to the client, and start the next job."""
         src, job = self.jobs.pop(0)
-        self.send(src, Done(job, in_order(self.total)))
+        self.send(src, Done(job, by_frequency(self.total)))
         if self.jobs:
-            self.begin()
+            self.start_job()
 
     # --- Assigning pieces ---
 
@@ -134,7 +145,7 @@ class JobLeader(Node):
                     return piece
         return None
 
-    def go_on(self) -> None:
+    def assign_pieces(self) -> None:
         """Assign pieces to idle workers, and fetch the counts once all pieces are finished."""
         for worker in self.workers:
             if worker not in self.doing and worker not in self.silent:
@@ -142,14 +153,14 @@ class JobLeader(Node):
                 if piece is None:
                     break
                 self.doing[worker] = piece
-                self.give(worker)
+                self.send_piece(worker)
         if not self.unfinished():
             for piece, worker in sorted(self.kept.items()):
                 if self.asked.get(piece) != worker:
                     self.asked[piece] = worker
                     self.send(worker, Fetch(piece))
 
-    def give(self, worker: NodeId) -> None:
+    def send_piece(self, worker: NodeId) -> None:
         """Send a worker its piece. The amount of work is the number of words."""
         text = self.texts.get(self.doing[worker], "")
         self.send(worker, Work(self.doing[worker], self.id, text, max(1, len(text.split()))))
@@ -161,7 +172,7 @@ class JobLeader(Node):
             del self.doing[src]
         if piece in self.missing:
             self.kept.setdefault(piece, src)
-        self.go_on()
+        self.assign_pieces()
 
     # --- Combining the results ---
 
@@ -171,17 +182,17 @@ class JobLeader(Node):
             if self.kept.get(m.piece) == src:
                 del self.kept[m.piece]
                 self.asked.pop(m.piece, None)
-                self.go_on()
+                self.assign_pieces()
             return
         was_missing = m.piece in self.missing
-        self.add(m.piece, m.counts)
+        self.add_counts(m.piece, m.counts)
         if was_missing and m.piece not in self.missing:
             self.kept.pop(m.piece, None)
             self.note("task counts", (m.piece, src))
             if not self.missing:
-                self.end()
+                self.finish_job()
 
-    def add(self, piece: int, counts: Counts) -> None:
+    def add_counts(self, piece: int, counts: Counts) -> None:
         """Add a piece's counts to the total, unless they were already added."""
         if piece in self.missing:
             self.missing.remove(piece)
@@ -198,35 +209,35 @@ class JobLeader(Node):
         is_back = src in self.silent
         if src in self.workers:
             self.silent.discard(src)
-            self.listen(src)
+            self.reset_failure_timer(src)
         super().on_message(src, m)
         if is_back:
-            self.go_on()
+            self.assign_pieces()
 
-    def listen(self, worker: NodeId) -> None:
+    def reset_failure_timer(self, worker: NodeId) -> None:
         """Reset a worker's failure timeout."""
         if self.failure_timeout_ms is not None:
             self.set_timer(Silence(worker), self.failure_timeout_ms)
 
     def on_alive(self, src: NodeId, m: Alive) -> None:
         """Resend any unanswered requests, in case they were lost or the worker was down."""
-        self.ask_again(src)
+        self.reset_fetches(src)
         if m.idle and src in self.doing:
-            self.give(src)
-        self.go_on()
+            self.send_piece(src)
+        self.assign_pieces()
 
-    def ask_again(self, worker: NodeId) -> None:
+    def reset_fetches(self, worker: NodeId) -> None:
         """Forget the outstanding fetches from this worker, so that they are sent again."""
         self.asked = {piece: asked for piece, asked in self.asked.items() if asked != worker}
 
     def on_silence(self, t: Silence) -> None:
         """Declare a worker dead, although it may only be slow or partitioned."""
         self.silent.add(t.worker)
-        self.ask_again(t.worker)
-        self.lost(t.worker)
-        self.go_on()
+        self.reset_fetches(t.worker)
+        self.reassign_work(t.worker)
+        self.assign_pieces()
 
-    def lost(self, worker: NodeId) -> None:
+    def reassign_work(self, worker: NodeId) -> None:
         """Forget this worker's running and finished pieces, so that they are re-executed."""
         self.doing.pop(worker, None)
         self.kept = {piece: keeper for piece, keeper in self.kept.items() if keeper != worker}
@@ -237,7 +248,7 @@ class JobLeader(Node):
         if name == "kept" and (lost := self.missing & before.kept.keys() - self.kept.keys()):
             return f"must rerun piece {' and '.join(map(str, sorted(lost)))}"
         if name == "total" and self.total != before.total and self.total:
-            counted = ", ".join(f"{word} {count}" for word, count in in_order(self.total))
+            counted = ", ".join(f"{word} {count}" for word, count in by_frequency(self.total))
             return f"has counted {counted}"
         return ""
 

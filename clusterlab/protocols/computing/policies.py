@@ -25,6 +25,7 @@ from __future__ import annotations
 import math
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.computing.batch import Job, Machine, Scheduler, Submitter
 
@@ -36,10 +37,11 @@ class FirstCome(Scheduler):
 
     def pick(self) -> Job | None:
         """Pick the first job in the queue if enough machines are free."""
-        first = next(iter(self.line()), None)
-        return first if first and first.machines <= len(self.free()) else None
+        first = next(iter(self.job_queue()), None)
+        return first if first and first.machines <= len(self.free_machines()) else None
 
 
+@aliases(promised="reservation_for")
 class Backfill(Scheduler):
     """Uses small jobs to fill the gaps while the first job in the queue waits for machines."""
 
@@ -48,23 +50,23 @@ class Backfill(Scheduler):
 
         Otherwise, pick the next job that fits and won't delay the first job.
         """
-        line, free = self.line(), len(self.free())
-        if not line or line[0].machines <= free:
-            return line[0] if line else None
-        begins_ms, spare = self.promised(line[0])
-        for job in line[1:]:
-            is_over = self.now_ms + job.most_ms <= begins_ms
-            if job.machines <= free and (is_over or job.machines <= spare):
+        queue, free = self.job_queue(), len(self.free_machines())
+        if not queue or queue[0].machines <= free:
+            return queue[0] if queue else None
+        start_ms, spare = self.reservation_for(queue[0])
+        for job in queue[1:]:
+            ends_in_time = self.now_ms + job.time_limit_ms <= start_ms
+            if job.machines <= free and (ends_in_time or job.machines <= spare):
                 return job
         return None
 
-    def promised(self, job: Job) -> tuple[float, int]:
+    def reservation_for(self, job: Job) -> tuple[float, int]:
         """Return the job's latest start time, and the number of machines to spare at that time."""
-        free, begins_ms = len(self.free()), math.inf
+        free, start_ms = len(self.free_machines()), math.inf
         for number, run in sorted(self.runs.items(), key=lambda item: item[1].until_ms):
             if free < job.machines:
-                free, begins_ms = free + [*self.busy.values()].count(number), run.until_ms
-        return (begins_ms, free - job.machines) if free >= job.machines else (math.inf, 0)
+                free, start_ms = free + [*self.busy.values()].count(number), run.until_ms
+        return (start_ms, free - job.machines) if free >= job.machines else (math.inf, 0)
 
 
 class FairShare(Backfill):
@@ -73,17 +75,17 @@ class FairShare(Backfill):
     used: dict[str, int] = durable({})
     """Each owner's usage, in machine-milliseconds."""
 
-    def line(self) -> list[Job]:
+    def job_queue(self) -> list[Job]:
         """Return the waiting jobs, sorted by their owners' usage, lowest first."""
         return sorted(self.waiting, key=lambda job: self.used.get(job.owner, 0))
 
-    def begin(self, job: Job, *machines: NodeId) -> int:
+    def start_run(self, job: Job, *machines: NodeId) -> int:
         """Start a job, and add it to its owner's usage immediately.
 
         Counting the usage in advance keeps one owner from taking every machine at once.
         """
-        self.used[job.owner] = self.used.get(job.owner, 0) + job.machines * job.most_ms
-        return super().begin(job, *machines)
+        self.used[job.owner] = self.used.get(job.owner, 0) + job.machines * job.time_limit_ms
+        return super().start_run(job, *machines)
 
 
 class OneByOne(FirstCome):
@@ -92,11 +94,11 @@ class OneByOne(FirstCome):
     lacking: list[int] = durable([])
     """The runs that don't have all of their machines yet."""
 
-    def go_on(self) -> None:
+    def start_jobs(self) -> None:
         """Give each free machine to the incomplete gang that has the fewest machines."""
         while self.waiting:
-            self.lacking.append(self.begin(self.waiting[0]))
-        for machine in self.free():
+            self.lacking.append(self.start_run(self.waiting[0]))
+        for machine in self.free_machines():
             if not self.lacking:
                 break
             run = min(self.lacking, key=lambda number: len(self.runs[number].machines))
@@ -106,11 +108,11 @@ class OneByOne(FirstCome):
             if len(self.runs[run].machines) == gang.job.machines:
                 self.lacking.remove(run)
             for member in self.runs[run].machines:
-                self.order(member)
+                self.send_assignment(member)
 
-    def lasts_ms(self, run: int) -> int | None:
+    def run_duration_ms(self, run: int) -> int | None:
         """Return None while the gang is incomplete, because a partial gang can't start."""
-        return None if run in self.lacking else super().lasts_ms(run)
+        return None if run in self.lacking else super().run_duration_ms(run)
 
 
 def batch_cluster(

@@ -22,20 +22,20 @@ def count_words(text: str) -> Counts:
     >>> count_words("To be, or not to be")
     (('be', 2), ('to', 2), ('not', 1), ('or', 1))
     """
-    return in_order(Counter(WORD.findall(text.lower())))
+    return by_frequency(Counter(WORD.findall(text.lower())))
 
 
-def in_order(counts: Mapping[str, int]) -> Counts:
+def by_frequency(counts: Mapping[str, int]) -> Counts:
     """Sort the counts by descending frequency, breaking ties alphabetically."""
     return tuple(sorted(counts.items(), key=lambda item: (-item[1], item[0])))
 
 
-def divide(text: str | tuple[str, ...], pieces: int) -> tuple[str, ...]:
+def split_text(text: str | tuple[str, ...], pieces: int) -> tuple[str, ...]:
     """Split text into pieces with nearly equal word counts. A tuple is returned unchanged.
 
-    >>> divide("to be or not to be", 4)
+    >>> split_text("to be or not to be", 4)
     ('to', 'be or', 'not', 'to be')
-    >>> divide(("one text", "another"), 4)
+    >>> split_text(("one text", "another"), 4)
     ('one text', 'another')
     """
     if isinstance(text, tuple):

@@ -20,7 +20,7 @@ class HeartbeatDue(Timer):
     """Fires when the next heartbeat is due."""
 
 
-@aliases(beat_ms="heartbeat_ms", on_beat_due="on_heartbeat_due")
+@aliases(beat_ms="heartbeat_ms", on_beat_due="on_heartbeat_due", tell="report_done")
 class Worker(Server):
     """A server that processes pieces of a job. Its `service_ms` is the time per word.
 
@@ -47,7 +47,7 @@ class Worker(Server):
     def on_work(self, src: NodeId, m: Work) -> None:
         """Start a piece, unless the request is a retry and the piece is running or finished."""
         if m.number in self.results:
-            self.tell(src, m)
+            self.report_done(src, m)
         elif all(m.number != running.number for _, running in self.working.values()):
             super().on_work(src, m)
 
@@ -60,9 +60,9 @@ class Worker(Server):
         """Count the words, store the result, and notify the leader."""
         self.results[m.number] = count_words(m.key)  # type: ignore[arg-type]  # key is the text
         self.note("task ends", m.number)
-        self.tell(src, m)
+        self.report_done(src, m)
 
-    def tell(self, leader: NodeId, m: Work) -> None:
+    def report_done(self, leader: NodeId, m: Work) -> None:
         """Notify the leader that a piece is done, without sending the text back."""
         self.send(leader, Done(Work(m.number, m.user)))
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.replica import Replica
@@ -16,31 +17,32 @@ from clusterlab.protocols.crdt.replica import Replica
 __all__ = ["Add", "Counter", "GrowOnlyCounter", "PlainNumber"]
 
 
+@aliases(join="merge_values")
 class PlainNumber(Replica):
-    """A broken counter with one number per replica. No choice of `join` makes it correct.
+    """A broken counter with one number per replica. No choice of `merge_values` makes it correct.
 
-    >>> PlainNumber.group(1)[0].join(3, 5)
+    >>> PlainNumber.group(1)[0].merge_values(3, 5)
     5
     """
 
     number: int = durable(0)
-    shares: ClassVar[tuple[str, ...]] = ("number",)
+    replicated_fields: ClassVar[tuple[str, ...]] = ("number",)
 
-    def join(self, mine: int, theirs: int) -> int:
+    def merge_values(self, mine: int, theirs: int) -> int:
         """Combine two replicas' numbers into one."""
         return max(mine, theirs)
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Add the amount to the number."""
         assert isinstance(operation, Add)
         self.number += operation.amount
         return ""
 
     def merge(self, number: int) -> None:
-        """Replace this replica's number with the `join` of both numbers."""
-        joined = self.join(self.number, number)
+        """Replace this replica's number with the result of `merge_values`."""
+        joined = self.merge_values(self.number, number)
         if joined is None:
-            raise TypeError("join returned None. Is a `return` missing?")
+            raise TypeError("merge_values returned None. Is a `return` missing?")
         self.number = joined
 
     def value(self) -> int:
@@ -55,14 +57,14 @@ class GrowOnlyCounter(Replica):
     """
 
     counts: dict[NodeId, int] = durable({})  # replica -> the total added at that replica
-    shares: ClassVar[tuple[str, ...]] = ("counts",)
+    replicated_fields: ClassVar[tuple[str, ...]] = ("counts",)
 
     def on_start(self) -> None:
         """Start every entry at 0, unless the counts were recovered from disk."""
         self.counts = self.counts or dict.fromkeys(self.members, 0)
         super().on_start()
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Add to this replica's entry. Entries only grow, so a higher count is always newer."""
         assert isinstance(operation, Add)
         if operation.amount < 0:
@@ -85,7 +87,7 @@ class Counter(Replica):
 
     ups: dict[NodeId, int] = durable({})
     downs: dict[NodeId, int] = durable({})
-    shares: ClassVar[tuple[str, ...]] = ("ups", "downs")
+    replicated_fields: ClassVar[tuple[str, ...]] = ("ups", "downs")
 
     def on_start(self) -> None:
         """Start every entry at 0, unless the counts were recovered from disk."""
@@ -93,7 +95,7 @@ class Counter(Replica):
         self.downs = self.downs or dict.fromkeys(self.members, 0)
         super().on_start()
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Increment or decrement the counter."""
         assert isinstance(operation, Add)
         self.add(operation.amount)

@@ -11,16 +11,18 @@ Transferring spare rights between replicas isn't implemented.
 
 from typing import Any, Self
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Add
 from clusterlab.protocols.crdt.counters import Counter
 
 
+@aliases(holding="with_stock", left="available_stock")
 class Stock(Counter):
     """An inventory that sells whenever its local view shows stock, so it can oversell."""
 
     @classmethod
-    def holding(cls, amount: int, size: int = 2, **options: Any) -> list[Self]:
+    def with_stock(cls, amount: int, size: int = 2, **options: Any) -> list[Self]:
         """Create `size` replicas, and divide `amount` items among them as evenly as possible."""
         nodes = cls.group(size, **options)
         shares = {replica.id: (amount + index) // size for index, replica in enumerate(nodes)}
@@ -28,21 +30,21 @@ class Stock(Counter):
             node.ups = dict(shares)
         return nodes
 
-    def left(self) -> int:
+    def available_stock(self) -> int:
         """Return the number of items that this replica may sell."""
         return self.value()
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Apply the update, unless it would sell more items than are left."""
         assert isinstance(operation, Add)
-        if self.left() + operation.amount < 0:
+        if self.available_stock() + operation.amount < 0:
             return "sold out"
-        return super().change(operation)
+        return super().apply_update(operation)
 
 
 class DividedStock(Stock):
     """An inventory with escrow: each replica sells only from its own share."""
 
-    def left(self) -> int:
+    def available_stock(self) -> int:
         """Return the items added at this replica minus the items sold here."""
         return self.ups.get(self.id, 0) - self.downs.get(self.id, 0)

@@ -14,7 +14,7 @@ from typing import ClassVar
 from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.core.spec import Add
-from clusterlab.protocols.crdt.replica import GossipDue, Replica, Shared
+from clusterlab.protocols.crdt.replica import GossipDue, Payload, Replica
 
 
 @formerly("Did")
@@ -37,12 +37,12 @@ class OperationCounter(Replica):
     """A counter that applies every operation it receives, including duplicates."""
 
     number: int = durable(0)
-    shares: ClassVar[tuple[str, ...]] = ("number",)
+    replicated_fields: ClassVar[tuple[str, ...]] = ("number",)
     merge = None  # type: ignore[assignment]  # replicas never exchange state
 
     done: tuple[int, ...] = durable(())  # the operations that originated here
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Add the amount, and log the operation."""
         assert isinstance(operation, Add)
         self.number += operation.amount
@@ -53,14 +53,14 @@ class OperationCounter(Replica):
         """Return the sum of all amounts that this replica has applied."""
         return self.number
 
-    def tell(self, others: tuple[NodeId, ...], before: Shared | None = None) -> None:
+    def propagate(self, others: tuple[NodeId, ...], before: Payload | None = None) -> None:
         """Send the latest operation to the other replicas."""
         self.broadcast(Operations(len(self.done), self.done[-1:]), others)
 
     def on_operations(self, src: NodeId, m: Operations) -> None:
         """Apply another replica's operations."""
         self.number += sum(m.amounts)
-        self.show()
+        self.refresh_value()
 
     def on_gossip_due(self, t: GossipDue) -> None:
         """Send nothing, because a resent operation would be counted twice."""
@@ -79,7 +79,7 @@ class NumberedOperationCounter(OperationCounter):
             new = m.amounts[applied + 1 - m.first :]
             self.number += sum(new)
             self.heard[src] = applied + len(new)
-            self.show()
+            self.refresh_value()
 
     def on_gossip_due(self, t: GossipDue) -> None:
         """Acknowledge to each peer how many of its operations have arrived."""

@@ -23,19 +23,19 @@ from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, v
 from clusterlab.core.spec import Read
 from clusterlab.protocols.client import Refused, Reply, Request
 
-Shared: TypeAlias = tuple[Any, ...]
+Payload: TypeAlias = tuple[Any, ...]
 """The replicated fields in message form. A dict is sent as its pairs, and a set as its items."""
 
 
 class Merge(Message):
     """A replica's state, and the number of updates it has seen from each replica."""
 
-    state: Shared
+    state: Payload
     seen: tuple[tuple[NodeId, int], ...]
 
     def __str__(self) -> str:
         """Show the state as `merge` receives it, such as `Merge({'n1': 2, 'n2': 0})`."""
-        return f"Merge({', '.join(map(_in_words, self.state))})"
+        return f"Merge({', '.join(map(_format_field, self.state))})"
 
 
 @formerly("TellDue")
@@ -43,7 +43,17 @@ class GossipDue(Timer):
     """Starts the next round of gossip."""
 
 
-@aliases(tell_ms="gossip_ms", only_news="send_deltas", on_tell_due="on_gossip_due")
+@aliases(
+    tell_ms="gossip_ms",
+    only_news="send_deltas",
+    on_tell_due="on_gossip_due",
+    change="apply_update",
+    carry_out="perform",
+    show="refresh_value",
+    tell="propagate",
+    news="delta_since",
+    shares="replicated_fields",
+)
 class Replica(Node):
     """One of several replicas that all accept updates.
 
@@ -62,7 +72,7 @@ class Replica(Node):
     sessions: dict[NodeId, int] = durable({})  # client -> the serial of its latest update here
     shown: Any = volatile(None)  # the value that a read returns
 
-    shares: ClassVar[tuple[str, ...]] = ()
+    replicated_fields: ClassVar[tuple[str, ...]] = ()
     """The names of the replicated fields, in the order in which `merge` takes them."""
 
     @classmethod
@@ -73,7 +83,7 @@ class Replica(Node):
 
     # --- Methods that each data type implements ---
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Apply an update locally. Return "" on success, or the reason for rejecting it."""
         raise NotImplementedError
 
@@ -87,19 +97,19 @@ class Replica(Node):
 
     # --- Updates and reads ---
 
-    def carry_out(self, operation: Message) -> tuple[Outcome, Any]:
+    def perform(self, operation: Message) -> tuple[Outcome, Any]:
         """Perform an operation locally, whether or not other replicas are reachable."""
         if isinstance(operation, Read):
             return "ok", self.shown
         before = self.payload
-        if refusal := self.change(operation):
+        if refusal := self.apply_update(operation):
             return "fail", refusal
         self.seen[self.id] = self.seen.get(self.id, 0) + 1
-        self.show()
-        self.tell(self.others, before if self.send_deltas else None)
+        self.refresh_value()
+        self.propagate(self.others, before if self.send_deltas else None)
         return "ok", None
 
-    def show(self) -> None:
+    def refresh_value(self) -> None:
         """Recompute the value for reads, in a form that can be sent in a message."""
         value = self.value()
         has_items = isinstance(value, Iterable) and not isinstance(value, str | dict)
@@ -108,7 +118,7 @@ class Replica(Node):
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Perform an operation invoked directly, as in `cluster.invoke("n1", Add(1))`."""
         self.send(WORLD, Invoked(m.operation))
-        self.send(WORLD, Returned(*self.carry_out(m.operation)))
+        self.send(WORLD, Returned(*self.perform(m.operation)))
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Perform a client's request.
@@ -118,7 +128,7 @@ class Replica(Node):
         if not isinstance(m.operation, Read) and m.serial <= self.sessions.get(src, 0):
             self.send(src, Reply(m.serial, None))
             return
-        outcome, value = self.carry_out(m.operation)
+        outcome, value = self.perform(m.operation)
         if outcome == "fail":
             self.send(src, Refused(m.serial, value))
             return
@@ -134,18 +144,18 @@ class Replica(Node):
         return tuple(member for member in self.members if member != self.id)
 
     @property
-    def payload(self) -> Shared:
+    def payload(self) -> Payload:
         """The replicated fields in message form."""
-        return tuple(_as_value(getattr(self, name)) for name in self.shares)
+        return tuple(_as_value(getattr(self, name)) for name in self.replicated_fields)
 
-    def tell(self, others: tuple[NodeId, ...], before: Shared | None = None) -> None:
+    def propagate(self, others: tuple[NodeId, ...], before: Payload | None = None) -> None:
         """Send the state to `others`. If `before` is given, send only the changes since then."""
         if before is None:
             self.broadcast(Merge(self.payload, tuple(sorted(self.seen.items()))), others)
             return
-        self.broadcast(Merge(self.news(before), ()), others)
+        self.broadcast(Merge(self.delta_since(before), ()), others)
 
-    def news(self, before: Shared) -> Shared:
+    def delta_since(self, before: Payload) -> Payload:
         """Return the delta since `before`, which is enough for a peer that was up to date."""
         return tuple(
             tuple(item for item in now if item not in then) if isinstance(now, tuple) else now
@@ -154,22 +164,22 @@ class Replica(Node):
 
     def on_merge(self, src: NodeId, m: Merge) -> None:
         """Merge another replica's state, which may be stale or a duplicate."""
-        own = (getattr(self, name) for name in self.shares)
+        own = (getattr(self, name) for name in self.replicated_fields)
         kinds = (dict if isinstance(one, dict) else type(one) for one in own)  # or a defaultdict
         self.merge(*(kind(value) for kind, value in zip(kinds, m.state, strict=True)))
         for replica, seen in m.seen:
             self.seen[replica] = max(seen, self.seen.get(replica, 0))
-        self.show()
+        self.refresh_value()
 
     def on_start(self) -> None:
         """Compute the initial value, and schedule the first round of gossip."""
-        self.show()
+        self.refresh_value()
         if self.others:
             self.set_timer(GossipDue(), self.gossip_ms)
 
     def on_gossip_due(self, t: GossipDue) -> None:
         """Send the full state to a random peer."""
-        self.tell((self.choose(self.others),))
+        self.propagate((self.choose(self.others),))
         self.set_timer(GossipDue(), self.gossip_ms)
 
     def status(self) -> dict[str, Any]:
@@ -193,7 +203,7 @@ def _as_value(field: Any) -> Any:
     return tuple(sorted(field)) if isinstance(field, set | frozenset) else field
 
 
-def _in_words(part: Any) -> str:
+def _format_field(part: Any) -> str:
     """Format a field as a number, a dict or a set.
 
     A tuple of pairs is shown as a dict, unless a pair ends in a string. In that case, the pairs are

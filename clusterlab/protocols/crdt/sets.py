@@ -21,7 +21,7 @@ from typing import ClassVar, TypeAlias
 
 from clusterlab.core.node import Message, NodeId, durable
 from clusterlab.protocols.active_active import AddItem
-from clusterlab.protocols.crdt.replica import Replica, Shared
+from clusterlab.protocols.crdt.replica import Payload, Replica
 
 Tag: TypeAlias = str
 """The unique ID of an add. For example, `n1:7` is n1's seventh update."""
@@ -38,7 +38,7 @@ class RemoveItem(Message):
 class SharedSet(Replica):
     """The base class for replicated sets that support add and remove."""
 
-    def change(self, operation: Message) -> str:
+    def apply_update(self, operation: Message) -> str:
         """Add or remove an item."""
         if isinstance(operation, AddItem):
             # The replica's ID and update count together make the tag unique.
@@ -62,7 +62,7 @@ class TwoPhaseSet(SharedSet):
 
     added: set[str] = durable(set())
     removed: set[str] = durable(set())
-    shares: ClassVar[tuple[str, ...]] = ("added", "removed")
+    replicated_fields: ClassVar[tuple[str, ...]] = ("added", "removed")
 
     def add(self, item: str, tag: Tag) -> None:
         """Add an item. This has no visible effect if the item was ever removed."""
@@ -89,7 +89,7 @@ class LastWriterSet(SharedSet):
     """A last-write-wins set, which orders each item's changes by wall-clock timestamp."""
 
     changed: dict[str, tuple[int, bool]] = durable({})  # item -> (timestamp, is present)
-    shares: ClassVar[tuple[str, ...]] = ("changed",)
+    replicated_fields: ClassVar[tuple[str, ...]] = ("changed",)
 
     def add(self, item: str, tag: Tag) -> None:
         """Record an add with the local timestamp."""
@@ -114,7 +114,7 @@ class ObservedRemoveSet(SharedSet):
 
     added: Tagged = durable(set())
     removed: Tagged = durable(set())  # tombstones, which must be kept forever
-    shares: ClassVar[tuple[str, ...]] = ("added", "removed")
+    replicated_fields: ClassVar[tuple[str, ...]] = ("added", "removed")
 
     def add(self, item: str, tag: Tag) -> None:
         """Add an item under a new tag, even if it is already present."""
@@ -151,7 +151,7 @@ class VectorSet(SharedSet):
     held: Tagged = durable(set())
     known: dict[NodeId, int] = durable({})  # replica -> the number of its latest add seen here
     apart: set[Tag] = durable(set())  # tags seen out of order, which `known` doesn't cover yet
-    shares: ClassVar[tuple[str, ...]] = ("held", "known", "apart")
+    replicated_fields: ClassVar[tuple[str, ...]] = ("held", "known", "apart")
 
     def add(self, item: str, tag: Tag) -> None:
         """Add an item under a new tag, which replaces the item's existing tags."""
@@ -181,7 +181,7 @@ class VectorSet(SharedSet):
             self.known[name] = max(number, self.known.get(name, 0))
         self.apart = {tag for tag in self.apart | apart if not _has_seen(self.known, set(), tag)}
 
-    def news(self, before: Shared) -> Shared:
+    def delta_since(self, before: Payload) -> Payload:
         """Return the delta: any new add, and the tags of all adds that were made or removed."""
         had, has = set(before[0]), self.held
         return tuple(sorted(has - had)), (), tuple(sorted(tag for _, tag in has ^ had))

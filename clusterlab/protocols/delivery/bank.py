@@ -2,10 +2,12 @@
 
 from typing import Any, Self
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.protocols.delivery.shop import Paid, Pay
 
 
+@aliases(make="execute_payment")
 class Bank(Node):
     """A bank that executes and confirms every payment request it receives."""
 
@@ -14,10 +16,10 @@ class Bank(Node):
 
     def on_pay(self, src: NodeId, m: Pay) -> None:
         """Execute and confirm the payment, even if it is a duplicate."""
-        self.make(src, m)
+        self.execute_payment(src, m)
         self.send(src, Paid(m.number))
 
-    def make(self, src: NodeId, m: Pay) -> None:
+    def execute_payment(self, src: NodeId, m: Pay) -> None:
         """Charge the customer. This is the side effect that should happen exactly once."""
         self.taken[src] = self.taken.get(src, 0) + m.amount
         self.note("made", (src, m.number))

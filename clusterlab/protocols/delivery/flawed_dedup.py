@@ -26,7 +26,7 @@ class BoundedDedupBank(Bank):
     def on_pay(self, src: NodeId, m: Pay) -> None:
         """Execute the payment, unless the bank remembers having executed it."""
         if (src, m.number) not in self.recent:
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.recent = (*self.recent, (src, m.number))[-self.capacity :]
         self.send(src, Paid(m.number))
 
@@ -70,7 +70,7 @@ class MoneyFirst(Bank):
 
     def write_first(self, src: NodeId, m: Pay) -> None:
         """Charge the customer."""
-        self.make(src, m)
+        self.execute_payment(src, m)
 
     def write_second(self, src: NodeId, m: Pay) -> None:
         """Record the payment's number."""

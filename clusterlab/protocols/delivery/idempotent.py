@@ -38,7 +38,7 @@ class IdempotentBank(Bank):
         if m.number < oldest:
             return  # a delayed duplicate of a payment that the shop has already settled
         if (src, m.number) not in self.made:
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.made.add((src, m.number))
         self.send(src, Paid(m.number))
         self.oldest[src] = oldest

@@ -29,6 +29,6 @@ class OrderedBank(Bank):
         if m.number > made + 1:
             return  # an earlier payment is missing, and the shop will retry this one
         if m.number == made + 1:
-            self.make(src, m)
+            self.execute_payment(src, m)
             self.upto[src] = m.number
         self.send(src, Paid(m.number))

@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Client, Reply
@@ -40,6 +41,7 @@ class PutAfter(Put):
     context: Vector = ()
 
 
+@aliases(add="add_version", context="causal_context")
 class ContextStore(QuorumStore):
     """A store that keeps each version until it is overwritten by a client that has read it.
 
@@ -48,13 +50,14 @@ class ContextStore(QuorumStore):
 
     order: Order = "vector"
 
-    def add(self, here: tuple[Version, ...], new: Version) -> Iterable[Version]:
-        """Return the versions to keep when `new` arrives at a replica that holds `here`."""
-        if any(descends(old.vector, new.vector) for old in here):
-            return here
-        return (*(old for old in here if not descends(new.vector, old.vector)), new)
+    @aliases(here="stored")
+    def add_version(self, stored: tuple[Version, ...], new: Version) -> Iterable[Version]:
+        """Return the versions to keep when `new` arrives at a replica that holds `stored`."""
+        if any(descends(old.vector, new.vector) for old in stored):
+            return stored
+        return (*(old for old in stored if not descends(new.vector, old.vector)), new)
 
-    def context(self, versions: tuple[Version, ...]) -> Mapping[NodeId, int]:
+    def causal_context(self, versions: tuple[Version, ...]) -> Mapping[NodeId, int]:
         """Return the context for a read: each client's latest write among `versions`."""
         seen: dict[NodeId, int] = {}
         for version in versions:
@@ -62,16 +65,16 @@ class ContextStore(QuorumStore):
                 seen[writer] = max(count, seen.get(writer, 0))
         return seen
 
-    def keep(self, key: str, versions: tuple[Version, ...]) -> None:
+    def store_versions(self, key: str, versions: tuple[Version, ...]) -> None:
         """Add the versions one at a time.
 
         The stored versions are kept sorted, so that replicas with the same versions compare equal.
         """
         if self.order != "vector":
-            super().keep(key, versions)
+            super().store_versions(key, versions)
             return
         for new in versions:
-            kept = self.add(self.versions.get(key, ()), new)
+            kept = self.add_version(self.versions.get(key, ()), new)
             self.versions[key] = tuple(sorted({*kept}, key=lambda version: version.tag))
 
     def new_version(self, job: Job, known: tuple[Version, ...]) -> Version:
@@ -87,7 +90,7 @@ class ContextStore(QuorumStore):
     def result(self, found: tuple[Version, ...]) -> Found:
         """Return all values, along with the context that the next write must carry."""
         values = tuple(version.value for version in found)
-        return Found(values, tuple(sorted(self.context(found).items())))
+        return Found(values, tuple(sorted(self.causal_context(found).items())))
 
 
 class Shopper(Client):
@@ -109,7 +112,7 @@ class Shopper(Client):
         assert isinstance(self.operation, Get | Put)
         if isinstance(self.operation, Get) or self.found is None:
             return Get(self.operation.key)
-        cart = tuple(sorted({*together(self.found.values), self.operation.value}))
+        cart = tuple(sorted({*merge_carts(self.found.values), self.operation.value}))
         return PutAfter(self.operation.key, cart, self.found.context)
 
     def on_reply(self, src: NodeId, m: Reply) -> None:
@@ -119,7 +122,7 @@ class Shopper(Client):
             super().on_reply(src, m)
         elif self.found is None:
             self.found = m.result
-            self.ask()
+            self.send_current_request()
 
     def describe_change(self, name: str, before: Self) -> str:
         if name == "found" and self.found is not None and before.found is None:
@@ -127,10 +130,10 @@ class Shopper(Client):
         return super().describe_change(name, before)
 
 
-def together(carts: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
+def merge_carts(carts: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
     """Merge carts by taking the union of their items.
 
-    >>> together((("pen",), ("ink", "pen")))
+    >>> merge_carts((("pen",), ("ink", "pen")))
     ('ink', 'pen')
     """
     return tuple(sorted({item for cart in carts for item in cart}))

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TypeVar
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
 from clusterlab.protocols.dynamo.messages import Fetched, ReplicaWrite, ReplicaWriteAck, Ticket
@@ -22,28 +23,30 @@ from clusterlab.protocols.dynamo.versions import Order, Version
 
 T = TypeVar("T")
 
-NOTHING = Version(None, (0, "", 0))
+NO_VERSION = Version(None, (0, "", 0))
 """The version of a key that a replica doesn't have. It is older than every other version."""
 
 
+@aliases(newest="newest_version", is_written="has_write_quorum", may_answer="may_finish_read")
 class Coordinator(QuorumStore):
     """A coordinator that answers a read as soon as it knows the newest version."""
 
     order: Order = "counter"
     read_repair: bool = False
 
-    def newest(self, answers: tuple[tuple[NodeId, Version], ...]) -> Version | None:
+    @aliases(answers="replies")
+    def newest_version(self, replies: tuple[tuple[NodeId, Version], ...]) -> Version | None:
         """Return the newest version, or None if fewer than `r` distinct replicas have replied.
 
         Args:
-            answers: (replica, version) pairs in order of arrival, possibly with duplicates.
+            replies: (replica, version) pairs in order of arrival, possibly with duplicates.
         """
-        versions = dict(answers)
+        versions = dict(replies)
         if len(versions) < self.r:
             return None
         return max(versions.values(), key=lambda version: version.tag)
 
-    def is_written(self, replicas: tuple[NodeId, ...]) -> bool:
+    def has_write_quorum(self, replicas: tuple[NodeId, ...]) -> bool:
         """Whether `w` distinct replicas have acknowledged. `replicas` may contain duplicates."""
         return len(set(replicas)) >= self.w
 
@@ -54,11 +57,11 @@ class Coordinator(QuorumStore):
             return
         job = job._replace(fetched=_with_reply(job.fetched, (src, m.versions)))
         self.jobs[m.number] = job
-        newest = self.newest(
+        newest = self.newest_version(
             tuple((replica, _single_version(versions)) for replica, versions in job.fetched)
         )
         if newest is not None:
-            self.know(m.number, () if newest == NOTHING else (newest,))
+            self.finish_read_phase(m.number, () if newest == NO_VERSION else (newest,))
 
     def on_replica_write_ack(self, src: NodeId, m: ReplicaWriteAck) -> None:
         """Record an acknowledgment, and reply to the client once a quorum has acknowledged."""
@@ -68,14 +71,15 @@ class Coordinator(QuorumStore):
         job = job._replace(kept=_with_reply(job.kept, src))
         self.jobs[m.number] = job
         is_read = isinstance(job.operation, Get)
-        if self.may_answer(job.kept) if is_read else self.is_written(job.kept):
+        if self.may_finish_read(job.kept) if is_read else self.has_write_quorum(job.kept):
             self.finish(m.number, job)
 
-    def may_answer(self, replicas: tuple[NodeId, ...]) -> bool:
+    def may_finish_read(self, replicas: tuple[NodeId, ...]) -> bool:
         """Whether a read may return a version that is known to be stored only on `replicas`."""
         return True
 
 
+@aliases(behind="stale_replicas")
 class ReadRepair(Coordinator):
     """A coordinator with blocking read repair: it updates stale replicas before it answers.
 
@@ -83,41 +87,42 @@ class ReadRepair(Coordinator):
     value.
     """
 
-    def behind(
-        self, newest: Version, answers: Mapping[NodeId, Version | None]
+    @aliases(answers="replies")
+    def stale_replicas(
+        self, newest: Version, replies: Mapping[NodeId, Version | None]
     ) -> Collection[NodeId]:
         """Return the replicas to repair, which are those not known to have `newest`.
 
         Args:
             newest: The version that the read will return.
-            answers: Each home replica's version, or None if that replica hasn't replied.
+            replies: Each home replica's version, or None if that replica hasn't replied.
         """
-        return [replica for replica, version in answers.items() if version != newest]
+        return [replica for replica, version in replies.items() if version != newest]
 
-    def may_answer(self, replicas: tuple[NodeId, ...]) -> bool:
+    def may_finish_read(self, replicas: tuple[NodeId, ...]) -> bool:
         """Whether a read may return a version that is known to be stored only on `replicas`."""
         return len(set(replicas)) >= self.w
 
-    def know(self, number: Ticket, found: tuple[Version, ...]) -> None:
+    def finish_read_phase(self, number: Ticket, found: tuple[Version, ...]) -> None:
         """Repair stale replicas before answering a read."""
         job = self.jobs[number]
         if not found or not isinstance(job.operation, Get):
-            super().know(number, found)
+            super().finish_read_phase(number, found)
             return
         (newest,), key = found, job.operation.key
         replies = {replica: _single_version(versions) for replica, versions in job.fetched}
         up_to_date = tuple(replica for replica, version in replies.items() if version == newest)
         job = job._replace(keeping=found, kept=up_to_date)
         self.jobs[number] = job
-        answers = {home: replies.get(home) for home in self.homes(key)}
-        for replica in self.behind(newest, answers):
+        answers = {home: replies.get(home) for home in self.preference_list(key)}
+        for replica in self.stale_replicas(newest, answers):
             self.send(replica, ReplicaWrite(number, key, found))
-        if self.may_answer(up_to_date):
+        if self.may_finish_read(up_to_date):
             self.finish(number, job)
 
 
 def _single_version(versions: tuple[Version, ...]) -> Version:
-    return versions[0] if versions else NOTHING
+    return versions[0] if versions else NO_VERSION
 
 
 def _with_reply(before: tuple[T, ...], answer: T) -> tuple[T, ...]:

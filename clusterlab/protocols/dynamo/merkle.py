@@ -17,6 +17,7 @@ from collections.abc import Collection
 from functools import lru_cache
 from typing import TypeAlias
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId
 from clusterlab.protocols.dynamo.messages import SynchronizeDue
 from clusterlab.protocols.dynamo.store import QuorumStore
@@ -25,7 +26,7 @@ from clusterlab.protocols.dynamo.versions import Version
 CHILDREN, DEPTH = 8, 3
 """The tree's branching factor and depth, which give 512 leaves."""
 
-Place: TypeAlias = tuple[int, ...]
+TreePath: TypeAlias = tuple[int, ...]
 """The path from the root to a tree node, as a sequence of child indexes."""
 Items: TypeAlias = tuple[tuple[str, tuple[Version, ...]], ...]
 
@@ -33,16 +34,17 @@ Items: TypeAlias = tuple[tuple[str, tuple[Version, ...]], ...]
 class CompareHashes(Message):
     """The sender's hashes for some tree nodes, for the receiver to compare with its own."""
 
-    hashes: tuple[tuple[Place, int], ...]
+    hashes: tuple[tuple[TreePath, int], ...]
 
 
 class ExchangeLeaves(Message):
     """The leaves whose hashes differ, along with the sender's data in those leaves."""
 
-    leaves: tuple[Place, ...]
+    leaves: tuple[TreePath, ...]
     kept: Items
 
 
+@aliases(below="items_under")
 class TreeStore(QuorumStore):
     """A replica that compares Merkle trees before it sends any data.
 
@@ -52,7 +54,7 @@ class TreeStore(QuorumStore):
 
     synchronize_ms: int | None = 300
 
-    def below(self, places: Collection[Place], other: NodeId) -> Items:
+    def items_under(self, places: Collection[TreePath], other: NodeId) -> Items:
         """Return the data in the subtrees at `places` that this replica shares with `other`.
 
         All of `places` must be on the same level of the tree.
@@ -63,17 +65,19 @@ class TreeStore(QuorumStore):
         return tuple(
             item
             for item in sorted(self.versions.items())
-            if leaf_of(item[0])[:level] in places and both <= {*self.homes(item[0])}
+            if leaf_of(item[0])[:level] in places and both <= {*self.preference_list(item[0])}
         )
 
-    def hashes(self, places: Collection[Place], other: NodeId) -> tuple[tuple[Place, int], ...]:
+    def hashes(
+        self, places: Collection[TreePath], other: NodeId
+    ) -> tuple[tuple[TreePath, int], ...]:
         """Return the hashes of the children of `places`."""
         # Subtrees are equal exactly when their items are, so we can hash the items directly.
-        children: dict[Place, list[object]] = {
+        children: dict[TreePath, list[object]] = {
             (*place, child): [] for place in places for child in range(CHILDREN)
         }
         level = min(map(len, children))
-        for item in self.below(places, other):
+        for item in self.items_under(places, other):
             children[leaf_of(item[0])[:level]].append(item)
         return tuple((place, zlib.crc32(repr(has).encode())) for place, has in children.items())
 
@@ -81,28 +85,28 @@ class TreeStore(QuorumStore):
         """Compare the children of the root with one other replica."""
         other = self.choose([member for member in self.members if member != self.id])
         self.send(other, CompareHashes(self.hashes([()], other)))
-        self.plan_synchronization()
+        self.schedule_anti_entropy()
 
     def on_compare_hashes(self, src: NodeId, m: CompareHashes) -> None:
         """Descend into the subtrees whose hashes differ."""
         mine = dict(self.hashes({place[:-1] for place, _ in m.hashes}, src))
         differ = tuple(place for place, theirs in m.hashes if mine[place] != theirs)
         if differ and len(differ[0]) == DEPTH:
-            self.send(src, ExchangeLeaves(differ, self.below(differ, src)))
+            self.send(src, ExchangeLeaves(differ, self.items_under(differ, src)))
         elif differ:
             self.send(src, CompareHashes(self.hashes(differ, src)))
 
     def on_exchange_leaves(self, src: NodeId, m: ExchangeLeaves) -> None:
         """Merge the peer's leaves, and send back the local leaves if the peer is missing data."""
         for key, versions in m.kept:
-            self.keep(key, versions)
-        mine = self.below(m.leaves, src)
+            self.store_versions(key, versions)
+        mine = self.items_under(m.leaves, src)
         if mine != m.kept:
             self.send(src, ExchangeLeaves(m.leaves, mine))
 
 
 @lru_cache(maxsize=100_000)
-def leaf_of(key: str) -> Place:
+def leaf_of(key: str) -> TreePath:
     """Return the leaf that `key` belongs to."""
     number = zlib.crc32(key.encode())
     return tuple(number // CHILDREN**level % CHILDREN for level in range(DEPTH))

@@ -13,7 +13,7 @@ from clusterlab.protocols.dynamo.versions import Version
 Ticket: TypeAlias = tuple[int, int]
 """An operation's ID: the coordinator's incarnation number and a sequence number within it."""
 
-NOBODY: Ticket = (0, 0)
+NO_TICKET: Ticket = (0, 0)
 """The ticket used when no operation is waiting for the reply."""
 
 

@@ -14,10 +14,10 @@ from clusterlab.protocols.dynamo.messages import (
     ReplicaWrite,
     ReplicaWriteAck,
 )
-from clusterlab.protocols.dynamo.versions import Order, Version, merged
+from clusterlab.protocols.dynamo.versions import Order, Version, latest_versions
 
 
-@aliases(on_keep="on_replica_write")
+@aliases(on_keep="on_replica_write", keep="store_versions", survivors="drop_superseded")
 class Replica(Node):
     """A replica that stores the versions it receives and discards those that are superseded.
 
@@ -37,29 +37,31 @@ class Replica(Node):
         if self.hints:
             self.set_timer(HintsDue(), self.hint_ms)
 
-    def survivors(self, versions: Iterable[Version]) -> tuple[Version, ...]:
+    def drop_superseded(self, versions: Iterable[Version]) -> tuple[Version, ...]:
         """Return the versions that aren't superseded by any other version in `versions`."""
-        return merged(versions, self.order)
+        return latest_versions(versions, self.order)
 
-    def keep(self, key: str, versions: tuple[Version, ...]) -> None:
+    def store_versions(self, key: str, versions: tuple[Version, ...]) -> None:
         """Add versions of a key, and drop those that are superseded."""
-        self.versions[key] = self.survivors((*self.versions.get(key, ()), *versions))
+        self.versions[key] = self.drop_superseded((*self.versions.get(key, ()), *versions))
 
     def on_fetch(self, src: NodeId, m: Fetch) -> None:
         """Reply with this replica's versions of the key, including those held as hints."""
         hinted = [v for (_, key), kept in self.hints.items() if key == m.key for v in kept]
-        found = self.survivors((*self.versions.get(m.key, ()), *hinted))
+        found = self.drop_superseded((*self.versions.get(m.key, ()), *hinted))
         self.send(src, Fetched(m.number, found))
 
     def on_replica_write(self, src: NodeId, m: ReplicaWrite) -> None:
         """Store the versions, either as a home replica or as a hint for another server."""
         if m.home is None:
-            self.keep(m.key, m.versions)
+            self.store_versions(m.key, m.versions)
         else:
             if not self.hints:
                 self.set_timer(HintsDue(), self.hint_ms)
             hint_key = (m.home, m.key)
-            self.hints[hint_key] = self.survivors((*self.hints.get(hint_key, ()), *m.versions))
+            self.hints[hint_key] = self.drop_superseded(
+                (*self.hints.get(hint_key, ()), *m.versions)
+            )
         self.send(src, ReplicaWriteAck(m.number))
 
     # --- Hinted handoff ---
@@ -75,7 +77,7 @@ class Replica(Node):
 
     def on_hand_off(self, src: NodeId, m: HandOff) -> None:
         """Store the writes that this replica missed while it was unreachable."""
-        self.keep(m.key, m.versions)
+        self.store_versions(m.key, m.versions)
         self.send(src, HandedOff(m.key, m.versions))
 
     def on_handed_off(self, src: NodeId, m: HandedOff) -> None:

@@ -27,7 +27,7 @@ from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Refused, Reply, Request
 from clusterlab.protocols.dynamo.messages import (
-    NOBODY,
+    NO_TICKET,
     Abandon,
     FallBack,
     Fetch,
@@ -39,7 +39,7 @@ from clusterlab.protocols.dynamo.messages import (
     Ticket,
 )
 from clusterlab.protocols.dynamo.replica import Replica
-from clusterlab.protocols.dynamo.versions import Order, Siblings, Vector, Version, advanced
+from clusterlab.protocols.dynamo.versions import Order, Siblings, Vector, Version, next_vector
 
 
 class Job(NamedTuple):
@@ -58,7 +58,15 @@ class Job(NamedTuple):
     standing_in: tuple[tuple[NodeId, NodeId], ...] = ()  # (fallback replica, home replica)
 
 
-@aliases(on_kept="on_replica_write_ack")
+@aliases(
+    on_kept="on_replica_write_ack",
+    homes="preference_list",
+    answer_again="resend_reply",
+    know="finish_read_phase",
+    awaited="replies_needed",
+    counted="count_acks",
+    plan_synchronization="schedule_anti_entropy",
+)
 class QuorumStore(Replica):
     """A replica that can also coordinate any client's reads and writes.
 
@@ -120,14 +128,14 @@ class QuorumStore(Replica):
         if self.order == "vector" and not self.written:
             self.written = max(0, self.now_ms)  # never reuse a counter after losing the disk
         super().on_start()
-        self.plan_synchronization()
+        self.schedule_anti_entropy()
 
     def ring(self, key: str) -> tuple[NodeId, ...]:
         """Return all servers in ring order, starting with the home replicas of `key`."""
         start = zlib.crc32(key.encode()) % len(self.members)
         return self.members[start:] + self.members[:start]
 
-    def homes(self, key: str) -> tuple[NodeId, ...]:
+    def preference_list(self, key: str) -> tuple[NodeId, ...]:
         """Return the home replicas (preference list) of `key`: the first n servers on the ring."""
         return self.ring(key)[: self.n]
 
@@ -141,7 +149,7 @@ class QuorumStore(Replica):
             return
         if isinstance(operation, Put):
             if m.serial <= self.taken.get(src, 0):
-                self.answer_again(src, m.serial)
+                self.resend_reply(src, m.serial)
                 return
             self.taken[src] = m.serial
         self.begun += 1
@@ -154,10 +162,10 @@ class QuorumStore(Replica):
             # One phase is enough: the version comes from the local clock or counter.
             self.write(number, (self.new_version(self.jobs[number], ()),))
         else:
-            for home in self.homes(operation.key):
+            for home in self.preference_list(operation.key):
                 self.send(home, Fetch(number, operation.key))
 
-    def answer_again(self, client: NodeId, serial: int) -> None:
+    def resend_reply(self, client: NodeId, serial: int) -> None:
         """Resend the reply to a completed write, in case the first reply was lost."""
         if self.done.get(client) == serial:
             self.send(client, Reply(serial, None))
@@ -176,7 +184,7 @@ class QuorumStore(Replica):
         elif self.order == "vector":
             stored = self.versions.get(job.operation.key, ())
             self.written += 1
-            vector = advanced(stored, self.id, self.written)
+            vector = next_vector(stored, self.id, self.written)
             tag = sum(count for _, count in vector)
         else:
             tag = self.now_ms
@@ -192,13 +200,13 @@ class QuorumStore(Replica):
         job = job._replace(fetched=(*job.fetched, (src, m.versions)))
         self.jobs[m.number] = job
         if job.keeping is None:
-            if len(job.fetched) >= self.awaited(job):
+            if len(job.fetched) >= self.replies_needed(job):
                 found = (v for _, versions in job.fetched for v in versions)
-                self.know(m.number, self.survivors(found))
+                self.finish_read_phase(m.number, self.drop_superseded(found))
         elif isinstance(job.operation, Get):
             self.repair(src, m.versions, job)
 
-    def know(self, number: Ticket, found: tuple[Version, ...]) -> None:
+    def finish_read_phase(self, number: Ticket, found: tuple[Version, ...]) -> None:
         """Act on the read quorum's result: write a new version, write back, or finish."""
         job = self.jobs[number]
         if isinstance(job.operation, Put):
@@ -214,7 +222,7 @@ class QuorumStore(Replica):
         """Send the versions to all of the key's home replicas."""
         job = self.jobs[number]._replace(keeping=versions)
         self.jobs[number] = job
-        for home in self.homes(job.operation.key):
+        for home in self.preference_list(job.operation.key):
             self.send(home, ReplicaWrite(number, job.operation.key, versions))
 
     def on_replica_write_ack(self, src: NodeId, m: ReplicaWriteAck) -> None:
@@ -224,14 +232,14 @@ class QuorumStore(Replica):
             return
         job = job._replace(kept=(*job.kept, src))
         self.jobs[m.number] = job
-        if self.counted(job) >= self.awaited(job):
+        if self.count_acks(job) >= self.replies_needed(job):
             self.finish(m.number, job)
 
-    def awaited(self, job: Job) -> int:
+    def replies_needed(self, job: Job) -> int:
         """Return the quorum size for the operation's current phase."""
         return self.r if job.keeping is None else self.w
 
-    def counted(self, job: Job) -> int:
+    def count_acks(self, job: Job) -> int:
         """Return the number of acknowledgments that count toward the write quorum."""
         return len(job.kept)
 
@@ -244,7 +252,7 @@ class QuorumStore(Replica):
             return
         key = job.operation.key
         answered = job.kept if job.keeping is not None else tuple(dict(job.fetched))
-        unresponsive = [home for home in self.homes(key) if home not in answered]
+        unresponsive = [home for home in self.preference_list(key) if home not in answered]
         others = [server for server in self.ring(key)[self.n :] if server not in answered]
         for fallback, home in zip(others, unresponsive, strict=False):
             if job.keeping is not None:
@@ -275,8 +283,8 @@ class QuorumStore(Replica):
     def repair(self, replica: NodeId, has: tuple[Version, ...], job: Job) -> None:
         """Update a replica if it returned stale versions (read repair, section 5)."""
         newest = job.keeping or ()
-        if self.read_repair and newest and self.survivors((*has, *newest)) != has:
-            self.send(replica, ReplicaWrite(NOBODY, job.operation.key, newest))
+        if self.read_repair and newest and self.drop_superseded((*has, *newest)) != has:
+            self.send(replica, ReplicaWrite(NO_TICKET, job.operation.key, newest))
 
     def on_abandon(self, t: Abandon) -> None:
         """Give up without replying. The outcome is unknown, as some replicas may have the write."""
@@ -285,7 +293,7 @@ class QuorumStore(Replica):
 
     # --- Anti-entropy ------------------------------------------------------------------------
 
-    def plan_synchronization(self) -> None:
+    def schedule_anti_entropy(self) -> None:
         """Schedule the next anti-entropy round, if it is enabled and there are peers."""
         if self.synchronize_ms is not None and len(self.members) > 1:
             self.set_timer(SynchronizeDue(), self.synchronize_ms)
@@ -293,14 +301,16 @@ class QuorumStore(Replica):
     def on_synchronize_due(self, t: SynchronizeDue) -> None:
         """Send a random peer the versions of every key that both replicas store."""
         other = self.choose([member for member in self.members if member != self.id])
-        shared = [item for item in sorted(self.versions.items()) if other in self.homes(item[0])]
+        shared = [
+            item for item in sorted(self.versions.items()) if other in self.preference_list(item[0])
+        ]
         self.send(other, Synchronize(tuple(shared)))
-        self.plan_synchronization()
+        self.schedule_anti_entropy()
 
     def on_synchronize(self, src: NodeId, m: Synchronize) -> None:
         """Merge a peer's versions into the local data."""
         for key, versions in m.kept:
-            self.keep(key, versions)
+            self.store_versions(key, versions)
 
     def status(self) -> dict[str, Any]:
         label = _count(len(self.versions), "key")
@@ -315,12 +325,12 @@ class QuorumStore(Replica):
     def drawing(self) -> list[draw.Figure]:
         figures: list[draw.Figure] = []
         for job in list(self.jobs.values())[-1:]:  # the newest request that it coordinates
-            homes = self.homes(job.operation.key)
+            homes = self.preference_list(job.operation.key)
             if job.keeping is None:
                 name, have = "replies", [replica for replica, _ in job.fetched]
             else:
                 name, have = "acks", list(job.kept)
-            need = self.awaited(job)
+            need = self.replies_needed(job)
             figures.append(draw.Quorum(name, have, list(dict.fromkeys([*homes, *have])), need))
         values = [
             draw.Value(

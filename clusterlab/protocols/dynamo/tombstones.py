@@ -13,6 +13,7 @@ Sources: Apache Cassandra's manual, "Tombstones" (`gc_grace_seconds`); DeCandia 
 2007, section 4.7.
 """
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Timer
 from clusterlab.protocols.dynamo.store import AtomicStore, Job
 from clusterlab.protocols.dynamo.versions import Version
@@ -22,6 +23,7 @@ class PurgeDue(Timer):
     """Starts the next purge of expired tombstones."""
 
 
+@aliases(is_over="is_expired_tombstone")
 class DeletingStore(AtomicStore):
     """A replica that eventually purges deleted keys.
 
@@ -45,18 +47,18 @@ class DeletingStore(AtomicStore):
         count, client, serial = version.tag
         return version._replace(tag=(max(count, self.now_ms), client, serial))
 
-    def keep(self, key: str, versions: tuple[Version, ...]) -> None:
+    def store_versions(self, key: str, versions: tuple[Version, ...]) -> None:
         """Add versions, and remove the key if only expired tombstones remain."""
-        super().keep(key, versions)
-        if all(map(self.is_over, self.versions[key])):
+        super().store_versions(key, versions)
+        if all(map(self.is_expired_tombstone, self.versions[key])):
             del self.versions[key]
 
-    def is_over(self, version: Version) -> bool:
+    def is_expired_tombstone(self, version: Version) -> bool:
         """Whether `version` is a tombstone whose grace period has expired."""
         return version.value is None and self.now_ms - version.tag[0] >= self.grace_ms
 
     def on_purge_due(self, t: PurgeDue) -> None:
         """Purge expired tombstones, and schedule the next purge."""
         for key in sorted(self.versions):
-            self.keep(key, ())
+            self.store_versions(key, ())
         self.set_timer(PurgeDue(), self.grace_ms)

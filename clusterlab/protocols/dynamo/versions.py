@@ -50,7 +50,7 @@ def descends(one: Vector, other: Vector) -> bool:
     return all(seen.get(node, 0) >= count for node, count in other)
 
 
-def merged(versions: Iterable[Version], order: Order) -> tuple[Version, ...]:
+def latest_versions(versions: Iterable[Version], order: Order) -> tuple[Version, ...]:
     """Return the surviving versions, sorted by tag. The order of the input doesn't matter."""
     distinct = sorted(set(versions), key=lambda version: (version.tag, version.vector))
     if order != "vector":
@@ -62,7 +62,7 @@ def merged(versions: Iterable[Version], order: Order) -> tuple[Version, ...]:
     return tuple(version for version in distinct if version.vector not in superseded)
 
 
-def advanced(versions: Iterable[Version], node: NodeId, count: int) -> Vector:
+def next_vector(versions: Iterable[Version], node: NodeId, count: int) -> Vector:
     """Return the version vector for a new write that supersedes all of `versions`.
 
     `count` is the write's sequence number at `node`.
@@ -70,7 +70,7 @@ def advanced(versions: Iterable[Version], node: NodeId, count: int) -> Vector:
     A node that lost its disk may have restarted its counter, so the new entry is always set higher
     than the node's entry in any of `versions`.
 
-    >>> advanced([Version("old", (1, "c", 1), (("a", 5),))], "a", 1)
+    >>> next_vector([Version("old", (1, "c", 1), (("a", 5),))], "a", 1)
     (('a', 6),)
     """
     counts: dict[NodeId, int] = {}

@@ -46,7 +46,14 @@ class CoordinatorDue(Timer):
     """Fires when it is time for the leader's next heartbeat."""
 
 
-@aliases(answer_ms="reply_timeout_ms", patience_ms="timeout_ms", beat_ms="heartbeat_ms")
+@aliases(
+    answer_ms="reply_timeout_ms",
+    patience_ms="timeout_ms",
+    beat_ms="heartbeat_ms",
+    elect="start_election",
+    lead="become_leader",
+    above="higher_ranked",
+)
 class Bully(Node):
     """A server that runs the bully algorithm.
 
@@ -74,25 +81,25 @@ class Bully(Node):
 
     def on_start(self) -> None:
         """Start an election, because this server may outrank the current leader."""
-        self.elect()
+        self.start_election()
 
     @property
-    def above(self) -> tuple[NodeId, ...]:
+    def higher_ranked(self) -> tuple[NodeId, ...]:
         """The IDs of the higher-ranked servers."""
         return self.members[self.members.index(self.id) + 1 :]
 
     # --- Elections -------------------------------------------------------------------------------
 
-    def elect(self) -> None:
+    def start_election(self) -> None:
         """Send `Election` to all higher-ranked servers, or become leader if there are none."""
         self.role, self.leader = CANDIDATE, None
         self.cancel_timer(CoordinatorDue())
         self.cancel_timer(CoordinatorOverdue())
-        if self.above:
-            self.broadcast(Election(), self.above)
+        if self.higher_ranked:
+            self.broadcast(Election(), self.higher_ranked)
             self.set_timer(AnswerOverdue(), self.reply_timeout_ms)
         else:
-            self.lead()
+            self.become_leader()
 
     def on_election(self, src: NodeId, m: Election) -> None:
         """Reply to a lower-ranked server, and take over its election."""
@@ -100,7 +107,7 @@ class Bully(Node):
         if self.role == LEADER:
             self.send(src, Coordinator())
         elif self.role == FOLLOWER:
-            self.elect()
+            self.start_election()
 
     def on_alive(self, src: NodeId, m: Alive) -> None:
         """Wait for a higher-ranked server to announce itself as leader."""
@@ -110,15 +117,15 @@ class Bully(Node):
 
     def on_answer_overdue(self, t: AnswerOverdue) -> None:
         """Become leader, because no higher-ranked server has replied."""
-        self.lead()
+        self.become_leader()
 
     def on_coordinator_overdue(self, t: CoordinatorOverdue) -> None:
         """Start a new election. The leader, or the server that replied, may have crashed."""
-        self.elect()
+        self.start_election()
 
     # --- Leading and following -------------------------------------------------------------------
 
-    def lead(self) -> None:
+    def become_leader(self) -> None:
         """Become or remain the leader, and announce it to all other servers."""
         if self.role != LEADER:
             self.note("leader", 0)
@@ -130,16 +137,16 @@ class Bully(Node):
     def on_coordinator_due(self, t: CoordinatorDue) -> None:
         """Send the next heartbeat."""
         if self.role == LEADER:
-            self.lead()
+            self.become_leader()
 
     def on_coordinator(self, src: NodeId, m: Coordinator) -> None:
         """Follow the sender if it has a higher rank than this server.
 
         Otherwise, challenge the sender with an election.
         """
-        if src not in self.above:
+        if src not in self.higher_ranked:
             if self.role == FOLLOWER:
-                self.elect()
+                self.start_election()
             return
         self.role, self.leader = FOLLOWER, src
         self.cancel_timer(AnswerOverdue())

@@ -24,9 +24,10 @@ from __future__ import annotations
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.lock_service import Lease
-from clusterlab.protocols.records import Bystander
+from clusterlab.protocols.records import AuxiliaryNode
 
 LEADER, FOLLOWER = "leader", "follower"
 WORK_MS = 50
@@ -70,7 +71,8 @@ class WorkDue(Timer):
     """Fires when it is time for a worker's periodic task."""
 
 
-class LeaseStore(Bystander):
+@aliases(admits="has_current_version")
+class LeaseStore(AuxiliaryNode):
     """A store that holds one versioned lease record and updates it with compare-and-set."""
 
     version: int = durable(0)
@@ -82,11 +84,11 @@ class LeaseStore(Bystander):
 
     def on_write_lease(self, src: NodeId, m: WriteLease) -> None:
         """Apply the write if its version is current, and reply with the resulting record."""
-        if self.admits(m):
+        if self.has_current_version(m):
             self.version, self.record = self.version + 1, m.record
         self.send(src, LeaseIs(self.version, self.record))
 
-    def admits(self, m: WriteLease) -> bool:
+    def has_current_version(self, m: WriteLease) -> bool:
         """Return whether the record is unchanged since the sender read it."""
         return m.version == self.version
 
@@ -100,6 +102,7 @@ class LeaseStore(Bystander):
         return {"role": "lock", "epoch": self.record.transitions, "label": label}
 
 
+@aliases(is_over="may_acquire", lead="become_leader", follow="become_follower", try_ms="retry_ms")
 class LeaseCandidate(Node):
     """A server that competes for the lease, and is the leader while it holds the lease.
 
@@ -110,7 +113,7 @@ class LeaseCandidate(Node):
         lease_ms: How long the record must stay unchanged before another candidate may take over.
         deadline_ms: How long the holder remains leader without a renewal. It must be less than
             `lease_ms`.
-        try_ms: How often to read or renew the lease.
+        retry_ms: How often to read or renew the lease.
 
     >>> [node.id for node in LeaseCandidate.group(3)]
     ['n1', 'n2', 'n3', 'store']
@@ -119,7 +122,7 @@ class LeaseCandidate(Node):
     store: NodeId = "store"
     lease_ms: int = 1500
     deadline_ms: int = 1000
-    try_ms: int = 200
+    retry_ms: int = 200
 
     role: str = volatile(FOLLOWER)
     version: int = volatile(-1)  # the latest record version that this server has seen
@@ -144,19 +147,19 @@ class LeaseCandidate(Node):
     def read(self) -> None:
         """Read the lease, and schedule the next attempt."""
         self.send(self.store, ReadLease())
-        self.set_timer(TryDue(), self.try_ms)
+        self.set_timer(TryDue(), self.retry_ms)
 
     def on_try_due(self, t: TryDue) -> None:
         """Renew the lease if this server holds it, or claim it if it has expired.
 
         Otherwise, read the record again.
         """
-        if self.version >= 0 and (self.record.name == self.id or self.is_over()):
+        if self.version >= 0 and (self.record.name == self.id or self.may_acquire()):
             self.write()
         else:
             self.read()
 
-    def is_over(self) -> bool:
+    def may_acquire(self) -> bool:
         """Return whether the lease is unclaimed or hasn't been renewed within `lease_ms`."""
         return self.record.name is None or self.now_ms - self.seen_ms >= self.lease_ms
 
@@ -166,7 +169,7 @@ class LeaseCandidate(Node):
         self.asked_ms = self.now_ms
         record = Holder(self.id, self.record.transitions + changed, self.now_ms)
         self.send(self.store, WriteLease(self.version, record))
-        self.set_timer(TryDue(), self.try_ms)
+        self.set_timer(TryDue(), self.retry_ms)
 
     def on_lease_is(self, src: NodeId, m: LeaseIs) -> None:
         """Become leader or follower according to the record. An outdated record is ignored."""
@@ -174,11 +177,11 @@ class LeaseCandidate(Node):
             return
         self.version, self.record, self.seen_ms = m.version, Holder(*m.record), self.now_ms
         if self.record.name != self.id:
-            self.follow()
+            self.become_follower()
         elif self.asked_ms is not None and self.record.renewed_ms == self.asked_ms:
-            self.lead(self.asked_ms + self.deadline_ms)
+            self.become_leader(self.asked_ms + self.deadline_ms)
 
-    def lead(self, until_ms: int) -> None:
+    def become_leader(self, until_ms: int) -> None:
         """Act as leader until `until_ms`. A renewal extends the deadline."""
         if until_ms <= self.now_ms:
             return
@@ -190,9 +193,9 @@ class LeaseCandidate(Node):
 
     def on_deadline_over(self, t: DeadlineOver) -> None:
         """Step down, because another candidate may soon acquire the lease."""
-        self.follow()
+        self.become_follower()
 
-    def follow(self) -> None:
+    def become_follower(self) -> None:
         """Switch to the follower role."""
         self.role = FOLLOWER
         self.cancel_timer(DeadlineOver())

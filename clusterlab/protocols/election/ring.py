@@ -60,14 +60,24 @@ class HeartbeatDue(Timer):
     """Fires when it is time for the leader's next heartbeat."""
 
 
-@aliases(patience_ms="timeout_ms", beat_ms="heartbeat_ms", on_word_due="on_heartbeat_due")
+@aliases(
+    patience_ms="timeout_ms",
+    beat_ms="heartbeat_ms",
+    on_word_due="on_heartbeat_due",
+    stand="start_election",
+    lead="become_leader",
+    after="successor_of",
+    pass_further="forward_around",
+    pass_on="send_to_successor",
+    pass_ms="ack_timeout_ms",
+)
 class Ring(Node):
     """A server that runs the Chang-Roberts ring election.
 
     Args:
         members: The IDs of all servers, in ring order.
         number: This server's unique number. The highest number wins.
-        pass_ms: How long to wait for the next server's acknowledgment before skipping it.
+        ack_timeout_ms: How long to wait for the next server's acknowledgment before skipping it.
         timeout_ms: How long to wait for a message from a leader before starting an election.
         heartbeat_ms: The interval between the leader's heartbeats.
 
@@ -77,7 +87,7 @@ class Ring(Node):
 
     members: tuple[NodeId, ...]
     number: int
-    pass_ms: int = 50
+    ack_timeout_ms: int = 50
     timeout_ms: int = 500
     heartbeat_ms: int = 100
 
@@ -95,14 +105,14 @@ class Ring(Node):
 
     def on_start(self) -> None:
         """Start an election, because no leader is known yet."""
-        self.stand()
+        self.start_election()
 
     # --- Elections -------------------------------------------------------------------------------
 
-    def stand(self) -> None:
+    def start_election(self) -> None:
         """Become a candidate, and send this server's number around the ring."""
         self.role, self.leader = CANDIDATE, None
-        self.pass_on(Stand(self.number))
+        self.send_to_successor(Stand(self.number))
         self.set_timer(LeaderSilent(), self.timeout_ms)
 
     def on_stand(self, src: NodeId, m: Stand) -> None:
@@ -112,25 +122,25 @@ class Ring(Node):
         """
         self.send(src, Passed(m))
         if m.number == self.number:
-            self.lead()
+            self.become_leader()
         elif m.number > self.number:
-            self.pass_further(m)
+            self.forward_around(m)
         elif self.role != CANDIDATE:
-            self.stand()
+            self.start_election()
 
-    def lead(self) -> None:
+    def become_leader(self) -> None:
         """Become or remain the leader, and send the announcement around the ring."""
         if self.role != LEADER:
             self.note("leader", 0)
         self.role, self.leader = LEADER, self.number
         self.cancel_timer(LeaderSilent())
-        self.pass_on(Elected(self.number))
+        self.send_to_successor(Elected(self.number))
         self.set_timer(HeartbeatDue(), self.heartbeat_ms)
 
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
         """Send the next heartbeat around the ring."""
         if self.role == LEADER:
-            self.lead()
+            self.become_leader()
 
     def on_elected(self, src: NodeId, m: Elected) -> None:
         """Follow the announced leader if its number is higher than this server's.
@@ -143,31 +153,31 @@ class Ring(Node):
             self.role, self.leader = FOLLOWER, m.number
             self.cancel_timer(HeartbeatDue())
             self.set_timer(LeaderSilent(), self.timeout_ms)
-            self.pass_further(m)
+            self.forward_around(m)
         elif m.number < self.number and self.role == FOLLOWER:
-            self.stand()
+            self.start_election()
 
     def on_leader_silent(self, t: LeaderSilent) -> None:
         """Start an election, because the leader has timed out."""
-        self.stand()
+        self.start_election()
 
     # --- The ring --------------------------------------------------------------------------------
 
-    def after(self, node: NodeId) -> NodeId:
+    def successor_of(self, node: NodeId) -> NodeId:
         """Return the successor of `node` on the ring."""
         return self.members[(self.members.index(node) + 1) % len(self.members)]
 
-    def pass_further(self, m: Stand | Elected) -> None:
+    def forward_around(self, m: Stand | Elected) -> None:
         """Forward another server's message, unless it has already completed a lap."""
         if m.hops < len(self.members):
-            self.pass_on(type(m)(m.number, m.hops + 1))
+            self.send_to_successor(type(m)(m.number, m.hops + 1))
 
-    def pass_on(self, m: Message, to: NodeId | None = None) -> None:
+    def send_to_successor(self, m: Message, to: NodeId | None = None) -> None:
         """Send a message to `to` (by default the next server), and wait for its acknowledgment."""
-        to = to or self.after(self.id)
+        to = to or self.successor_of(self.id)
         self.send(to, m)
         if to != self.id:
-            self.set_timer(PassOverdue(to, m), self.pass_ms)
+            self.set_timer(PassOverdue(to, m), self.ack_timeout_ms)
 
     def on_passed(self, src: NodeId, m: Passed) -> None:
         """Cancel the timeout for a message that has been acknowledged."""
@@ -175,7 +185,7 @@ class Ring(Node):
 
     def on_pass_overdue(self, t: PassOverdue) -> None:
         """Skip a server that didn't acknowledge the message, and try its successor."""
-        self.pass_on(t.message, self.after(t.to))
+        self.send_to_successor(t.message, self.successor_of(t.to))
 
     def status(self) -> dict[str, Any]:
         return {"role": self.role, "epoch": 0, "label": f"number {self.number}"}

@@ -10,6 +10,7 @@ in the same queue as requests, so they measure the server's load instead of its 
 
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.replication.modes import Asynchronous
 
@@ -18,6 +19,7 @@ class WorkDone(Timer):
     """Fires when the message at the head of the queue has finished its service time."""
 
 
+@aliases(time_for="service_time_ms")
 class Busy(Asynchronous):
     """A server that processes queued requests one at a time.
 
@@ -40,7 +42,7 @@ class Busy(Asynchronous):
         if type(m).__name__ in ("Request", "Lead"):
             self.queue = (*self.queue, (src, m))
             if len(self.queue) == 1:
-                self.set_timer(WorkDone(), self.time_for(m))
+                self.set_timer(WorkDone(), self.service_time_ms(m))
         else:
             super().on_message(src, m)
 
@@ -50,9 +52,9 @@ class Busy(Asynchronous):
         super().on_message(src, m)
         self.served += type(m).__name__ == "Request"
         if self.queue:
-            self.set_timer(WorkDone(), self.time_for(self.queue[0][1]))
+            self.set_timer(WorkDone(), self.service_time_ms(self.queue[0][1]))
 
-    def time_for(self, m: Message) -> int:
+    def service_time_ms(self, m: Message) -> int:
         """Return the service time for a message, in milliseconds."""
         if type(m).__name__ != "Request" or self.role != "leader":
             return 0
@@ -62,10 +64,10 @@ class Busy(Asynchronous):
         """Return whether the cache is warm."""
         return self.epoch == 1 or self.served >= self.cache_requests
 
-    def serve(self) -> None:
+    def become_primary(self) -> None:
         """Start serving with a cold cache, because earlier requests went to another server."""
         self.served = 0
-        super().serve()
+        super().become_primary()
 
     def status(self) -> dict[str, Any]:
         return {**super().status(), "label": f"{len(self.queue)} queued"}

@@ -47,10 +47,10 @@ class Announcer(FailoverManager):
 
     listeners: tuple[NodeId, ...] = ()
 
-    def tell(self) -> None:
+    def announce(self) -> None:
         """Send the current `Lead` or `Close` message to the servers and the listeners."""
-        super().tell()
-        self.broadcast(self.order(), self.listeners)
+        super().announce()
+        self.broadcast(self.announcement(), self.listeners)
 
 
 class Listener(Node):
@@ -101,10 +101,10 @@ class Reachable(Asynchronous):
 class OneAddress(Client):
     """A client whose only entry in `servers` is an `Address`."""
 
-    def ask(self) -> None:
+    def send_current_request(self) -> None:
         """Send the request to the address, regardless of which server replied last."""
         self.server = self.servers[0]
-        super().ask()
+        super().send_current_request()
 
 
 class OneName(Client):
@@ -112,14 +112,14 @@ class OneName(Client):
 
     address: NodeId | None = volatile(None)
 
-    def ask(self) -> None:
+    def send_current_request(self) -> None:
         """Send the request to the cached address, even if that server is down.
 
         If no address is cached, look it up first.
         """
         if self.address is not None:
             self.server = self.address
-            super().ask()
+            super().send_current_request()
         else:
             self.send(self.servers[0], Resolve())
             self.set_timer(AnswerOverdue(), self.retry_ms)
@@ -129,7 +129,7 @@ class OneName(Client):
         self.address = m.address
         self.set_timer(Expired(), m.ttl_ms)
         if self.operation is not None:
-            self.ask()
+            self.send_current_request()
 
     def on_expired(self, t: Expired) -> None:
         """Drop the cached address, so that the next request looks it up again."""

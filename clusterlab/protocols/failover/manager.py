@@ -30,7 +30,7 @@ from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatil
 from clusterlab.protocols.failover.power_fencing import DiskManager
 from clusterlab.protocols.replicated_log import Controller, Lead, LeaderSilent, Led, LogEnd
 
-STARTING = 10
+STARTUP_TIMEOUT_FACTOR = 10
 """The factor by which the failure timeout is extended while the servers are starting up."""
 
 
@@ -64,7 +64,7 @@ class HoldDownOver(Timer):
     """Fires when the hold-down period ends and roles may change again."""
 
 
-@aliases(heir="transfer_to")
+@aliases(heir="transfer_to", hand_over="start_switchover")
 class FailoverManager(Controller):
     """A manager that appoints a leader, and replaces it when it fails its health checks.
 
@@ -98,20 +98,20 @@ class FailoverManager(Controller):
             self.appoint(self.members[0])
             # Allow extra time for the first reply, because the servers may still be starting.
             for timer in (LeaderSilent(), *map(StandbySilent, self.members)):
-                self.set_timer(timer, STARTING * self.failure_timeout_ms)
+                self.set_timer(timer, STARTUP_TIMEOUT_FACTOR * self.failure_timeout_ms)
         else:
             super().on_start()
 
-    def tell(self) -> None:
+    def announce(self) -> None:
         """Announce the leader to all servers. Their replies serve as health checks."""
-        super().tell()
+        super().announce()
         if self.transfer_to is not None and self.leader is not None:
             self.send(self.leader, HandOver(self.epoch, self.transfer_to))
 
-    def order(self) -> Message:
+    def announcement(self) -> Message:
         """Return the message for the servers. A `Lead` also lists the leader's in-sync standbys."""
         if self.leader is None:
-            return super().order()
+            return super().announcement()
         standbys = tuple(node for node in self.complete if node != self.leader)
         sent_ms = 0 if self.timeout_ms is None else self.now_ms
         return Lead(self.epoch, self.leader, standbys, sent_ms)
@@ -131,7 +131,7 @@ class FailoverManager(Controller):
         for node in caught_up:  # from now on, the leader waits for this standby
             self.set_timer(StandbySilent(node), self.failure_timeout_ms)
         if self.failback and src != self.members[0] in self.complete and not self.held:
-            self.hand_over(self.members[0])
+            self.start_switchover(self.members[0])
 
     def is_in_time(self, m: Led) -> bool:
         """Return whether the reply arrived within `timeout_ms`."""
@@ -143,7 +143,7 @@ class FailoverManager(Controller):
             self.set_timer(LeaderSilent(), self.failure_timeout_ms)
         else:
             self.note("suspects", self.leader)
-            self.close()
+            self.close_epoch()
 
     def on_standby_silent(self, t: StandbySilent) -> None:
         """Start an epoch without the unresponsive standby, so that writes don't wait for it."""
@@ -152,21 +152,21 @@ class FailoverManager(Controller):
         if self.held:
             self.set_timer(t, self.failure_timeout_ms)
         else:
-            self.close()
+            self.close_epoch()
 
     # --- Promotion -------------------------------------------------------------------------------
 
-    def close(self) -> None:
+    def close_epoch(self) -> None:
         """Close the current epoch. Its leader remains eligible to lead the next epoch."""
         self.last = self.leader or self.last
-        super().close()
+        super().close_epoch()
 
     def on_log_end(self, src: NodeId, m: LogEnd) -> None:
         """Record where a server's log ends, if that server is in sync."""
         if src in self.complete:
             super().on_log_end(src, m)
 
-    def has_heard_enough(self) -> bool:
+    def has_enough_replies(self) -> bool:
         """Return whether at most one of the in-sync servers has yet to report its log."""
         return len(self.ends) >= max(1, len(self.complete) - 1)
 
@@ -204,16 +204,16 @@ class FailoverManager(Controller):
         self.send(WORLD, Invoked(m.operation))
         to = getattr(m.operation, "to", None)
         if to in self.complete and self.leader is not None:
-            self.hand_over(to)
+            self.start_switchover(to)
             self.send(WORLD, Returned("ok"))
         else:
             self.send(WORLD, Returned("fail", f"{to} has not caught up, or nobody leads"))
 
-    def hand_over(self, to: NodeId) -> None:
+    def start_switchover(self, to: NodeId) -> None:
         """Ask the leader to hand over to `to`. The request is repeated with each heartbeat."""
         if to not in (self.transfer_to, self.leader):
             self.transfer_to = to
-            self.tell()
+            self.announce()
 
     def on_handed_over(self, src: NodeId, m: HandedOver) -> None:
         """Appoint the new leader, now that the old leader has stopped and the logs match."""

@@ -29,7 +29,7 @@ from typing import Any
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
-from clusterlab.protocols.records import Bystander
+from clusterlab.protocols.records import AuxiliaryNode
 from clusterlab.protocols.shared_storage import DiskServer, Storage
 
 
@@ -123,8 +123,15 @@ class Managed(DiskServer):
             self.unmount()
 
 
-@aliases(patience_ms="failure_timeout_ms", beat_ms="heartbeat_ms", on_born_anew="on_rebooted")
-class DiskManager(Bystander):
+@aliases(
+    patience_ms="failure_timeout_ms",
+    beat_ms="heartbeat_ms",
+    on_born_anew="on_rebooted",
+    tell="announce",
+    watch="monitor_primary",
+    replace="fail_over",
+)
+class DiskManager(AuxiliaryNode):
     """A naive manager that fails over after a timeout, which can cause split brain.
 
     Args:
@@ -145,21 +152,21 @@ class DiskManager(Bystander):
         if self.active is None:
             self.promote(self.servers[0])
         else:
-            self.watch()
+            self.monitor_primary()
 
     def promote(self, node: NodeId) -> None:
         """Make `node` the primary in a new epoch."""
         self.epoch += 1
         self.active = node
         self.note("promotes", node)
-        self.watch()
+        self.monitor_primary()
 
-    def watch(self) -> None:
+    def monitor_primary(self) -> None:
         """Send each server its role, and start the primary's failure timer."""
-        self.tell()
+        self.announce()
         self.set_timer(PrimarySilent(), self.failure_timeout_ms)
 
-    def tell(self) -> None:
+    def announce(self) -> None:
         """Send `Serve` to the primary and `StandBy` to the other servers."""
         for node in self.servers:
             self.send(node, Serve(self.epoch) if node == self.active else StandBy(self.epoch))
@@ -167,7 +174,7 @@ class DiskManager(Bystander):
 
     def on_orders_due(self, t: OrdersDue) -> None:
         """Resend the roles, in case a message was lost."""
-        self.tell()
+        self.announce()
 
     def on_serving(self, src: NodeId, m: Serving) -> None:
         """Reset the failure timer, because the primary has replied."""
@@ -181,9 +188,9 @@ class DiskManager(Bystander):
 
     def on_primary_silent(self, t: PrimarySilent) -> None:
         """Replace a primary that has timed out."""
-        self.replace()
+        self.fail_over()
 
-    def replace(self) -> None:
+    def fail_over(self) -> None:
         """Promote the next server. This is the flaw: a timeout doesn't prove a crash."""
         self.promote(self.successor())
 
@@ -205,7 +212,7 @@ class Stonith(DiskManager):
 
     switch: NodeId = "pdu"
 
-    def replace(self) -> None:
+    def fail_over(self) -> None:
         """Ask the switch to turn off the primary, and retry until the switch confirms."""
         assert self.active is not None
         self.send(self.switch, SwitchOff(self.active))
@@ -217,7 +224,7 @@ class Stonith(DiskManager):
             self.promote(self.successor())
 
 
-class PowerSwitch(Bystander):
+class PowerSwitch(AuxiliaryNode):
     """A remote power switch that turns off a machine on request and sends a confirmation."""
 
     commanded: dict[NodeId, NodeId] = volatile({})  # node -> the manager that asked to turn it off

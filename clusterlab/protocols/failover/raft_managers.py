@@ -21,14 +21,14 @@ from typing import Any
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, volatile
 from clusterlab.core.spec import CompareAndSet
-from clusterlab.protocols.failover.manager import STARTING
+from clusterlab.protocols.failover.manager import STARTUP_TIMEOUT_FACTOR
 from clusterlab.protocols.raft.check_quorum import CheckQuorum
 from clusterlab.protocols.raft.messages import LEADER, Command, Entry
 from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replicated_log import Lead, LeaderSilent, Led, OrderDue
 from clusterlab.protocols.replication.modes import Asynchronous
 
-ROLE = "primary"
+PRIMARY_KEY = "primary"
 """The key under which the managers store the current primary, as an (epoch, server) pair."""
 
 
@@ -40,7 +40,12 @@ class LeaseOver(Timer):
     """Fires on the primary when its lease expires without being renewed."""
 
 
-@aliases(patience_ms="failure_timeout_ms", beat_ms="announce_ms")
+@aliases(
+    patience_ms="failure_timeout_ms",
+    beat_ms="announce_ms",
+    appointed="current_primary",
+    replace="fail_over",
+)
 class ElectedManager(CheckQuorum):
     """A manager in a Raft group. The leader monitors the stores and logs each failover.
 
@@ -64,27 +69,29 @@ class ElectedManager(CheckQuorum):
         super().become_leader()
         self.set_timer(OrderDue(), self.announce_ms)
         starting = self.current_term == 1  # in the first term, the stores may still be starting
-        self.set_timer(LeaderSilent(), self.failure_timeout_ms * (STARTING if starting else 1))
+        self.set_timer(
+            LeaderSilent(), self.failure_timeout_ms * (STARTUP_TIMEOUT_FACTOR if starting else 1)
+        )
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Stop monitoring the primary."""
-        super().forget_leadership()
+        super().clear_leader_state()
         for timer in (OrderDue(), LeaderSilent(), LeaseRunsOut()):
             self.cancel_timer(timer)
 
-    def appointed(self) -> tuple[int, NodeId]:
+    def current_primary(self) -> tuple[int, NodeId]:
         """Return the current epoch and primary, according to this manager's state machine."""
-        return tuple((self.machine or {}).get(ROLE) or (1, self.stores[0]))
+        return tuple((self.machine or {}).get(PRIMARY_KEY) or (1, self.stores[0]))
 
     def on_order_due(self, t: OrderDue) -> None:
         """Announce the primary, once this leader has committed an entry in its own term."""
         if self.commit_index and self.term_at(self.commit_index) == self.current_term:
-            self.broadcast(Lead(*self.appointed()), self.stores)
+            self.broadcast(Lead(*self.current_primary()), self.stores)
         self.set_timer(OrderDue(), self.announce_ms)
 
     def on_led(self, src: NodeId, m: Led) -> None:
         """Reset the failure timer, because the primary has replied."""
-        if self.role == LEADER and (m.epoch, src) == self.appointed():
+        if self.role == LEADER and (m.epoch, src) == self.current_primary():
             self.set_timer(LeaderSilent(), self.failure_timeout_ms)
             self.cancel_timer(LeaseRunsOut())
 
@@ -93,32 +100,32 @@ class ElectedManager(CheckQuorum):
 
         If it has a lease, wait for the lease to expire first.
         """
-        self.note("suspects", self.appointed()[1])
+        self.note("suspects", self.current_primary()[1])
         if self.lease_ms is None:
-            self.replace()
+            self.fail_over()
         else:
             # The previous Raft leader may have kept renewing the lease until it stepped down.
             self.set_timer(LeaseRunsOut(), self.lease_ms + 2 * self.election_timeout_ms[1])
 
     def on_lease_runs_out(self, t: LeaseRunsOut) -> None:
         """Replace the old primary, which must have stopped serving by now."""
-        self.replace()
+        self.fail_over()
 
-    def replace(self) -> None:
+    def fail_over(self) -> None:
         """Propose the next primary through Raft.
 
         The new primary is announced once the entry is committed.
         """
-        epoch, primary = self.appointed()
+        epoch, primary = self.current_primary()
         successor = self.stores[(self.stores.index(primary) + 1) % len(self.stores)]
         self.decisions += 1
-        decision = CompareAndSet(ROLE, self.machine.get(ROLE), (epoch + 1, successor))
+        decision = CompareAndSet(PRIMARY_KEY, self.machine.get(PRIMARY_KEY), (epoch + 1, successor))
         serial = self.current_term * 1000 + self.decisions
         self.append((Entry(self.current_term, Command(self.id, serial, decision)),))
         self.set_timer(LeaderSilent(), self.failure_timeout_ms)
 
     def status(self) -> dict[str, Any]:
-        epoch, primary = self.appointed()
+        epoch, primary = self.current_primary()
         role = "manager" if self.role == LEADER else "backup"
         return {"role": role, "epoch": epoch, "label": f"{primary} serves"}
 
@@ -142,7 +149,7 @@ class Leased(Asynchronous):
         """Stop serving, since another store may be promoted. A later `Lead` resumes service."""
         if self.role == PRIMARY:
             self.note("stops", self.epoch)
-            self.enter(self.epoch, None)
+            self.enter_epoch(self.epoch, None)
 
 
 def behind_managers(store: type[Asynchronous], managers: int = 3, **options: Any) -> list[Node]:

@@ -51,8 +51,8 @@ if TYPE_CHECKING:
     from clusterlab.protocols.load_balancing.messages import (
         CheckHealth,
         Healthy,
-        Numbering,
         Rejected,
+        RequestNumbering,
     )
     from clusterlab.protocols.load_balancing.policies import (
         BoardDue,
@@ -75,7 +75,7 @@ if TYPE_CHECKING:
         RetryingClient,
         Tier,
     )
-    from clusterlab.protocols.load_balancing.ring import clockwise, place_of
+    from clusterlab.protocols.load_balancing.ring import clockwise, stable_hash
     from clusterlab.protocols.load_balancing.server import (
         AdmissionControl,
         Crashes,
@@ -136,12 +136,12 @@ __all__ = [
     "LeastLoadedBoard",
     "LogNormal",
     "MemberServer",
-    "Numbering",
     "Overdue",
     "RandomChoice",
     "Readmit",
     "Rejected",
     "Repaired",
+    "RequestNumbering",
     "RetryDue",
     "RetryingClient",
     "RoundRobin",
@@ -164,8 +164,8 @@ __all__ = [
     "behind_balancer",
     "capacity_per_s",
     "clockwise",
-    "place_of",
     "scatter_gather",
+    "stable_hash",
 ]
 
 

@@ -29,7 +29,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Node, NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.messages import CheckHealth, Done, Healthy, Rejected, Work
 
-WELL = {"role": "balancer"}
+HEALTHY_STATUS = {"role": "balancer"}
 """The load balancer's status while all servers are in rotation."""
 
 
@@ -62,7 +62,12 @@ class Forgive(Timer):
     request: Work
 
 
-@aliases(under_way="in_flight", look_who_is_up="update_up_servers")
+@aliases(
+    under_way="in_flight",
+    look_who_is_up="update_up_servers",
+    count_off="decrement_in_flight",
+    errors_count_ms="error_penalty_ms",
+)
 class Balancer(Node):
     """A load balancer. Subclasses implement `pick` to choose a server for each request.
 
@@ -74,7 +79,7 @@ class Balancer(Node):
         panic: The panic threshold. Health is ignored if the healthy fraction falls below it.
         eject_after: The number of consecutive errors that ejects a server. None disables ejection.
         eject_ms: How long an ejected server stays out of rotation.
-        errors_count_ms: How long an error counts as an in-flight request, so that a server that
+        error_penalty_ms: How long an error counts as an in-flight request, so that a server that
             fails fast doesn't look idle (Beyer et al., "Site Reliability Engineering", 2016,
             chapter 20).
     """
@@ -86,7 +91,7 @@ class Balancer(Node):
     panic: float = 0.0
     eject_after: int | None = None
     eject_ms: int = 5_000
-    errors_count_ms: int | None = None
+    error_penalty_ms: int | None = None
 
     up: tuple[NodeId, ...] = volatile(())
     """The servers that are in rotation."""
@@ -132,17 +137,17 @@ class Balancer(Node):
 
     def on_done(self, src: NodeId, m: Done) -> None:
         """Forward a response to the user."""
-        self.count_off(src)
+        self.decrement_in_flight(src)
         if self.errors[src]:
             self.errors[src] = 0
         self.send(m.request.user, m)
 
     def on_rejected(self, src: NodeId, m: Rejected) -> None:
         """Forward an error to the user, and eject the server after too many errors."""
-        if self.errors_count_ms is None:
-            self.count_off(src)
+        if self.error_penalty_ms is None:
+            self.decrement_in_flight(src)
         else:
-            self.set_timer(Forgive(src, m.request), self.errors_count_ms)
+            self.set_timer(Forgive(src, m.request), self.error_penalty_ms)
         self.errors[src] += 1
         if self.eject_after is not None and self.errors[src] >= self.eject_after:
             self.ejected.add(src)
@@ -152,9 +157,9 @@ class Balancer(Node):
 
     def on_forgive(self, t: Forgive) -> None:
         """Stop counting an error as an in-flight request."""
-        self.count_off(t.server)
+        self.decrement_in_flight(t.server)
 
-    def count_off(self, server: NodeId) -> None:
+    def decrement_in_flight(self, server: NodeId) -> None:
         """Decrement a server's in-flight count. The count never drops below zero."""
         if self.in_flight[server]:
             self.in_flight[server] -= 1
@@ -218,4 +223,4 @@ class Balancer(Node):
 
     def gauges(self) -> dict[str, Any]:
         out = len(self.servers) - len(self.up)
-        return {"role": "balancer", "label": f"{out} out of rotation"} if out else WELL
+        return {"role": "balancer", "label": f"{out} out of rotation"} if out else HEALTHY_STATUS

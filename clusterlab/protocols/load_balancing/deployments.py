@@ -76,7 +76,7 @@ class Versioned(Server):
             self.served += 1
             super().finish(src, m)
 
-    def answer(self, m: Work) -> Any:
+    def compute_result(self, m: Work) -> Any:
         """Return the format of the session that is sent back to the user."""
         return self.runs.writes
 
@@ -93,10 +93,10 @@ class Customers(Users):
     sessions: dict[int, int] = volatile({})
     """The format of each user's session."""
 
-    def come(self, m: Work) -> None:
+    def issue_request(self, m: Work) -> None:
         """Send a request with its user's session. New users start with the oldest format."""
         user = m.key if isinstance(m.key, int) else 0
-        super().come(Work(m.number, m.user, (user, self.sessions.get(user, 1)), m.work))
+        super().issue_request(Work(m.number, m.user, (user, self.sessions.get(user, 1)), m.work))
 
     def succeeded(self, m: Work, value: Any) -> None:
         """Save the session that came with the response."""

@@ -13,7 +13,7 @@ from clusterlab.core.delays import Delay
 from clusterlab.core.errors import BadValue
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
-from clusterlab.protocols.load_balancing.messages import Done, Numbering, Rejected, Work
+from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 from clusterlab.protocols.load_balancing.server import Server
 
 
@@ -29,8 +29,8 @@ class DeadlineOver(Timer):
     number: int
 
 
-@aliases(ask_also="hedge", tell="respond")
-class Coordinator(Numbering, Server):
+@aliases(ask_also="hedge", tell="respond", part="work_per_part")
+class Coordinator(RequestNumbering, Server):
     """The leader of a computing cluster, which splits each request among all workers.
 
     The coordinator is itself a server with a queue. Its own `service_ms` therefore limits the
@@ -39,8 +39,8 @@ class Coordinator(Numbering, Server):
 
     Args:
         workers: The IDs of the workers. Each worker's data is replicated on the next worker.
-        part: The size of one part relative to the request. Use 1.0 if each worker searches its own
-            data, or `1 / len(workers)` if the work itself is divided.
+        work_per_part: The size of one part relative to the request. Use 1.0 if each worker searches
+            its own data, or `1 / len(workers)` if the work itself is divided.
         hedge_ms: How long to wait before also sending each missing part to the next worker. None
             disables hedging.
         deadline_ms: How long to wait before returning a partial result. None waits for all parts.
@@ -48,7 +48,7 @@ class Coordinator(Numbering, Server):
 
     workers: tuple[NodeId, ...]
     service_ms: Delay = 0
-    part: float = 1.0
+    work_per_part: float = 1.0
     hedge_ms: int | None = None
     deadline_ms: int | None = None
 
@@ -67,11 +67,11 @@ class Coordinator(Numbering, Server):
 
     def finish(self, src: NodeId, m: Work) -> None:
         """Send one part of the request to each worker."""
-        self.gathered = number = self.number_after(self.gathered)
+        self.gathered = number = self.next_request_number(self.gathered)
         self.origins[number] = (src, m)
         self.missing[number] = set(range(len(self.workers)))
         for part, worker in enumerate(self.workers):
-            self.send(worker, Work(number, self.id, part, m.work * self.part))
+            self.send(worker, Work(number, self.id, part, m.work * self.work_per_part))
         if self.hedge_ms is not None:
             self.set_timer(HedgeDue(number), self.hedge_ms)
         if self.deadline_ms is not None:
@@ -102,7 +102,7 @@ class Coordinator(Numbering, Server):
         """Send a hedged request for one part to `worker`."""
         self.hedges += 1
         request = self.origins[number][1]
-        self.send(worker, Work(number, self.id, part, request.work * self.part, 2))
+        self.send(worker, Work(number, self.id, part, request.work * self.work_per_part, 2))
 
     def on_deadline_over(self, t: DeadlineOver) -> None:
         """Respond with the parts that arrived before the deadline."""

@@ -3,6 +3,7 @@
 from collections.abc import Hashable
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 
 
@@ -51,11 +52,12 @@ class Healthy(Message):
     who: NodeId
 
 
-RESERVED = 1000
+NUMBERS_RESERVED = 1000
 """How many request numbers one disk write reserves. A restart skips any unused numbers."""
 
 
-class Numbering(Node):
+@aliases(number_after="next_request_number")
+class RequestNumbering(Node):
     """A node whose request numbers stay unique across restarts.
 
     Without this, a late reply to a request from before a crash could be mistaken for the reply to a
@@ -65,9 +67,9 @@ class Numbering(Node):
     reserved: int = durable(0)
     usable: int = volatile(0)
 
-    def number_after(self, last: int) -> int:
+    def next_request_number(self, last: int) -> int:
         """Return the next request number. `last` is the previous number, or 0 after a restart."""
         if last >= self.usable:
             last = max(last, self.reserved)
-            self.usable = self.reserved = last + RESERVED
+            self.usable = self.reserved = last + NUMBERS_RESERVED
         return last + 1

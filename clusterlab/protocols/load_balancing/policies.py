@@ -21,10 +21,11 @@ import math
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.load_balancing.balancer import Balancer
 from clusterlab.protocols.load_balancing.messages import Work
-from clusterlab.protocols.load_balancing.ring import clockwise, place_of, ring_of
+from clusterlab.protocols.load_balancing.ring import build_ring, clockwise, stable_hash
 
 
 class RoundRobin(Balancer):
@@ -133,39 +134,43 @@ class HashModulo(Balancer):
 
     def pick(self, m: Work) -> NodeId:
         """Pick the server that the key hashes to."""
-        return self.up[place_of(m.key) % len(self.up)]
+        return self.up[stable_hash(m.key) % len(self.up)]
 
 
+@aliases(points="virtual_nodes")
 class ConsistentHashing(Balancer):
     """Routes each key to the next server on a hash ring, where every server has many positions.
 
     Source: Karger et al., "Consistent Hashing and Random Trees", 1997.
     """
 
-    points: int = 100
+    virtual_nodes: int = 100
     """The number of virtual nodes (positions on the ring) per server."""
 
     def pick(self, m: Work) -> NodeId:
         """Pick the first server clockwise from the key's position on the ring."""
-        return next(clockwise(self.up, self.points, m.key))
+        return next(clockwise(self.up, self.virtual_nodes, m.key))
 
     def drawing(self) -> list[draw.Figure]:
-        return [draw.HashRing(zip(*ring_of(self.up, self.points), strict=True), size=2**64)]
+        return [
+            draw.HashRing(zip(*build_ring(self.up, self.virtual_nodes), strict=True), size=2**64)
+        ]
 
 
+@aliases(cap="load_factor")
 class BoundedLoads(ConsistentHashing):
-    """Consistent hashing that skips servers whose load has reached `cap` times the average.
+    """Consistent hashing that skips servers whose load has reached `load_factor` times the average.
 
     Source: Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2018.
     """
 
-    cap: float = 1.25
+    load_factor: float = 1.25
 
     def pick(self, m: Work) -> NodeId:
         """Pick the next server on the ring that isn't full, so that a hot key spills over."""
         total = sum([self.in_flight[server] for server in self.up]) + 1
-        limit = math.ceil(self.cap * total / len(self.up))
-        ring = clockwise(self.up, self.points, m.key)
+        limit = math.ceil(self.load_factor * total / len(self.up))
+        ring = clockwise(self.up, self.virtual_nodes, m.key)
         return next((server for server in ring if self.in_flight[server] < limit), self.up[0])
 
 
@@ -178,11 +183,15 @@ class ShuffleSharding(Balancer):
 
     def pick(self, m: Work) -> NodeId:
         """Pick the less loaded of the key's two servers."""
-        place, count = place_of(m.key), len(self.servers)
-        first = place % count
-        second = (first + 1 + place // count % max(1, count - 1)) % count
-        one, other = self.servers[first], self.servers[second]
-        return one if self.in_flight[one] <= self.in_flight[other] else other
+        key_hash, count = stable_hash(m.key), len(self.servers)
+        first = key_hash % count
+        second = (first + 1 + key_hash // count % max(1, count - 1)) % count
+        first_server, second_server = self.servers[first], self.servers[second]
+        return (
+            first_server
+            if self.in_flight[first_server] <= self.in_flight[second_server]
+            else second_server
+        )
 
 
 class StickySessions(TwoChoices):

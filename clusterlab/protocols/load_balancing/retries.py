@@ -14,7 +14,7 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Outcome
 from clusterlab.core.naming.aliases import aliases, formerly
 from clusterlab.core.node import Node, NodeId, Timer, volatile
-from clusterlab.protocols.load_balancing.messages import Done, Numbering, Rejected, Work
+from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 
 RETRY_TOKENS_MAX = 10.0
 """The capacity of the retry token bucket, which starts out full."""
@@ -34,7 +34,14 @@ class RetryDue(Timer):
     request: Work
 
 
-@aliases(back_off_ms="backoff_ms", savings="retry_tokens", on_ask_again="on_retry_due")
+@aliases(
+    back_off_ms="backoff_ms",
+    savings="retry_tokens",
+    on_ask_again="on_retry_due",
+    ask="send_attempt",
+    missed="retry_or_fail",
+    earn="earn_tokens",
+)
 class RetryingClient(Node):
     """A client that sends concurrent requests and retries those that fail or time out.
 
@@ -68,7 +75,7 @@ class RetryingClient(Node):
                 "Use at least 1 attempt, and a timeout that is above 0 or None."
             )
 
-    def ask(self, m: Work) -> None:
+    def send_attempt(self, m: Work) -> None:
         """Send an attempt and start its timeout."""
         self.asked[m.number] = m
         to = self.to
@@ -84,7 +91,7 @@ class RetryingClient(Node):
         if self.timeout_ms is not None:
             self.cancel_timer(Overdue(asked.number, asked.attempt))
         if self.budget is not None:
-            self.earn(self.budget)
+            self.earn_tokens(self.budget)
         self.succeeded(asked, m.value)
 
     def on_rejected(self, src: NodeId, m: Rejected) -> None:
@@ -93,15 +100,15 @@ class RetryingClient(Node):
         if asked is not None and asked.attempt == m.request.attempt:
             if self.timeout_ms is not None:
                 self.cancel_timer(Overdue(asked.number, asked.attempt))
-            self.missed(asked, "fail", m.why)
+            self.retry_or_fail(asked, "fail", m.why)
 
     def on_overdue(self, t: Overdue) -> None:
         """Handle a timeout of the current attempt."""
         asked = self.asked.get(t.number)
         if asked is not None and asked.attempt == t.attempt:
-            self.missed(asked, "info", "no answer in time")
+            self.retry_or_fail(asked, "info", "no answer in time")
 
-    def missed(self, m: Work, outcome: Outcome, why: str) -> None:
+    def retry_or_fail(self, m: Work, outcome: Outcome, why: str) -> None:
         """Retry a failed attempt, or give up if the attempts or the budget have run out."""
         if m.attempt >= self.attempts or not (self.budget is None or self.may_retry()):
             del self.asked[m.number]
@@ -111,13 +118,14 @@ class RetryingClient(Node):
         retry = Work(m.number, m.user, m.key, m.work, m.attempt + 1)
         self.asked[m.number] = retry
         if self.backoff_ms == 0:
-            self.ask(retry)
+            self.send_attempt(retry)
         else:
             self.set_timer(RetryDue(retry), self.backoff_ms)
 
-    def earn(self, part: float) -> None:
+    @aliases(part="tokens")
+    def earn_tokens(self, tokens: float) -> None:
         """Add a fraction of a token after a success, up to `RETRY_TOKENS_MAX`."""
-        self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + part)
+        self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + tokens)
 
     def may_retry(self) -> bool:
         """Try to spend a retry token. Return whether a token was available."""
@@ -129,7 +137,7 @@ class RetryingClient(Node):
     def on_retry_due(self, t: RetryDue) -> None:
         """Send the retry, unless a reply arrived during the backoff."""
         if self.asked.get(t.request.number) == t.request:
-            self.ask(t.request)
+            self.send_attempt(t.request)
 
     # --- Hooks for subclasses ---
 
@@ -142,7 +150,7 @@ class RetryingClient(Node):
         raise NotImplementedError
 
 
-class Tier(Numbering, RetryingClient):
+class Tier(RequestNumbering, RetryingClient):
     """One tier of a multi-tier service, which only forwards requests to the next tier.
 
     Tiers show **retry amplification**: if three tiers each make three attempts, one request at the
@@ -154,9 +162,9 @@ class Tier(Numbering, RetryingClient):
 
     def on_work(self, src: NodeId, m: Work) -> None:
         """Forward a request to the next tier under a new request number."""
-        self.begun = self.number_after(self.begun)
+        self.begun = self.next_request_number(self.begun)
         self.origins[self.begun] = (src, m)
-        self.ask(Work(self.begun, self.id, m.key, m.work))
+        self.send_attempt(Work(self.begun, self.id, m.key, m.work))
 
     def succeeded(self, m: Work, value: Any) -> None:
         """Return the result to the caller."""

@@ -30,7 +30,7 @@ class Finished(Timer):
 finished = cache(Finished)  # timers are immutable, so one instance per slot is enough
 
 
-@aliases(patience_ms="queue_timeout_ms")
+@aliases(patience_ms="queue_timeout_ms", answer="compute_result", needs="dependency")
 class Server(Node):
     """A server that processes up to `slots` requests at a time and queues the rest.
 
@@ -42,7 +42,7 @@ class Server(Node):
         newest_first: Whether to serve the queue in LIFO order instead of FIFO.
         queue_timeout_ms: A request that has waited longer than this is rejected when its turn
             comes.
-        needs: The ID of a node that this server depends on. Deep health checks probe it too.
+        dependency: The ID of a node that this server depends on. Deep health checks probe it too.
     """
 
     service_ms: Delay = 10
@@ -51,7 +51,7 @@ class Server(Node):
     queue_max: int | None = None
     newest_first: bool = False
     queue_timeout_ms: int | None = None
-    needs: NodeId | None = None
+    dependency: NodeId | None = None
 
     queue: list[tuple[NodeId, Work, int]] = volatile([])
     working: dict[int, tuple[NodeId, Work]] = volatile({})
@@ -101,9 +101,9 @@ class Server(Node):
 
     def finish(self, src: NodeId, m: Work) -> None:
         """Send the response to a finished request."""
-        self.send(src, Done(m, self.answer(m)))
+        self.send(src, Done(m, self.compute_result(m)))
 
-    def answer(self, m: Work) -> Any:
+    def compute_result(self, m: Work) -> Any:
         """Return the request's result. By default, this is the server's ID."""
         return self.id
 
@@ -111,8 +111,8 @@ class Server(Node):
 
     def on_check_health(self, src: NodeId, m: CheckHealth) -> None:
         """Answer a health check, or forward a deep check to this server's dependency."""
-        if m.deep and self.needs is not None:
-            self.send(self.needs, CheckHealth(m.who))
+        if m.deep and self.dependency is not None:
+            self.send(self.dependency, CheckHealth(m.who))
         else:
             self.send(src, Healthy(m.who))
 
@@ -128,6 +128,7 @@ class Server(Node):
         return [draw.Queue(self.queue, self.working, slots=self.slots, limit=self.queue_max)]
 
 
+@aliases(is_in_time="can_meet_deadline", ahead="requests_ahead", takes_ms="expected_service_ms")
 class AdmissionControl(Server):
     """A server that immediately rejects requests that it can't finish in time.
 
@@ -143,21 +144,21 @@ class AdmissionControl(Server):
 
     def on_work(self, src: NodeId, m: Work) -> None:
         """Accept a request if it can meet its deadline, and reject it otherwise."""
-        if self.is_in_time(m):
+        if self.can_meet_deadline(m):
             super().on_work(src, m)
         else:
             self.send(src, Rejected(m, "it would be too late"))
 
-    def is_in_time(self, m: Work) -> bool:
+    def can_meet_deadline(self, m: Work) -> bool:
         """Whether the request would meet its deadline, given the work ahead of it."""
-        ahead_ms = sum(self.takes_ms(request) for request in self.ahead())
-        return ahead_ms / self.slots + self.takes_ms(m) <= self.deadline_ms
+        ahead_ms = sum(self.expected_service_ms(request) for request in self.requests_ahead())
+        return ahead_ms / self.slots + self.expected_service_ms(m) <= self.deadline_ms
 
-    def ahead(self) -> list[Work]:
+    def requests_ahead(self) -> list[Work]:
         """Return the requests that are running or queued."""
         return [m for _, m in self.working.values()] + [m for _, m, _ in self.queue]
 
-    def takes_ms(self, m: Work) -> float:
+    def expected_service_ms(self, m: Work) -> float:
         """Return the expected service time for a request."""
         return mean_ms(self.service_ms) * m.work / self.speed
 

@@ -9,7 +9,7 @@ from collections.abc import Hashable
 from typing import Any
 
 from clusterlab.core.node import Message, NodeId, volatile
-from clusterlab.protocols.load_balancing.messages import Done, Numbering, Rejected, Work
+from clusterlab.protocols.load_balancing.messages import Done, Rejected, RequestNumbering, Work
 from clusterlab.protocols.load_balancing.server import Server
 
 
@@ -32,13 +32,13 @@ class SessionServer(Server):
 
     visits: dict[Hashable, int] = volatile({})
 
-    def answer(self, m: Work) -> Any:
+    def compute_result(self, m: Work) -> Any:
         """Record a visit for the request's key, and return the visit count."""
         self.visits[m.key] = visits = self.visits.get(m.key, 0) + 1
         return visits
 
 
-class StatelessServer(Numbering, Server):
+class StatelessServer(RequestNumbering, Server):
     """A stateless server that keeps sessions in `store`, a shared `SessionServer`."""
 
     store: NodeId
@@ -47,7 +47,7 @@ class StatelessServer(Numbering, Server):
 
     def finish(self, src: NodeId, m: Work) -> None:
         """Look up the session in the shared store before responding."""
-        self.count = self.number_after(self.count)
+        self.count = self.next_request_number(self.count)
         self.asked[self.count] = (src, m)
         self.send(self.store, Work(self.count, self.id, m.key))
 
@@ -64,7 +64,7 @@ class StatelessServer(Numbering, Server):
             self.send(user, Rejected(request, m.why))
 
 
-class MemberServer(Numbering, SessionServer):
+class MemberServer(RequestNumbering, SessionServer):
     """A server that replicates each session change to another member before it responds."""
 
     members: tuple[NodeId, ...]
@@ -74,8 +74,8 @@ class MemberServer(Numbering, SessionServer):
 
     def finish(self, src: NodeId, m: Work) -> None:
         """Replicate the session to the other members before responding."""
-        visits = self.answer(m)
-        self.count = self.number_after(self.count)
+        visits = self.compute_result(m)
+        self.count = self.next_request_number(self.count)
         self.unshared[self.count] = (src, m, visits)
         others = [name for name in self.members if name != self.id]
         self.broadcast(SessionIs(m.key, visits, self.count), others)

@@ -14,6 +14,7 @@ from typing import Any
 from clusterlab.core.delays import Exponential
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import scramble
 from clusterlab.protocols.load_balancing.messages import Work
@@ -31,22 +32,24 @@ class Arrival(Timer):
     """Fires when the next request arrives."""
 
 
-USERS = {"role": "client", "epoch": 0}
+USERS_STATUS = {"role": "client", "epoch": 0}
 
 
 @cache
-def between_ms(per_s: float) -> Exponential:
+def interarrival_ms(per_s: float) -> Exponential:
     """Return the distribution of interarrival times for `per_s` requests per second."""
     return Exponential(1000 / per_s)
 
 
+@aliases(come="issue_request", popular="hot_key_fraction")
 class Users(RetryingClient):
     """A population of users whose requests arrive at random, as a Poisson process.
 
     Args:
         per_s: The mean number of requests per second. None sends only manual requests.
         keys: The number of distinct keys (sessions or objects). If 0, requests have no key.
-        popular: The fraction of requests that go to the hot key 1, on top of its normal share.
+        hot_key_fraction: The fraction of requests that go to the hot key 1, on top of its normal
+            share.
         requests_max: The total number of requests to send. None means no limit.
         in_history: Whether to record each request in the history. For runs with millions of
             requests, pass False to keep only `counts`.
@@ -54,7 +57,7 @@ class Users(RetryingClient):
 
     per_s: float | None = None
     keys: int = 0
-    popular: float = 0.0
+    hot_key_fraction: float = 0.0
     requests_max: int | None = None
     in_history: bool = True
 
@@ -72,15 +75,15 @@ class Users(RetryingClient):
     def on_start(self) -> None:
         """Schedule the first request."""
         if self.per_s is not None:
-            self.set_timer(Arrival(), between_ms(self.per_s))
+            self.set_timer(Arrival(), interarrival_ms(self.per_s))
 
     def on_arrival(self, t: Arrival) -> None:
         """Send a request, and schedule the next one without waiting for the response."""
         assert self.per_s is not None
         if self.requests_max is None or self.number + 1 < self.requests_max:
-            self.set_timer(t, between_ms(self.per_s))
+            self.set_timer(t, interarrival_ms(self.per_s))
         self.number = number = self.number + 1
-        self.come(Work(number, self.id, self.key_of(number) if self.keys else None))
+        self.issue_request(Work(number, self.id, self.key_of(number) if self.keys else None))
 
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         """Send a manual request."""
@@ -92,18 +95,18 @@ class Users(RetryingClient):
             )
         self.by_hand[self.number] = visit
         self.send(WORLD, Invoked(visit))
-        self.ask(Work(self.number, self.id, visit.key, visit.work))
+        self.send_attempt(Work(self.number, self.id, visit.key, visit.work))
 
-    def come(self, m: Work) -> None:
+    def issue_request(self, m: Work) -> None:
         """Record a request in the history, and send it."""
         if self.in_history:
             self.send(WORLD, Invoked(m))
-        self.ask(m)
+        self.send_attempt(m)
 
     def key_of(self, number: int) -> int:
         """Return a pseudorandom key from 1 to `keys`, the same in every run and engine."""
         draw = scramble(number)
-        if self.popular and draw % 10_000 < self.popular * 10_000:
+        if self.hot_key_fraction and draw % 10_000 < self.hot_key_fraction * 10_000:
             return 1
         return draw // 10_000 % self.keys + 1
 
@@ -125,4 +128,4 @@ class Users(RetryingClient):
             self.send(WORLD, Returned(outcome, value, first))
 
     def gauges(self) -> dict[str, Any]:
-        return USERS
+        return USERS_STATUS

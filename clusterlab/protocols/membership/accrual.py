@@ -16,26 +16,28 @@ reach the threshold.
 from math import sqrt
 from statistics import NormalDist, fmean
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatDetector, HeartbeatTimeout
 
 WINDOW = 100
 """How many recent heartbeat intervals to keep for each node."""
-ENOUGH = 10
+SAMPLES_MIN = 10
 """The minimum number of intervals for an estimate. Until then, the detector uses `timeout_ms`."""
 
 
+@aliases(likely_ms="phi_timeout_ms", spread_min_ms="stddev_min_ms")
 class PhiDetector(HeartbeatDetector):
     """A failure detector that suspects a node when its heartbeat is improbably late.
 
     Args:
         threshold: The value of phi at which a node becomes suspected.
-        spread_min_ms: A lower bound on the standard deviation. Without it, the slightest delay from
+        stddev_min_ms: A lower bound on the standard deviation. Without it, the slightest delay from
             a very regular node would look like a crash.
     """
 
     threshold: float = 8.0
-    spread_min_ms: int = 10
+    stddev_min_ms: int = 10
 
     heard_ms: dict[NodeId, int] = volatile({})  # node -> arrival time of its last heartbeat
     gaps_ms: dict[NodeId, tuple[int, ...]] = volatile({})  # node -> recent heartbeat intervals
@@ -47,15 +49,15 @@ class PhiDetector(HeartbeatDetector):
             gap = self.now_ms - self.heard_ms[src]
             self.gaps_ms[src] = (*self.gaps_ms.get(src, ()), gap)[-WINDOW:]
         self.heard_ms[src] = self.now_ms
-        self.timeouts_ms[src] = self.likely_ms(src)
+        self.timeouts_ms[src] = self.phi_timeout_ms(src)
         self.set_timer(HeartbeatTimeout(src), self.timeouts_ms[src])
 
-    def likely_ms(self, node: NodeId) -> int:
+    def phi_timeout_ms(self, node: NodeId) -> int:
         """Return how long `node` can go without a heartbeat before phi reaches the threshold."""
         gaps = self.gaps_ms.get(node, ())
-        if len(gaps) < ENOUGH:
+        if len(gaps) < SAMPLES_MIN:
             return self.timeout_ms
         mean = fmean(gaps)
-        spread = max(sqrt(fmean((gap - mean) ** 2 for gap in gaps)), self.spread_min_ms)
+        spread = max(sqrt(fmean((gap - mean) ** 2 for gap in gaps)), self.stddev_min_ms)
         # Compute the lower tail and mirror it, because floats are more precise near 0 than near 1.
         return round(mean - spread * NormalDist().inv_cdf(10**-self.threshold))

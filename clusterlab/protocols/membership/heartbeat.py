@@ -42,6 +42,7 @@ class HeartbeatTimeout(Timer):
     waits_ms="timeouts_ms",
     on_beat_due="on_heartbeat_due",
     on_silent="on_heartbeat_timeout",
+    beat="broadcast_heartbeat",
 )
 class HeartbeatDetector(Node):
     """A node that sends heartbeats to all other nodes and monitors their heartbeats.
@@ -77,16 +78,16 @@ class HeartbeatDetector(Node):
         self.timeouts_ms = dict.fromkeys(self.others, self.timeout_ms)
         for node in self.others:
             self.set_timer(HeartbeatTimeout(node), self.timeout_ms)
-        self.beat()
+        self.broadcast_heartbeat()
 
-    def beat(self) -> None:
+    def broadcast_heartbeat(self) -> None:
         """Broadcast a heartbeat, and schedule the next one."""
         self.broadcast(Heartbeat(), self.others)
         self.set_timer(HeartbeatDue(), self.heartbeat_ms)
 
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
         """Send the next heartbeat."""
-        self.beat()
+        self.broadcast_heartbeat()
 
     def on_heartbeat(self, src: NodeId, m: Heartbeat) -> None:
         """Reset the sender's timeout. If the sender was wrongly suspected, lengthen its timeout."""

@@ -36,10 +36,11 @@ class Lifeguard(Swim):
         self.health_multiplier = min(HEALTH_MULTIPLIER_MAX, self.health_multiplier + 1)
         super().mark_suspect(member)
 
-    def hear(self, news: MemberUpdate) -> None:
+    @aliases(news="update")
+    def handle_update(self, update: MemberUpdate) -> None:
         """Process an update. If this member has to refute it, raise the health multiplier."""
         incarnation_before = self.incarnation
-        super().hear(news)
+        super().handle_update(update)
         if self.incarnation > incarnation_before:
             self.health_multiplier = min(HEALTH_MULTIPLIER_MAX, self.health_multiplier + 1)
 

@@ -93,6 +93,11 @@ class SuspicionOver(Timer):
     patient="scale_timeout",
     accuse="mark_suspect",
     on_answer_late="on_ping_timeout",
+    hear="handle_update",
+    believe="apply_update",
+    spread="queue_gossip",
+    ask="probe_next",
+    hear_all="handle_updates",
 )
 class Swim(Node):
     """A member of a SWIM group.
@@ -134,47 +139,50 @@ class Swim(Node):
         self.incarnation += 1
         self.known = {node: MemberUpdate(node, 0, ALIVE) for node in self.members}
         if self.incarnation > 0:
-            self.believe(MemberUpdate(self.id, self.incarnation, ALIVE))
+            self.apply_update(MemberUpdate(self.id, self.incarnation, ALIVE))
         # Start after a random delay, so that the members don't all probe at once.
         self.set_timer(PeriodDue(), (0, self.period_ms))
 
     # --- Membership updates ----------------------------------------------------------------------
 
-    def hear(self, news: MemberUpdate) -> None:
+    @aliases(news="update")
+    def handle_update(self, update: MemberUpdate) -> None:
         """Process a membership update.
 
         If the update claims that this member is suspected or dead, refute it. Apply an update about
         any other member only if it supersedes this member's current information.
         """
-        known = self.known[news.member]
-        if news.member == self.id:
-            if news.state == ALIVE:
+        known = self.known[update.member]
+        if update.member == self.id:
+            if update.state == ALIVE:
                 return
-            if news.incarnation >= self.incarnation:
-                self.incarnation = news.incarnation + 1
-                self.believe(MemberUpdate(self.id, self.incarnation, ALIVE))
+            if update.incarnation >= self.incarnation:
+                self.incarnation = update.incarnation + 1
+                self.apply_update(MemberUpdate(self.id, self.incarnation, ALIVE))
             else:
                 # The sender missed the refutation. Resend it, or the suspicion would persist.
-                self.spread(self.known[self.id])
-        elif (news.incarnation, news.severity) > (known.incarnation, known.severity):
-            self.believe(news)
+                self.queue_gossip(self.known[self.id])
+        elif (update.incarnation, update.severity) > (known.incarnation, known.severity):
+            self.apply_update(update)
 
-    def believe(self, news: MemberUpdate) -> None:
+    @aliases(news="update")
+    def apply_update(self, update: MemberUpdate) -> None:
         """Apply and gossip an update. A suspicion also starts the suspicion timer."""
-        self.known[news.member] = news
-        if news.state == SUSPECT:
-            over = SuspicionOver(news.member, news.incarnation)
+        self.known[update.member] = update
+        if update.state == SUSPECT:
+            over = SuspicionOver(update.member, update.incarnation)
             self.set_timer(over, self.scale_timeout(self.suspicion_ms))
-        self.spread(news)
+        self.queue_gossip(update)
 
-    def spread(self, news: MemberUpdate) -> None:
+    @aliases(news="update")
+    def queue_gossip(self, update: MemberUpdate) -> None:
         """Queue an update to be piggybacked on the next messages."""
-        self.fresh[news.member] = 0
+        self.fresh[update.member] = 0
 
     def on_suspicion_over(self, t: SuspicionOver) -> None:
         """Declare a suspected member dead if the suspicion hasn't been refuted."""
         if self.known[t.member] == MemberUpdate(t.member, t.incarnation, SUSPECT):
-            self.hear(MemberUpdate(t.member, t.incarnation, DEAD))
+            self.handle_update(MemberUpdate(t.member, t.incarnation, DEAD))
 
     def updates_for(self, dst: NodeId) -> tuple[MemberUpdate, ...]:
         """Return the updates to piggyback on a message to `dst`.
@@ -197,7 +205,7 @@ class Swim(Node):
         """Suspect the last probe's target if it hasn't replied, and probe the next member."""
         if self.asked is not None:
             self.mark_suspect(self.asked)
-        self.ask()
+        self.probe_next()
         self.set_timer(PeriodDue(), self.scale_timeout(self.period_ms))
 
     def scale_timeout(self, ms: int) -> int:
@@ -207,9 +215,9 @@ class Swim(Node):
     def mark_suspect(self, member: NodeId) -> None:
         """Suspect a member that failed both the direct and the indirect probes."""
         state = SUSPECT if self.suspicion_ms else DEAD
-        self.hear(MemberUpdate(member, self.known[member].incarnation, state))
+        self.handle_update(MemberUpdate(member, self.known[member].incarnation, state))
 
-    def ask(self) -> None:
+    def probe_next(self) -> None:
         """Ping the next member in this round. Dead members are included, as they may recover."""
         candidates = self.to_ask or self.others
         self.asked = self.choose(candidates)
@@ -230,26 +238,27 @@ class Swim(Node):
 
     def on_ping(self, src: NodeId, m: Ping) -> None:
         """Process the piggybacked updates, and acknowledge the probe."""
-        self.hear_all(m.news)
+        self.handle_updates(m.news)
         self.send(src, Ack(m.number, m.asker, self.updates_for(src)))
 
     def on_ping_request(self, src: NodeId, m: PingRequest) -> None:
         """Probe a member on behalf of the sender."""
-        self.hear_all(m.news)
+        self.handle_updates(m.news)
         self.send(m.member, Ping(m.number, src, self.updates_for(m.member)))
 
     def on_ack(self, src: NodeId, m: Ack) -> None:
         """Complete the current probe, or relay the `Ack` to the member that requested it."""
-        self.hear_all(m.news)
+        self.handle_updates(m.news)
         if m.asker != self.id:
             self.send(m.asker, Ack(m.number, m.asker, self.updates_for(m.asker)))
         elif m.number == self.number:
             self.asked = None
 
-    def hear_all(self, news: tuple[MemberUpdate, ...]) -> None:
+    @aliases(news="updates")
+    def handle_updates(self, updates: tuple[MemberUpdate, ...]) -> None:
         """Process each of the piggybacked updates."""
-        for update in news:
-            self.hear(MemberUpdate(*update))
+        for update in updates:
+            self.handle_update(MemberUpdate(*update))
 
     def describe_change(self, name: str, before: Self) -> str | None:
         if name == "known":

@@ -10,6 +10,7 @@ rates that last for days.
 
 from __future__ import annotations
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, volatile
 
 MINUTES_KEPT = 60
@@ -26,10 +27,11 @@ class Sample(Message):
     """CPU utilization, from 0 to 1."""
 
 
+@aliases(should_wake="should_page")
 class Alarm(Node):
     """An alert that fires while the error rate over the last five minutes is above 20%.
 
-    Override `should_wake` to use a different rule.
+    Override `should_page` to use a different rule.
     """
 
     samples: list[Sample] = volatile([])
@@ -39,16 +41,16 @@ class Alarm(Node):
     def on_sample(self, src: NodeId, m: Sample) -> None:
         """Record a sample, and evaluate the alerting rule."""
         self.samples = [*self.samples[-MINUTES_KEPT + 1 :], m]
-        rings = bool(self.should_wake())
+        rings = bool(self.should_page())
         if rings != self.rings:
             self.rings = rings
             self.note("rings" if rings else "is quiet", m.minute)
 
-    def should_wake(self) -> bool:
+    def should_page(self) -> bool:
         """Whether there is a problem that is urgent enough to page someone."""
-        last = self.samples[-5:]
-        errors = sum(sample.errors for sample in last)
-        requests = sum(sample.requests for sample in last)
+        window = self.samples[-5:]
+        errors = sum(sample.errors for sample in window)
+        requests = sum(sample.requests for sample in window)
         return errors > 0.2 * requests
 
     def status(self) -> dict[str, str]:
@@ -58,7 +60,7 @@ class Alarm(Node):
 class OneBadMinute(Alarm):
     """An alert whose window is too short: a single bad minute triggers it."""
 
-    def should_wake(self) -> bool:
+    def should_page(self) -> bool:
         """Whether more than 20% of the last minute's requests failed."""
         return self.samples[-1].errors > 0.2 * self.samples[-1].requests
 
@@ -66,7 +68,7 @@ class OneBadMinute(Alarm):
 class HighCpu(Alarm):
     """An alert on a cause (high CPU utilization) instead of a symptom that users notice."""
 
-    def should_wake(self) -> bool:
+    def should_page(self) -> bool:
         """Whether CPU utilization has been above 90% for five minutes."""
         return min(sample.busy for sample in self.samples[-5:]) > 0.9
 
@@ -74,7 +76,7 @@ class HighCpu(Alarm):
 class WholeHour(Alarm):
     """An alert whose window is too long: it averages the error rate over a whole hour."""
 
-    def should_wake(self) -> bool:
+    def should_page(self) -> bool:
         """Whether more than 20% of the last hour's requests failed."""
         errors = sum(sample.errors for sample in self.samples)
         return errors > 0.2 * sum(sample.requests for sample in self.samples)

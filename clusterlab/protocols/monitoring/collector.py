@@ -34,6 +34,8 @@ class Collector(Node):
 
     def is_ready(self, line: Line) -> bool:
         """Whether every line that happened before `line` has been merged."""
-        own = [one for one in self.merged if one.node == line.node]
-        sent = [one.sent for one in self.merged]
-        return len(own) == line.number - 1 and (line.received is None or line.received in sent)
+        same_node = [other for other in self.merged if other.node == line.node]
+        sent = [other.sent for other in self.merged]
+        return len(same_node) == line.number - 1 and (
+            line.received is None or line.received in sent
+        )

@@ -9,6 +9,7 @@ Leases assume bounded clock drift: no clock may run more than `clock_ratio` time
 another, and no clock may jump. If `lease_ms` is None, this code never reads a clock.
 """
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable, volatile
 from clusterlab.core.quorum import Flexible
 from clusterlab.protocols.multi_paxos.messages import (
@@ -33,6 +34,7 @@ To accept proposals for later slots, the acceptor must first catch up.
 """
 
 
+@aliases(report="build_promise")
 class Acceptor(Replica):
     """An acceptor that promises a ballot for all slots at once, and follows its proposer."""
 
@@ -80,7 +82,7 @@ class Acceptor(Replica):
             # reasonably short message"
             self.promise(m.ballot)
             self.reset_election_timer()
-            self.send(src, self.report(m.ballot, m.first))
+            self.send(src, self.build_promise(m.ballot, m.first))
 
     def may_promise(self, ballot: Ballot) -> bool:
         """Return whether no higher ballot has been promised. A duplicate request is allowed."""
@@ -93,7 +95,7 @@ class Acceptor(Replica):
             self.leader_id = None
             self.become_follower()
 
-    def report(self, ballot: Ballot, first: int) -> Promise:
+    def build_promise(self, ballot: Ballot, first: int) -> Promise:
         """Build a `Promise` that lists the uncompacted proposals from slot `first` on."""
         first = max(first, self.snapshot.slot + 1)
         return Promise(ballot, first, self.slots_from(first))

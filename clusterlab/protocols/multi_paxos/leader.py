@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.core.quorum import is_majority
 from clusterlab.protocols.multi_paxos.acceptor import Acceptor
@@ -33,11 +34,17 @@ from clusterlab.protocols.multi_paxos.messages import (
 from clusterlab.protocols.paxos import Ballot, Proposal
 
 
+@aliases(
+    gather_ms="batch_delay_ms",
+    beat="broadcast_heartbeat",
+    close="close_round",
+    repeat_rounds="retransmit_rounds",
+)
 class Leadership(Acceptor):
     """Adds leader election (phase 1) and proposing commands (phase 2) to the acceptor."""
 
     alpha: int = 4
-    gather_ms: int | None = None
+    batch_delay_ms: int | None = None
 
     # Candidate state
     promises: dict[NodeId, Promise] = volatile({})
@@ -68,7 +75,7 @@ class Leadership(Acceptor):
         self.promise(self.next_ballot())
         self.role = CANDIDATE
         first = self.executed + 1
-        self.promises = {self.id: self.report(self.promised, first)}
+        self.promises = {self.id: self.build_promise(self.promised, first)}
         self.broadcast(Prepare(self.promised, first), self.peers)
         self.count_promises()
 
@@ -106,7 +113,7 @@ class Leadership(Acceptor):
         commands = [self.pick_command(slot, reports) for slot in range(self.executed + 1, last + 1)]
         self.repeat_below = 0
         self.propose(self.executed + 1, commands)
-        self.beat()
+        self.broadcast_heartbeat()
 
     def pick_command(self, slot: int, reports: Iterable[Promise]) -> Command | None:
         """Return the command that must be proposed in `slot`, or None for a no-op."""
@@ -184,13 +191,13 @@ class Leadership(Acceptor):
         Earlier rounds may still be open.
         """
         if self.has_phase_2_quorum(self.votes[first]):
-            self.learn(first, self.close(first))
-            if self.gather_ms is None:
+            self.learn(first, self.close_round(first))
+            if self.batch_delay_ms is None:
                 self.propose_received()
             elif self.received:
-                self.set_timer(ProposeDue(), self.gather_ms)
+                self.set_timer(ProposeDue(), self.batch_delay_ms)
 
-    def close(self, first: int) -> tuple[Command | None, ...]:
+    def close_round(self, first: int) -> tuple[Command | None, ...]:
         """Close a round so that it isn't retransmitted, and return its commands."""
         del self.votes[first]
         return self.rounds.pop(first)
@@ -205,11 +212,11 @@ class Leadership(Acceptor):
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
         """Retransmit unacknowledged rounds, propose queued commands and send a heartbeat."""
         if self.role == LEADER:
-            self.repeat_rounds()
+            self.retransmit_rounds()
             self.propose_received()
-            self.beat()
+            self.broadcast_heartbeat()
 
-    def beat(self) -> None:
+    def broadcast_heartbeat(self) -> None:
         """Broadcast a heartbeat that reports the chosen slots.
 
         If leases are enabled, the heartbeat also renews the lease.
@@ -218,14 +225,14 @@ class Leadership(Acceptor):
         self.broadcast(Heartbeat(self.promised, self.executed, sent_ms), self.peers)
         self.set_timer(HeartbeatDue(), self.heartbeat_ms)
 
-    def repeat_rounds(self) -> None:
+    def retransmit_rounds(self) -> None:
         """Resend overdue rounds to the replicas that haven't accepted them."""
         # "When the leader fails to receive the expected response to its phase 2 messages in
         # instance 141, it will retransmit those messages."
         for first in [slot for slot in self.rounds if slot < self.repeat_below]:
             commands = self.rounds[first]
             if first + len(commands) - 1 <= self.executed:  # already learned from another replica
-                self.close(first)
+                self.close_round(first)
                 continue
             message = Accept(self.promised, first, commands, self.executed)
             self.broadcast(message, [p for p in self.peers if p not in self.votes[first]])

@@ -125,4 +125,4 @@ class HeartbeatDue(Timer):
 
 
 class ProposeDue(Timer):
-    """Fires when the batching delay ends. It is used only if `gather_ms` is set."""
+    """Fires when the batching delay ends. It is used only if `batch_delay_ms` is set."""

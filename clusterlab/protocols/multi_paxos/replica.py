@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from clusterlab.core.message import pack, unpack
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, durable, volatile
 from clusterlab.core.spec import KeyValue, Spec, try_apply
 from clusterlab.protocols.client import reply_with
@@ -23,6 +24,7 @@ from clusterlab.protocols.multi_paxos.messages import (
 from clusterlab.protocols.paxos import Ballot, Proposal
 
 
+@aliases(at="proposal_at")
 class Replica(Node):
     """A replica that stores the log, executes chosen commands and helps others catch up."""
 
@@ -48,7 +50,7 @@ class Replica(Node):
         """The highest slot in the log or the snapshot."""
         return self.snapshot.slot + len(self.log)
 
-    def at(self, slot: int) -> Proposal | None:
+    def proposal_at(self, slot: int) -> Proposal | None:
         """Return the proposal accepted in `slot`, or None if the slot is empty or compacted."""
         index = slot - self.snapshot.slot - 1
         return self.log[index] if 0 <= index < len(self.log) else None
@@ -135,7 +137,7 @@ class Replica(Node):
         commands: list[Command | None] = []
         # A value accepted in a different ballot may not be the chosen value, so stop at that slot.
         for slot in range(self.executed + 1, chosen + 1):
-            accepted = self.at(slot)
+            accepted = self.proposal_at(slot)
             if accepted is None or accepted.ballot not in (ballot, CHOSEN):
                 break
             commands.append(accepted.value)
@@ -149,7 +151,7 @@ class Replica(Node):
             self.send(src, TakeSnapshot(self.snapshot))
             first = self.snapshot.slot + 1
         last = min(self.executed, first + self.commands_max - 1)
-        chosen = [self.at(slot) for slot in range(first, last + 1)]
+        chosen = [self.proposal_at(slot) for slot in range(first, last + 1)]
         commands = tuple([proposal.value for proposal in chosen if proposal is not None])
         assert len(commands) == len(chosen), "An executed slot is missing from the log."
         if commands:

@@ -2,6 +2,7 @@
 
 from typing import Any, Self
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import invalid_in_every_state, is_read_only, try_apply
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
@@ -10,6 +11,7 @@ from clusterlab.protocols.multi_paxos.messages import CHOSEN, LEADER, Command, P
 from clusterlab.protocols.paxos import Proposal
 
 
+@aliases(refusal="validate_command", receive="queue_command")
 class MultiPaxos(Leadership):
     """A Multi-Paxos server that acts as proposer, acceptor and learner.
 
@@ -25,9 +27,9 @@ class MultiPaxos(Leadership):
         commands_max: The maximum number of commands in one message.
         alpha: The maximum number of rounds in flight. With more pipelining, a leader crash can
             leave larger gaps in the log.
-        gather_ms: How long the leader waits for more requests before it proposes a batch. If 0, the
-            leader batches the requests that arrive at the same time. If None, the leader doesn't
-            wait, which makes traces easier to follow.
+        batch_delay_ms: How long the leader waits for more requests before it proposes a batch. If
+            0, the leader batches the requests that arrive at the same time. If None, the leader
+            doesn't wait, which makes traces easier to follow.
         lease_ms: The duration of the leader's lease, during which it serves reads from its local
             state. The lease must not exceed the shortest election timeout. If None, reads go
             through the log like writes, and no clocks are read.
@@ -53,16 +55,16 @@ class MultiPaxos(Leadership):
         if m.serial == serial:
             self.send(src, reply_with(serial, result))
         elif m.serial > max(serial, self.waiting.get(src, 0)):
-            reason = self.refusal(m)
+            reason = self.validate_command(m)
             if reason is not None:
                 self.send(src, Refused(m.serial, reason))
             elif is_read_only(self.spec, m.operation) and self.may_read():
                 _, result = try_apply(self.spec, self.machine, m.operation)
                 self.send(src, reply_with(m.serial, result))
             else:
-                self.receive(Command(src, m.serial, m.operation))
+                self.queue_command(Command(src, m.serial, m.operation))
 
-    def refusal(self, m: Request) -> str | None:
+    def validate_command(self, m: Request) -> str | None:
         """Return why this operation stays out of the log, or None if it is accepted.
 
         An operation that is invalid only in some states is refused when it is executed.
@@ -74,14 +76,14 @@ class MultiPaxos(Leadership):
         # Phase 1 recovered every write that an earlier leader acknowledged.
         return self.holds_lease() and self.executed >= self.recovered
 
-    def receive(self, command: Command) -> None:
+    def queue_command(self, command: Command) -> None:
         """Queue a client's command for the next round."""
         self.waiting[command.client] = command.serial
         self.received += (command,)
-        if self.gather_ms is None:
+        if self.batch_delay_ms is None:
             self.propose_received()
         elif len(self.received) == 1:
-            self.set_timer(ProposeDue(), self.gather_ms)
+            self.set_timer(ProposeDue(), self.batch_delay_ms)
 
     def status(self) -> dict[str, Any]:
         label = f"ballot {self.promised} · {self.executed} executed"
@@ -99,7 +101,11 @@ class MultiPaxos(Leadership):
         if name == "log":
             start = max(self.snapshot.slot, before.snapshot.slot) + 1
             slots = range(start, max(self.last_slot, before.last_slot) + 1)
-            changed = [(slot, self.at(slot)) for slot in slots if self.at(slot) != before.at(slot)]
+            changed = [
+                (slot, self.proposal_at(slot))
+                for slot in slots
+                if self.proposal_at(slot) != before.proposal_at(slot)
+            ]
             return " and ".join(_accepts(slot, now) for slot, now in changed if now is not None)
         if name == "executed" and self.executed > before.executed:
             return f"executes up to slot {self.executed}"

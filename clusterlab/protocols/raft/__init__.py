@@ -42,7 +42,7 @@ entries. The safe procedure is to remove the server and add an empty one with a 
 from typing import TYPE_CHECKING
 
 from clusterlab.core.naming.lazy import lazy_exports
-from clusterlab.protocols.raft.flow_control import OVERDUE
+from clusterlab.protocols.raft.flow_control import OVERDUE_HEARTBEATS
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,
     FOLLOWER,
@@ -85,7 +85,7 @@ __all__ = [
     "CANDIDATE",
     "FOLLOWER",
     "LEADER",
-    "OVERDUE",
+    "OVERDUE_HEARTBEATS",
     "AppendDue",
     "AppendEntries",
     "AppendReply",

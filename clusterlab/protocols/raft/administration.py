@@ -7,6 +7,7 @@ like any other message. These requests aren't client operations, so histories le
 from typing import Any
 
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Outcome, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.protocols.raft.server import Raft
 
@@ -18,6 +19,7 @@ def not_leader_reason(server: Raft) -> str:
     return f"{server.id} is not the leader; send the request to {server.leader_id}"
 
 
+@aliases(tell_administrator="reply_to_admin")
 class Administered(Raft):
     """A server that accepts administrative requests and reports their outcomes."""
 
@@ -27,8 +29,8 @@ class Administered(Raft):
         if isinstance(m.operation, AdminOperation):
             self.on_message(src, m.operation)
         else:
-            self.tell_administrator("fail", f"{m.operation!r} must be sent through a client")
+            self.reply_to_admin("fail", f"{m.operation!r} must be sent through a client")
 
-    def tell_administrator(self, outcome: Outcome, value: Any) -> None:
+    def reply_to_admin(self, outcome: Outcome, value: Any) -> None:
         """Report the outcome of a request: "ok", "fail", or "info" if the outcome is unknown."""
         self.send(WORLD, Returned(outcome, value))

@@ -63,7 +63,7 @@ class AsyncDisk(Raft):
         if self.role == LEADER:
             self.advance_commit_index()
             return
-        self.follow_commit(self.committed, self.synced_index)
+        self.adopt_leader_commit(self.committed, self.synced_index)
         term, last_new = self.owed
         if self.leader_id is not None and self.is_current(term):
             self.acknowledge(self.leader_id, last_new)
@@ -111,15 +111,15 @@ class AsyncDisk(Raft):
 
     # --- Committing and acknowledging -------------------------------------------------------------
 
-    def held_by_quorum(self) -> int:
+    def quorum_match_index(self) -> int:
         """The highest index that the leader and a majority of the servers have written to disk."""
         # §10.2.1: the leader's own match index is the last entry on its disk.
-        return min(super().held_by_quorum(), self.synced_index)
+        return min(super().quorum_match_index(), self.synced_index)
 
-    def follow_commit(self, leader_commit: int, last_new: int) -> None:
+    def adopt_leader_commit(self, leader_commit: int, last_new: int) -> None:
         """Commit the entries that the leader has committed and that are on this server's disk."""
         self.committed = max(self.committed, min(leader_commit, last_new))
-        super().follow_commit(self.committed, self.synced_index)
+        super().adopt_leader_commit(self.committed, self.synced_index)
 
     def acknowledge(self, leader: NodeId, last_new: int) -> None:
         """Acknowledge the entries that are on disk now, and the rest once they are written."""

@@ -7,7 +7,7 @@ contact with a leader ignore vote requests, so a disruptive server can't depose 
 """
 
 from clusterlab.core.node import Message, NodeId, Timer, volatile
-from clusterlab.protocols.raft.leader_contact import Contact
+from clusterlab.protocols.raft.leader_contact import LeaderContact
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 
 
@@ -15,7 +15,7 @@ class QuorumDue(Timer):
     """It is time for the leader to check that a majority is still responding."""
 
 
-class CheckQuorum(Contact):
+class CheckQuorum(LeaderContact):
     """A server that steps down as leader if it can't reach a quorum.
 
     While it is in contact with a leader, the server also ignores candidates.
@@ -25,7 +25,7 @@ class CheckQuorum(Contact):
 
     def on_message(self, src: NodeId, m: Message) -> None:
         """Drop vote requests while the leader is alive, and record which followers respond."""
-        if type(m) is RequestVote and self.hears_leader:
+        if type(m) is RequestVote and self.has_recent_leader:
             # §4.2.3: "if a server receives a RequestVote request within the minimum election
             # timeout of hearing from a current leader, it does not update its term or grant its
             # vote"
@@ -54,8 +54,8 @@ class CheckQuorum(Contact):
             self.leader_id = None
             self.become_follower()
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the leader's state, and stop the quorum checks."""
-        super().forget_leadership()
+        super().clear_leader_state()
         self.heard = set()
         self.cancel_timer(QuorumDue())

@@ -9,6 +9,7 @@ the entry is later deleted, the server falls back to the previous configuration.
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.protocols.raft.messages import Command, Entry
@@ -64,6 +65,11 @@ def _held_by_majority(group: tuple[NodeId, ...], match_index: Mapping[NodeId, in
     return indexes[majority(len(group)) - 1]
 
 
+@aliases(
+    meet_peers="update_peer_progress",
+    configure="reload_configuration",
+    settled_config="committed_config",
+)
 class Configurable(Raft):
     """A server that uses the latest configuration in its log.
 
@@ -86,14 +92,14 @@ class Configurable(Raft):
         unknown = sorted(set(self.voters) - set(self.members))
         assert not unknown, f"members={self.members} must include the voters {unknown}"
         super().on_start()
-        self.configure()
+        self.reload_configuration()
 
-    def configure(self) -> None:
+    def reload_configuration(self) -> None:
         """Find the latest configuration in the log, and start using it."""
         # §4.1: a configuration takes effect as soon as it is in the log, and is undone if its entry
         # is deleted. A snapshot covers only applied entries, so it never contains a configuration
         # that could still be undone.
-        self.config_index, self.config = self.offset, self.settled_config
+        self.config_index, self.config = self.offset, self.committed_config
         for index in range(self.last_log_index, self.offset, -1):
             config = configuration_in(self.entry(index))
             if config is not None:
@@ -101,7 +107,7 @@ class Configurable(Raft):
                 return
 
     @property
-    def settled_config(self) -> Configuration:
+    def committed_config(self) -> Configuration:
         """The latest configuration that this server knows to be committed."""
         return self.settled or Configuration(self.voters or self.members)
 
@@ -109,7 +115,7 @@ class Configurable(Raft):
     def configurations(self) -> tuple[Configuration, ...]:
         """The committed configuration, followed by any uncommitted configurations in log order."""
         unapplied = map(configuration_in, self.entries_after(self.last_applied))
-        return (self.settled_config, *(config for config in unapplied if config is not None))
+        return (self.committed_config, *(config for config in unapplied if config is not None))
 
     # --- Quorums and elections --------------------------------------------------------------------
 
@@ -126,12 +132,12 @@ class Configurable(Raft):
         """Whether `servers` form a quorum. Only voters in the latest configuration count."""
         return self.config.is_quorum(servers)
 
-    def is_majority_free(self) -> bool:
+    def is_quorum_ready(self) -> bool:
         """Whether a quorum of the latest configuration is ready for new entries."""
         ready = set(self.config.servers) - self.unanswered.keys()
         return self.is_quorum(ready)
 
-    def held_by_quorum(self) -> int:
+    def quorum_match_index(self) -> int:
         """The highest index that is stored on a majority of each group of voters."""
         # §4.2.2: a leader that is removing itself keeps leading until the change is committed, but
         # doesn't count toward majorities.
@@ -165,10 +171,10 @@ class Configurable(Raft):
             config = configuration_in(entry)
             if config is not None:
                 self.config_index, self.config = index, config
-                self.meet_peers()
+                self.update_peer_progress()
         super().append(entries)
 
-    def meet_peers(self) -> None:
+    def update_peer_progress(self) -> None:
         """Start tracking the progress of added servers, and stop tracking removed servers."""
         for peer in self.peers:
             self.next_index.setdefault(peer, self.last_log_index + 1)
@@ -182,14 +188,14 @@ class Configurable(Raft):
         if peer in self.next_index:
             super().replicate(peer)
 
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         """Merge the leader's entries into the log.
 
         If this adds or deletes a configuration entry, switch to the latest configuration.
         """
-        super().take_over(prev, entries)
+        super().merge_entries(prev, entries)
         if self.config_index > prev or any(map(configuration_in, entries)):
-            self.configure()
+            self.reload_configuration()
 
     def apply(self, command: Command) -> None:
         """Record a committed configuration, or apply any other command to the state machine."""
@@ -202,10 +208,10 @@ class Configurable(Raft):
         """Include the committed configuration in snapshots (Raft paper, §7)."""
         return {**super().applied_state(), "settled": self.settled}
 
-    def take_state(self, applied: dict[str, Any]) -> None:
+    def restore_state(self, applied: dict[str, Any]) -> None:
         """Restore a snapshot and its configuration.
 
         If the log contains a later configuration, use that configuration instead.
         """
-        super().take_state(applied)
-        self.configure()
+        super().restore_state(applied)
+        self.reload_configuration()

@@ -13,7 +13,7 @@ four times the CPU time per write.
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.raft.interface import RaftServer
 
-OVERDUE = 2
+OVERDUE_HEARTBEATS = 2
 """The number of heartbeats after which unacknowledged entries are presumed lost."""
 
 
@@ -40,7 +40,7 @@ def resume(leader: RaftServer, follower: NodeId) -> None:
 def count_heartbeat(leader: RaftServer) -> None:
     """Add one heartbeat to the age of all entries in flight."""
     for follower, heartbeats in leader.unanswered.items():
-        leader.unanswered[follower] = min(heartbeats + 1, OVERDUE)
+        leader.unanswered[follower] = min(heartbeats + 1, OVERDUE_HEARTBEATS)
 
 
 def resume_if_overdue(leader: RaftServer, follower: NodeId) -> None:
@@ -50,5 +50,5 @@ def resume_if_overdue(leader: RaftServer, follower: NodeId) -> None:
 
     The reply shows that the follower is reachable, so the entries were probably lost.
     """
-    if leader.unanswered.get(follower) == OVERDUE:
+    if leader.unanswered.get(follower) == OVERDUE_HEARTBEATS:
         resume(leader, follower)

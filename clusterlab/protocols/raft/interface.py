@@ -14,7 +14,7 @@ class RaftServer(Protocol):
 
     id: NodeId
     members: tuple[NodeId, ...]
-    gather_ms: int | None
+    batch_delay_ms: int | None
     current_term: int
     voted_for: NodeId | None
     commit_index: int
@@ -42,7 +42,7 @@ class RaftServer(Protocol):
     def is_current(self, term: int) -> bool:
         """Whether `term` is the current term."""
 
-    def is_majority_free(self) -> bool:
+    def is_quorum_ready(self) -> bool:
         """Whether a majority is ready for new entries."""
 
     def append_received(self) -> None:
@@ -51,7 +51,7 @@ class RaftServer(Protocol):
     def replicate(self, peer: NodeId) -> None:
         """Send a follower the entries that it is missing."""
 
-    def send_from(self, peer: NodeId, index: int) -> None:
+    def lower_next_index(self, peer: NodeId, index: int) -> None:
         """Lower a follower's nextIndex."""
 
     def send(self, dst: NodeId, m: Message, /) -> None:

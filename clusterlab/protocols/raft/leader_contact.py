@@ -8,6 +8,7 @@ pre-votes and `CheckQuorum` ignores vote requests, which is what makes leases sa
 exception is an election that the leader itself requests in a leadership transfer.
 """
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.messages import LEADER, RequestVote
 from clusterlab.protocols.raft.server import Raft
@@ -24,14 +25,15 @@ class CalledElection(RequestVote):
     """
 
 
-class Contact(Raft):
+@aliases(keep_to_the_leader="record_leader_contact", hears_leader="has_recent_leader")
+class LeaderContact(Raft):
     """A server that knows whether it has heard from the leader recently."""
 
     in_contact: bool = volatile(False)
     released_term: int = volatile(0)  # the last term in which this server sent TimeoutNow
 
     @property
-    def hears_leader(self) -> bool:
+    def has_recent_leader(self) -> bool:
         """Whether this server is the leader or has heard from the leader recently.
 
         "Recently" means within the minimum election timeout.
@@ -41,9 +43,9 @@ class Contact(Raft):
     def follow(self, leader: NodeId) -> None:
         """Follow the leader, and record the contact."""
         super().follow(leader)
-        self.keep_to_the_leader()
+        self.record_leader_contact()
 
-    def keep_to_the_leader(self) -> None:
+    def record_leader_contact(self) -> None:
         """Consider the leader alive for the minimum election timeout from now."""
         self.in_contact = True
         self.set_timer(LeaderQuiet(), self.election_timeout_ms[0])

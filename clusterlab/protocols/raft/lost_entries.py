@@ -34,5 +34,5 @@ def resend(server: RaftServer, follower: NodeId, m: EntriesLost) -> None:
     # Committed entries stay committed. A delayed report only causes some entries to be sent twice.
     if m.last_index < server.match_index[follower]:
         server.match_index[follower] = 0
-        server.send_from(follower, m.last_index + 1)
+        server.lower_next_index(follower, m.last_index + 1)
         server.replicate(follower)

@@ -14,6 +14,7 @@ from __future__ import annotations
 from typing import Any
 
 from clusterlab.core.history import AdminOperation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, Timer, volatile
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
 from clusterlab.protocols.raft.configuration import Configurable, Configuration
@@ -51,6 +52,13 @@ class RoundDue(Timer):
     """An election timeout has passed during a catch-up round."""
 
 
+@aliases(
+    reason_against="validate_change",
+    has_committed="has_committed_in_term",
+    go_on="continue_change",
+    enter="append_configuration",
+    transition="next_configuration",
+)
 class Membership(Administered, Configurable):
     """A server that supports adding and removing servers while the cluster is running."""
 
@@ -89,31 +97,33 @@ class Membership(Administered, Configurable):
         learners = tuple(server for server in self.config.learners if server not in voters)
         self.propose(Configuration(voters, learners))
 
-    def propose(self, wanted: Configuration) -> None:
-        """Start changing to the configuration `wanted`, or report why that isn't possible."""
-        reason = self.reason_against(wanted)
+    @aliases(wanted="target")
+    def propose(self, target: Configuration) -> None:
+        """Start changing to the configuration `target`, or report why that isn't possible."""
+        reason = self.validate_change(target)
         if reason is not None:
-            self.tell_administrator("fail", reason)
-        elif wanted == self.config:
-            self.tell_administrator("ok", wanted.voters)
+            self.reply_to_admin("fail", reason)
+        elif target == self.config:
+            self.reply_to_admin("ok", target.voters)
         else:
-            self.proposed, self.rounds = wanted, 0
+            self.proposed, self.rounds = target, 0
             self.begin_round()
 
-    def reason_against(self, wanted: Configuration) -> str | None:
+    @aliases(wanted="target")
+    def validate_change(self, target: Configuration) -> str | None:
         """The reason why the change can't start now, or None if the change is allowed."""
         if self.role != LEADER:
             return not_leader_reason(self)
         if self.proposed is not None or self.config_index > self.commit_index:
             return "another membership change is in progress; wait until it completes"
-        if not self.has_committed():
+        if not self.has_committed_in_term():
             return f"{self.id} hasn't committed an entry in term {self.current_term} yet; try again"
-        unknown = sorted(set(wanted.servers) - set(self.members))
+        unknown = sorted(set(target.servers) - set(self.members))
         if unknown:
             return f"unknown server {', '.join(unknown)}: only servers in `members` can join"
-        return None if wanted.voters else "a cluster needs at least one voter"
+        return None if target.voters else "a cluster needs at least one voter"
 
-    def has_committed(self) -> bool:
+    def has_committed_in_term(self) -> bool:
         """Whether the leader has committed an entry from its current term."""
         # Ongaro 2015: until then, another server may hold an uncommitted configuration from an
         # earlier term whose majorities don't overlap those of the new configuration.
@@ -138,7 +148,7 @@ class Membership(Administered, Configurable):
         """Start a round of replication to the new servers."""
         # §4.2.1: each round replicates the entries that the leader had when the round started.
         self.round_goal, self.on_time = self.last_log_index, True
-        self.meet_peers()
+        self.update_peer_progress()
         self.set_timer(RoundDue(), self.election_timeout_ms[0])
         for newcomer in self.newcomers:
             self.replicate(newcomer)
@@ -153,7 +163,7 @@ class Membership(Administered, Configurable):
         if all(self.match_index[server] >= self.round_goal for server in self.newcomers):
             if self.on_time:
                 self.cancel_timer(RoundDue())
-                self.enter(self.transition(self.proposed))
+                self.append_configuration(self.next_configuration(self.proposed))
             else:
                 self.begin_round()
 
@@ -174,8 +184,8 @@ class Membership(Administered, Configurable):
             server for server in self.newcomers if self.match_index[server] < self.round_goal
         ]
         self.proposed = None
-        self.meet_peers()
-        self.tell_administrator("fail", f"{', '.join(lagging) or 'a new server'} didn't catch up")
+        self.update_peer_progress()
+        self.reply_to_admin("fail", f"{', '.join(lagging) or 'a new server'} didn't catch up")
 
     def on_append_reply(self, src: NodeId, m: AppendReply) -> None:
         """Ignore replies from servers that have been removed."""
@@ -190,16 +200,17 @@ class Membership(Administered, Configurable):
 
     # --- Changing the configuration ---------------------------------------------------------------
 
-    def transition(self, wanted: Configuration) -> Configuration:
-        """The next configuration to append: either `wanted` itself or a joint configuration."""
+    @aliases(wanted="target")
+    def next_configuration(self, target: Configuration) -> Configuration:
+        """The next configuration to append: either `target` itself or a joint configuration."""
         current_voters = self.config.voters
-        if len(set(current_voters) ^ set(wanted.voters)) <= 1:
+        if len(set(current_voters) ^ set(target.voters)) <= 1:
             # §4.1: every old majority overlaps every new majority.
-            return wanted
+            return target
         # §4.3: go through C_old,new, in which every decision needs both majorities.
-        return Configuration(wanted.voters, wanted.learners, old=current_voters)
+        return Configuration(target.voters, target.learners, old=current_voters)
 
-    def enter(self, configuration: Configuration) -> None:
+    def append_configuration(self, configuration: Configuration) -> None:
         """Append a configuration entry to the log."""
         command = Command(self.id, self.last_log_index + 1, configuration)
         self.append((Entry(self.current_term, command),))
@@ -208,9 +219,9 @@ class Membership(Administered, Configurable):
         """Commit entries, and continue the change once the latest configuration is committed."""
         super().commit(index)
         if self.role == LEADER and self.config_index <= self.commit_index:
-            self.go_on()
+            self.continue_change()
 
-    def go_on(self) -> None:
+    def continue_change(self) -> None:
         """Take the next step after the latest configuration has been committed.
 
         After a joint configuration, append the new configuration. Otherwise, report that the change
@@ -219,25 +230,25 @@ class Membership(Administered, Configurable):
         current = self.config
         if current.old:
             # §4.3: once C_old,new is committed, it is safe to append C_new.
-            self.enter(Configuration(current.voters, current.learners))
+            self.append_configuration(Configuration(current.voters, current.learners))
             return
         if self.proposed == current:
             self.proposed = None
-            self.tell_administrator("ok", current.voters)
+            self.reply_to_admin("ok", current.voters)
         if not current.is_voter(self.id):
             # §4.2.2: a leader that is not in C_new steps down once C_new is committed.
             self.leader_id = None
             self.become_follower()
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the leader's state, and report any pending change as "info".
 
         The outcome is unknown because the next leader may complete the change.
         """
         if self.proposed is not None:
             self.proposed = None
-            self.tell_administrator("info", "the leader stepped down before the change completed")
-        super().forget_leadership()
+            self.reply_to_admin("info", "the leader stepped down before the change completed")
+        super().clear_leader_state()
         self.cancel_timer(RoundDue())
 
     def status(self) -> dict[str, Any]:

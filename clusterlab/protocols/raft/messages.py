@@ -90,4 +90,4 @@ class HeartbeatDue(Timer):
 
 
 class AppendDue(Timer):
-    """It is time for the leader to append a batch of commands. Used only with `gather_ms`."""
+    """It is time for the leader to append a batch of commands. Used only with `batch_delay_ms`."""

@@ -10,7 +10,7 @@ the cluster: it can't commit anything, yet its heartbeats make the followers den
 """
 
 from clusterlab.core.node import Message, NodeId
-from clusterlab.protocols.raft.leader_contact import Contact
+from clusterlab.protocols.raft.leader_contact import LeaderContact
 from clusterlab.protocols.raft.messages import RequestVote
 
 PRE_CANDIDATE = "pre-candidate"
@@ -35,7 +35,7 @@ class PreVoteReply(Message):
     granted: bool
 
 
-class PreVote(Contact):
+class PreVote(LeaderContact):
     """A server that starts an election only after a majority has granted it a pre-vote."""
 
     def campaign(self) -> None:
@@ -62,7 +62,7 @@ class PreVote(Contact):
         # §9.6: "(if the candidate's log is sufficiently up-to-date, and the voters have not
         # received heartbeats from a valid leader for at least a baseline election timeout)"
         request = RequestVote(m.next_term, m.last_log_index, m.last_log_term)
-        may_vote = m.next_term > self.current_term and not self.hears_leader
+        may_vote = m.next_term > self.current_term and not self.has_recent_leader
         return may_vote and self.is_up_to_date(request)
 
     def on_pre_vote_reply(self, src: NodeId, m: PreVoteReply) -> None:

@@ -36,26 +36,26 @@ class CompleteRaft(AsyncDisk, Recovery, LeasedRaft):
     | method | call order |
     |---|---|
     | `acknowledge` | AsyncDisk > Recovery > Raft |
+    | `adopt_leader_commit` | AsyncDisk > Raft |
     | `append` | Configurable > Raft |
     | `applied_state` | Configurable > Raft |
     | `apply` | Configurable > Raft |
     | `become_candidate` | Recovery > Raft |
     | `become_leader` | CheckQuorum > Raft |
     | `campaign` | Configurable > PreVote |
+    | `clear_leader_state` | LeaseReads > Membership > ReadIndex > CheckQuorum > Snapshots > Raft |
     | `commit` | Membership > ReadIndex > Snapshots > Raft |
+    | `describe_change` | Snapshots > Raft |
     | `entries_after` | AsyncDisk |
     | `entry` | AsyncDisk > Raft |
     | `follow` | LeadershipTransfer > Contact > Raft |
-    | `follow_commit` | AsyncDisk > Raft |
-    | `forget_leadership` | LeaseReads > Membership > ReadIndex > CheckQuorum > Snapshots > Raft |
     | `has_entry` | Snapshots > Raft |
-    | `held_by_quorum` | AsyncDisk > Configurable |
-    | `describe_change` | Snapshots > Raft |
-    | `is_majority_free` | Configurable |
     | `is_quorum` | Configurable |
+    | `is_quorum_ready` | Configurable |
     | `is_up_to_date` | Recovery > Raft |
     | `is_voter` | Configurable |
     | `last_log_index` | AsyncDisk |
+    | `merge_entries` | Configurable > Snapshots > Raft |
     | `offset` | Snapshots |
     | `on_append_reply` | Membership > Raft |
     | `on_heartbeat_due` | ReadIndex > Raft |
@@ -63,15 +63,15 @@ class CompleteRaft(AsyncDisk, Recovery, LeasedRaft):
     | `on_request` | LeadershipTransfer > ReadIndex > Raft |
     | `on_start` | Recovery > LeaseReads > Configurable > Snapshots > Raft |
     | `peers` | Membership > Configurable |
+    | `quorum_match_index` | AsyncDisk > Configurable |
     | `record_match` | Membership > LeadershipTransfer > Snapshots > Raft |
     | `replicate` | Configurable > Raft |
+    | `restore_state` | Configurable > Raft |
     | `rewrite` | AsyncDisk > Raft |
     | `send_append` | Snapshots > Raft |
     | `status` | Membership > Raft |
     | `store` | AsyncDisk |
     | `synced_index` | AsyncDisk |
-    | `take_over` | Configurable > Snapshots > Raft |
-    | `take_state` | Configurable > Raft |
     | `term_at` | Snapshots > Raft |
     | `truncate` | AsyncDisk > Raft |
     """

@@ -13,6 +13,7 @@ Differences from the dissertation:
 
 from __future__ import annotations
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Refused, Request, reply_with
@@ -35,6 +36,14 @@ class HeartbeatReply(Message):
     round: int
 
 
+@aliases(
+    take_read="queue_read",
+    begin_reads="process_queued_reads",
+    open_reads="start_read_round",
+    close_reads="finish_read_round",
+    ask_quorum="send_read_heartbeats",
+    answer_reads="serve_reads",
+)
 class ReadIndex(Raft):
     """A server that serves reads from its state machine after confirming its leadership."""
 
@@ -50,17 +59,17 @@ class ReadIndex(Raft):
         if self.role != LEADER or not is_read_only(self.spec, m.operation):
             super().on_request(src, m)
             return
-        reason = self.refusal(m.operation)
+        reason = self.validate_command(m.operation)
         if reason is not None:
             self.send(src, Refused(m.serial, reason))
         else:
-            self.take_read(src, m)
+            self.queue_read(src, m)
 
-    def take_read(self, client: NodeId, m: Request) -> None:
+    def queue_read(self, client: NodeId, m: Request) -> None:
         """Queue a read. Only a round that starts after the read has arrived can confirm it."""
         self.reads_waiting[client] = m
         if not self.reads_in_round:
-            self.begin_reads()
+            self.process_queued_reads()
 
     def may_read(self) -> bool:
         """Whether the leader's commit index covers all entries committed in earlier terms."""
@@ -68,22 +77,22 @@ class ReadIndex(Raft):
         # until it has done so."
         return self.term_at(self.commit_index) == self.current_term
 
-    def begin_reads(self) -> None:
+    def process_queued_reads(self) -> None:
         """Start one round of heartbeats for all queued reads."""
         if self.reads_waiting and self.may_read():
             # §6.4: "The leader saves its current commit index in a local variable readIndex." That
             # is unnecessary here, because entries are applied as soon as they are committed.
             self.reads_in_round, self.reads_waiting = self.reads_waiting, {}
-            self.open_reads()
-            self.ask_quorum()
+            self.start_read_round()
+            self.send_read_heartbeats()
             self.count_replies()  # in a single-server cluster, the leader is a majority
 
-    def open_reads(self) -> None:
+    def start_read_round(self) -> None:
         """Start a new round, in which the leader counts as the first reply."""
         self.read_round += 1
         self.read_replies = {self.id}
 
-    def ask_quorum(self) -> None:
+    def send_read_heartbeats(self) -> None:
         """Send this round's heartbeat to the servers that haven't replied yet."""
         # §6.4: "It issues a new round of heartbeats and waits for their acknowledgments from a
         # majority of the cluster."
@@ -107,15 +116,15 @@ class ReadIndex(Raft):
         # §6.4: "Once these acknowledgments are received, the leader knows that there could not have
         # existed a leader for a greater term at the moment it sent the heartbeats."
         if self.reads_in_round and self.is_quorum(self.read_replies):
-            self.close_reads()
+            self.finish_read_round()
 
-    def close_reads(self) -> None:
+    def finish_read_round(self) -> None:
         """Serve this round's reads, and start the next round if more reads are queued."""
         reads, self.reads_in_round = self.reads_in_round, {}
-        self.answer_reads(reads)
-        self.begin_reads()
+        self.serve_reads(reads)
+        self.process_queued_reads()
 
-    def answer_reads(self, reads: dict[NodeId, Request]) -> None:
+    def serve_reads(self, reads: dict[NodeId, Request]) -> None:
         """Serve reads from the state machine, which has applied every committed entry."""
         assert self.last_applied == self.commit_index
         for client, m in reads.items():
@@ -126,17 +135,17 @@ class ReadIndex(Raft):
         """Commit entries, and start any reads that were waiting for this term's first commit."""
         super().commit(index)
         if self.role == LEADER and not self.reads_in_round:
-            self.begin_reads()
+            self.process_queued_reads()
 
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
         """Send the regular heartbeats, and resend any unanswered heartbeats for pending reads."""
         super().on_heartbeat_due(t)
         if self.role == LEADER and self.reads_in_round:
-            self.ask_quorum()
+            self.send_read_heartbeats()
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the leader's state, including pending reads. Clients retry with the next leader."""
-        super().forget_leadership()
+        super().clear_leader_state()
         self.reads_waiting, self.reads_in_round, self.read_replies = {}, {}, set()
 
 
@@ -164,7 +173,7 @@ class LeaseReads(ReadIndex, CheckQuorum):
         The leader may still hold a lease from before this server crashed.
         """
         super().on_start()
-        self.keep_to_the_leader()
+        self.record_leader_contact()
 
     @property
     def lease_ms(self) -> int:
@@ -185,32 +194,32 @@ class LeaseReads(ReadIndex, CheckQuorum):
             and self.released_term < self.current_term
         )
 
-    def begin_reads(self) -> None:
+    def process_queued_reads(self) -> None:
         """If the lease is valid, serve the queued reads immediately. Otherwise, start a round."""
         if self.has_lease() and self.may_read():
             reads, self.reads_waiting = self.reads_waiting, {}
-            self.answer_reads(reads)
+            self.serve_reads(reads)
         else:
-            super().begin_reads()
+            super().process_queued_reads()
 
-    def open_reads(self) -> None:
+    def start_read_round(self) -> None:
         """Start a round. Its lease is measured from now, before the heartbeats are sent."""
-        super().open_reads()
+        super().start_read_round()
         self.leased = False
         self.lease_began_ms = self.now_ms
         self.set_timer(LeaseOver(), self.lease_ms)
 
-    def close_reads(self) -> None:
+    def finish_read_round(self) -> None:
         """Acquire the lease. A majority will now ignore candidates until the lease expires."""
         self.leased = True
-        super().close_reads()
+        super().finish_read_round()
 
     def on_lease_over(self, t: LeaseOver) -> None:
         """Give up the expired lease, so that the next read starts a new round."""
         self.leased, self.lease_began_ms = False, None
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the leader's state, and give up the lease."""
-        super().forget_leadership()
+        super().clear_leader_state()
         self.leased, self.lease_began_ms = False, None
         self.cancel_timer(LeaseOver())

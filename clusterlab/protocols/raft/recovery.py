@@ -33,27 +33,29 @@ torn by a crash doesn't count as corruption: it was never acknowledged, and the 
 from typing import Any
 
 from clusterlab.core.faults import Damaged
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.raft.messages import Entry, RequestVote
 from clusterlab.protocols.raft.snapshots import Snapshot, Snapshots
 
-WHOLE = (0, 0)
+NOTHING_LOST = (0, 0)
 """The value of `Recovery.lost` when no entries are missing."""
 
 
+@aliases(leave_out_damage="discard_corrupt_data", miss="record_lost_entries")
 class Recovery(Snapshots):
     """A server that detects corruption on its disk and remembers how much it has lost."""
 
     start: int = durable(0)  # a copy of the snapshot's last included index
     # The term and index of the last entry before the loss.
-    lost: tuple[int, int] = durable(WHOLE)
+    lost: tuple[int, int] = durable(NOTHING_LOST)
 
     def on_start(self) -> None:
         """Check the disk for corruption before using its contents."""
-        self.leave_out_damage()
+        self.discard_corrupt_data()
         super().on_start()
 
-    def leave_out_damage(self) -> None:
+    def discard_corrupt_data(self) -> None:
         """Truncate the log at the first corruption, and record where the log used to end."""
         snapshot: Any = self.snapshot
         log: tuple[Any, ...] = self.log
@@ -67,9 +69,9 @@ class Recovery(Snapshots):
         else:
             return
         self.note("damaged", end)
-        self.miss(last_term, end)
+        self.record_lost_entries(last_term, end)
 
-    def miss(self, last_term: int, end: int) -> None:
+    def record_lost_entries(self, last_term: int, end: int) -> None:
         """Record that the log ended at index `end`, in a term no later than `last_term`."""
         self.lost = max(self.lost, (last_term, end))
 
@@ -82,7 +84,7 @@ class Recovery(Snapshots):
 
     def become_candidate(self, request: type[RequestVote] = RequestVote) -> None:
         """Start an election, unless this server is still missing entries."""
-        if self.lost == WHOLE:
+        if self.lost == NOTHING_LOST:
             super().become_candidate(request)
         else:
             self.leader_id = None
@@ -90,10 +92,10 @@ class Recovery(Snapshots):
 
     def acknowledge(self, leader: NodeId, last_new: int) -> None:
         """Acknowledge entries, and finish the recovery if they make up for the loss."""
-        if self.lost != WHOLE:
+        if self.lost != NOTHING_LOST:
             last_index = self.synced_index
             if (self.term_at(last_index), last_index) >= self.lost:
-                self.lost = WHOLE
+                self.lost = NOTHING_LOST
                 self.note("whole again", last_index)
         super().acknowledge(leader, last_new)
 

@@ -20,6 +20,7 @@ from collections.abc import Collection, Sequence
 from typing import Any, Self
 
 from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, invalid_in_every_state, try_apply
@@ -43,6 +44,20 @@ from clusterlab.protocols.raft.messages import (
 )
 
 
+@aliases(
+    take_over="merge_entries",
+    take_state="restore_state",
+    back_up="decrement_next_index",
+    held_by_quorum="quorum_match_index",
+    refusal="validate_command",
+    answer="reply_to_client",
+    gather_ms="batch_delay_ms",
+    is_majority_free="is_quorum_ready",
+    forget_leadership="clear_leader_state",
+    see_higher_term="handle_higher_term",
+    send_from="lower_next_index",
+    follow_commit="adopt_leader_commit",
+)
 class Raft(Node):
     """A Raft server, as specified by Figure 2 of the Raft paper.
 
@@ -69,10 +84,10 @@ class Raft(Node):
         spec: The replicated state machine: an object with `initial()` and a pure function
             `apply(state, operation)`.
         entries_max: The maximum number of entries in one AppendEntries message.
-        gather_ms: How long the leader waits for more commands before it appends a batch. If 0, the
-            leader batches the commands that arrive at the same time. If None, the leader doesn't
-            wait, which makes traces easier to follow but lowers throughput when there are many
-            clients.
+        batch_delay_ms: How long the leader waits for more commands before it appends a batch. If 0,
+            the leader batches the commands that arrive at the same time. If None, the leader
+            doesn't wait, which makes traces easier to follow but lowers throughput when there are
+            many clients.
 
     >>> [server.id for server in Raft.group(3)]
     ['n1', 'n2', 'n3']
@@ -83,7 +98,7 @@ class Raft(Node):
     heartbeat_ms: int = 50
     spec: Spec = KeyValue()
     entries_max: int = 256
-    gather_ms: int | None = None
+    batch_delay_ms: int | None = None
 
     # --- 1. State ---------------------------------------------------------------------------------
 
@@ -126,10 +141,10 @@ class Raft(Node):
         # set currentTerm = T, convert to follower (§5.1)"
         term = getattr(m, "term", 0)
         if term > self.current_term:
-            self.see_higher_term(term)
+            self.handle_higher_term(term)
         super().on_message(src, m)
 
-    def see_higher_term(self, term: int) -> None:
+    def handle_higher_term(self, term: int) -> None:
         """Enter a newer term as a follower that hasn't voted yet."""
         assert term > self.current_term, f"term {term} is not higher than {self.current_term}"
         self.current_term = term
@@ -148,7 +163,7 @@ class Raft(Node):
         if self.role == LEADER:
             self.cancel_timer(HeartbeatDue())
             self.reset_election_timer()
-            self.forget_leadership()
+            self.clear_leader_state()
         self.role = FOLLOWER
         self.votes = set()
 
@@ -158,7 +173,7 @@ class Raft(Node):
         self.leader_id = leader
         self.reset_election_timer()
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the state that only a leader keeps, because it is valid for one term only."""
         self.next_index, self.match_index, self.unanswered = {}, {}, {}
         self.received, self.waiting = (), {}
@@ -213,7 +228,7 @@ class Raft(Node):
         self.role = LEADER
         self.leader_id = self.id
         self.votes = set()
-        self.forget_leadership()
+        self.clear_leader_state()
         # Fig. 2: nextIndex[] is "initialized to leader last log index + 1" and matchIndex[] is
         # "initialized to 0, increases monotonically".
         self.next_index = dict.fromkeys(self.peers, self.last_log_index + 1)
@@ -308,7 +323,7 @@ class Raft(Node):
         if m.success:
             self.record_match(src, m.match_index)
         else:
-            self.back_up(src, m.match_index)
+            self.decrement_next_index(src, m.match_index)
         batching.after_reply(self)
         # §5.3: "If followers crash or run slowly, or if network packets are lost, the leader
         # retries AppendEntries RPCs indefinitely"
@@ -324,16 +339,16 @@ class Raft(Node):
             flow_control.resume(self, peer)
             self.advance_commit_index()
 
-    def back_up(self, peer: NodeId, hint: int) -> None:
+    def decrement_next_index(self, peer: NodeId, hint: int) -> None:
         """Handle a failed consistency check. The follower's log can match only up to `hint`."""
         # Fig. 2: "If AppendEntries fails because of log inconsistency: decrement nextIndex and
         # retry (§5.3)". The rejection may be late, so never go back past a known match.
         matched = self.match_index[peer]
         if hint < matched:
             lost_entries.probe(self, peer)
-        self.send_from(peer, max(hint, matched) + 1)
+        self.lower_next_index(peer, max(hint, matched) + 1)
 
-    def send_from(self, peer: NodeId, index: int) -> None:
+    def lower_next_index(self, peer: NodeId, index: int) -> None:
         """Lower `next_index[peer]` to `index`. A duplicate rejection changes nothing."""
         if index < self.next_index[peer]:
             self.next_index[peer] = index
@@ -356,11 +371,11 @@ class Raft(Node):
         if not self.has_entry(m.prev_log_index, m.prev_log_term):
             self.send(src, AppendReply(self.current_term, False, self.match_hint(m)))
             return
-        self.take_over(m.prev_log_index, m.entries)
+        self.merge_entries(m.prev_log_index, m.entries)
         # Entries after `last_new` may be left over from an earlier leader, so the follower neither
         # commits nor acknowledges them.
         last_new = m.prev_log_index + len(m.entries)
-        self.follow_commit(m.leader_commit, last_new)
+        self.adopt_leader_commit(m.leader_commit, last_new)
         self.acknowledge(src, last_new)
 
     def has_entry(self, index: int, term: int) -> bool:
@@ -381,7 +396,7 @@ class Raft(Node):
                 hint -= 1
         return hint
 
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         """Merge the leader's entries into the log, starting after index `prev`."""
         # If the log already has all these entries, the message is late or a duplicate. Truncating
         # then would delete later entries that this server has acknowledged.
@@ -406,11 +421,11 @@ class Raft(Node):
         # Fig. 2: "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N,
         # and log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4)". Only the highest N
         # needs checking: if that entry is from an earlier term, so are all entries before it.
-        index = self.held_by_quorum()
+        index = self.quorum_match_index()
         if index > self.commit_index and self.may_commit(index):
             self.commit(index)
 
-    def held_by_quorum(self) -> int:
+    def quorum_match_index(self) -> int:
         """The highest index that is stored on a majority of the servers, counting the leader."""
         indexes = sorted((self.synced_index, *self.match_index.values()), reverse=True)
         return indexes[self.quorum - 1]
@@ -422,7 +437,7 @@ class Raft(Node):
         # stored it.
         return self.term_at(index) == self.current_term
 
-    def follow_commit(self, leader_commit: int, last_new: int) -> None:
+    def adopt_leader_commit(self, leader_commit: int, last_new: int) -> None:
         """On a follower, commit the entries that the leader has committed."""
         # Fig. 2: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last
         # new entry)"
@@ -451,7 +466,7 @@ class Raft(Node):
         if self.is_new(command):
             self.machine, result = try_apply(self.spec, self.machine, command.operation)
             self.sessions[command.client] = (command.serial, result)
-        self.answer(command)
+        self.reply_to_client(command)
 
     def is_new(self, command: Command) -> bool:
         """Whether the command has yet to be applied. A retry can put it in the log twice."""
@@ -460,7 +475,7 @@ class Raft(Node):
         latest_serial, _ = self.sessions.get(command.client, (0, None))
         return command.serial > latest_serial
 
-    def answer(self, command: Command) -> None:
+    def reply_to_client(self, command: Command) -> None:
         """Send the result to the client, if the client is waiting for it at this server."""
         serial, result = self.sessions[command.client]
         if self.waiting.get(command.client) == command.serial == serial:
@@ -484,7 +499,7 @@ class Raft(Node):
             return
         if m.serial <= max(latest_serial, self.waiting.get(src, 0)):
             return  # an old request, or a retry of the request in progress
-        reason = self.refusal(m.operation)
+        reason = self.validate_command(m.operation)
         if reason is not None:
             self.send(src, Refused(m.serial, reason))
             return
@@ -492,7 +507,7 @@ class Raft(Node):
         self.received += (Command(src, m.serial, m.operation),)
         batching.after_request(self)  # calls `append_received`, now or when the batch is ready
 
-    def refusal(self, operation: Message) -> str | None:
+    def validate_command(self, operation: Message) -> str | None:
         """The reason why `operation` stays out of the log, or None if it is accepted."""
         # An operation that is invalid only in some states is refused when it is applied.
         return invalid_in_every_state(self.spec, operation)
@@ -575,12 +590,12 @@ class Raft(Node):
         # Without the sessions, a command from before the snapshot could be applied a second time.
         return {"machine": self.machine, "sessions": self.sessions}
 
-    def take_state(self, applied: dict[str, Any]) -> None:
+    def restore_state(self, applied: dict[str, Any]) -> None:
         """Restore the fields that `applied_state` returned."""
         for name, value in applied.items():
             setattr(self, name, value)
 
-    def is_majority_free(self) -> bool:
+    def is_quorum_ready(self) -> bool:
         """Whether a majority is ready for new entries."""
         return flow_control.is_majority_ready(self)
 

@@ -12,6 +12,7 @@ expired session therefore can't be mistaken for a request in the client's curren
 
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.protocols.client import Client, Reply, Request
 from clusterlab.protocols.raft.messages import LEADER, Command
@@ -59,17 +60,18 @@ class Sessions(Raft):
         else:
             super().on_request(src, m)
 
-    def is_open(self, client: NodeId, wish: InSession) -> bool:
+    @aliases(wish="operation")
+    def is_open(self, client: NodeId, operation: InSession) -> bool:
         """Whether the operation belongs to the client's current session."""
-        return self.opened.get(client) == wish.session
+        return self.opened.get(client) == operation.session
 
-    def refusal(self, operation: Message) -> str | None:
+    def validate_command(self, operation: Message) -> str | None:
         """The reason why `operation` is invalid, or None. Every operation needs a session."""
         if isinstance(operation, OpenSession):
             return None
         if not isinstance(operation, InSession):
             return f"{operation!r} has no session; send it through a SessionClient"
-        return super().refusal(operation.operation)
+        return super().validate_command(operation.operation)
 
     def apply(self, command: Command) -> None:
         """Apply a command if its session is still open.
@@ -80,7 +82,7 @@ class Sessions(Raft):
         if isinstance(operation, OpenSession):
             if self.is_new(command):
                 self.open(client, serial)
-            self.answer(command)
+            self.reply_to_client(command)
         elif isinstance(operation, InSession) and self.is_open(client, operation):
             self.used[client] = self.last_applied
             super().apply(command._replace(operation=operation.operation))
@@ -118,7 +120,7 @@ class SessionClient(Client):
             return
         self.session, self.server, self.silent = m.result, src, None
         self.use_next_serial()
-        self.ask()
+        self.send_current_request()
 
     def on_session_expired(self, src: NodeId, m: SessionExpired) -> None:
         """Report the outcome as unknown, because an earlier attempt may have been applied."""

@@ -19,6 +19,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.message import pack, unpack
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, durable, volatile
 from clusterlab.core.values import sort_key
 from clusterlab.protocols.raft import flow_control
@@ -85,6 +86,7 @@ class SnapshotReply(Message):
     offset: int
 
 
+@aliases(needs="needs_snapshot", entries_behind="entries_to_keep", is_next="is_next_chunk")
 class Snapshots(Raft):
     """A server that compacts its log, and sends its snapshot to followers that lag behind.
 
@@ -143,7 +145,7 @@ class Snapshots(Raft):
 
     def restore(self) -> None:
         """Reset the state machine to the contents of the snapshot."""
-        self.take_state(self.snapshot.state())
+        self.restore_state(self.snapshot.state())
         # A snapshot covers only entries that were committed and applied.
         self.commit_index = self.last_applied = self.snapshot.last_index
 
@@ -194,12 +196,12 @@ class Snapshots(Raft):
             del self.transfers[peer]
         super().record_match(peer, index)
 
-    def forget_leadership(self) -> None:
+    def clear_leader_state(self) -> None:
         """Clear the leader's state, and abandon the snapshot transfers in progress.
 
         The next leader will send its own snapshot.
         """
-        super().forget_leadership()
+        super().clear_leader_state()
         self.transfers = {}
 
     # --- Receiving a snapshot ---------------------------------------------------------------------
@@ -212,7 +214,7 @@ class Snapshots(Raft):
             return
         assert self.role != LEADER, f"{self.id} and {src} are both leaders in term {m.term}"
         self.follow(src)
-        if not self.needs(m):
+        if not self.needs_snapshot(m):
             self.arriving = None
             self.acknowledge(src, m.last_included_index)
             return
@@ -222,7 +224,7 @@ class Snapshots(Raft):
         if arriving is None or (arriving.last_index, arriving.last_term) != last_included:
             arriving = Snapshot(*last_included, ())
         # Fig. 13: "Write data into snapshot file at given offset"
-        if self.is_next(m, arriving):
+        if self.is_next_chunk(m, arriving):
             arriving = arriving._replace(data=arriving.data + m.data)
             if m.done:
                 self.arriving = None
@@ -233,22 +235,22 @@ class Snapshots(Raft):
         # Fig. 13: "Reply and wait for more data chunks if done is false"
         self.send(src, SnapshotReply(self.current_term, arriving.last_index, len(arriving.data)))
 
-    def is_next(self, m: InstallSnapshot, arriving: Snapshot) -> bool:
+    def is_next_chunk(self, m: InstallSnapshot, arriving: Snapshot) -> bool:
         """Whether this chunk comes next. Chunks may arrive twice or out of order."""
         return m.offset == len(arriving.data)
 
-    def needs(self, m: InstallSnapshot) -> bool:
+    def needs_snapshot(self, m: InstallSnapshot) -> bool:
         """Whether the snapshot covers entries that this server hasn't committed yet."""
         return m.last_included_index > self.commit_index
 
     def install(self, snapshot: Snapshot) -> None:
         """Install a complete snapshot from the leader."""
-        self.replace(snapshot, self.entries_behind(snapshot))
+        self.replace(snapshot, self.entries_to_keep(snapshot))
         # Fig. 13: "Reset state machine using snapshot contents"
         self.restore()
         self.note("snapshot installed", snapshot.last_index)
 
-    def entries_behind(self, snapshot: Snapshot) -> tuple[Entry, ...]:
+    def entries_to_keep(self, snapshot: Snapshot) -> tuple[Entry, ...]:
         """The entries that remain in the log after `snapshot` is installed."""
         # Fig. 13: "If existing log entry has same index and term as snapshot's last included entry,
         # retain log entries following it and reply. Discard the entire log".
@@ -263,10 +265,10 @@ class Snapshots(Raft):
         """
         return index <= self.offset or super().has_entry(index, term)
 
-    def take_over(self, prev: int, entries: tuple[Entry, ...]) -> None:
+    def merge_entries(self, prev: int, entries: tuple[Entry, ...]) -> None:
         """Merge the leader's entries, skipping those that the snapshot covers."""
         covered = max(0, self.offset - prev)
-        super().take_over(prev + covered, entries[covered:])
+        super().merge_entries(prev + covered, entries[covered:])
 
     # --- Display ----------------------------------------------------------------------------------
 

@@ -4,10 +4,11 @@ Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", 2014, §3.10.
 """
 
 from clusterlab.core.history import AdminOperation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.protocols.client import NotLeader, Request
 from clusterlab.protocols.raft.administration import Administered, not_leader_reason
-from clusterlab.protocols.raft.leader_contact import CalledElection, Contact
+from clusterlab.protocols.raft.leader_contact import CalledElection, LeaderContact
 from clusterlab.protocols.raft.messages import LEADER
 
 
@@ -27,7 +28,8 @@ class TransferOverdue(Timer):
     """The transfer didn't complete within an election timeout."""
 
 
-class LeadershipTransfer(Administered, Contact):
+@aliases(may_take_over="is_valid_target", hand_over="try_transfer")
+class LeadershipTransfer(Administered, LeaderContact):
     """A server that can transfer its leadership to another server."""
 
     transfer_to: NodeId | None = volatile(None)
@@ -35,19 +37,19 @@ class LeadershipTransfer(Administered, Contact):
     def on_transfer_leadership(self, src: NodeId, m: TransferLeadership) -> None:
         """Start a transfer, or report why it isn't possible."""
         if self.role != LEADER:
-            self.tell_administrator("fail", not_leader_reason(self))
+            self.reply_to_admin("fail", not_leader_reason(self))
         elif self.transfer_to is not None:
-            self.tell_administrator("fail", f"a transfer to {self.transfer_to} is in progress")
+            self.reply_to_admin("fail", f"a transfer to {self.transfer_to} is in progress")
         elif m.target == self.id:
-            self.tell_administrator("ok", self.id)
-        elif not self.may_take_over(m.target):
-            self.tell_administrator("fail", f"{m.target} is not a voting member of the cluster")
+            self.reply_to_admin("ok", self.id)
+        elif not self.is_valid_target(m.target):
+            self.reply_to_admin("fail", f"{m.target} is not a voting member of the cluster")
         else:
             self.transfer_to = m.target
             self.set_timer(TransferOverdue(), self.election_timeout_ms[1])
-            self.hand_over()
+            self.try_transfer()
 
-    def may_take_over(self, target: NodeId) -> bool:
+    def is_valid_target(self, target: NodeId) -> bool:
         """Whether `target` is another voting member of the cluster."""
         return target in self.peers and self.is_voter(target)
 
@@ -59,7 +61,7 @@ class LeadershipTransfer(Administered, Contact):
         else:
             super().on_request(src, m)
 
-    def hand_over(self) -> None:
+    def try_transfer(self) -> None:
         """Send TimeoutNow if the target's log has caught up with the leader's."""
         # §3.10: "The prior leader fully updates the target server's log to match its own, using
         # the normal log replication mechanism described in Section 3.5. The prior leader sends a
@@ -74,7 +76,7 @@ class LeadershipTransfer(Administered, Contact):
         previous_match = self.match_index[peer]
         super().record_match(peer, index)
         if peer == self.transfer_to and index > previous_match:
-            self.hand_over()
+            self.try_transfer()
 
     def on_timeout_now(self, src: NodeId, m: TimeoutNow) -> None:
         """Start an election without waiting for the election timeout."""
@@ -90,7 +92,7 @@ class LeadershipTransfer(Administered, Contact):
         if self.transfer_to is not None:
             self.transfer_to = None
             self.cancel_timer(TransferOverdue())
-            self.tell_administrator("ok", leader)
+            self.reply_to_admin("ok", leader)
 
     def on_transfer_overdue(self, t: TransferOverdue) -> None:
         """Abort the transfer, and accept client requests again."""
@@ -100,4 +102,4 @@ class LeadershipTransfer(Administered, Contact):
         # mistake will result in an extra election"
         if self.transfer_to is not None:
             self.transfer_to = None
-            self.tell_administrator("info", self.leader_id)
+            self.reply_to_admin("info", self.leader_id)

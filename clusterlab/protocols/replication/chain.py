@@ -12,12 +12,14 @@ In the paper, the tail serves reads and replies to clients. Here the head replie
 reports its progress to the head, so that the head can resend lost records.
 """
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, volatile
 from clusterlab.protocols.log_shipping import Replicate
 from clusterlab.protocols.replicated_log import Lead
 from clusterlab.protocols.replication.modes import Synchronous
 
 
+@aliases(next_one="next_in_chain")
 class Chain(Synchronous):
     """A server in a chain. The manager's list of standbys determines the order."""
 
@@ -32,9 +34,9 @@ class Chain(Synchronous):
     def receivers(self) -> tuple[NodeId, ...]:
         """Return the next server in the chain, plus any servers that haven't joined it yet."""
         outside = tuple(node for node in self.others if node not in self.chain)
-        return (*self.next_one(), *outside)
+        return (*self.next_in_chain(), *outside)
 
-    def next_one(self) -> tuple[NodeId, ...]:
+    def next_in_chain(self) -> tuple[NodeId, ...]:
         """Return a tuple with this server's successor, or an empty tuple if there is none."""
         if self.id not in self.chain:
             return ()
@@ -49,9 +51,9 @@ class Chain(Synchronous):
         if m.epoch == self.epoch and self.leader is not None:
             super().on_replicate(src, m)
 
-    def keep(self, src: NodeId, m: Replicate) -> None:
+    def store_records(self, src: NodeId, m: Replicate) -> None:
         """Store the records, acknowledge them to the head, and forward them down the chain."""
         assert self.leader is not None
-        super().keep(self.leader, m)
-        if self.follows(m.epoch) and m.at + len(m.records) <= len(self.log):
-            self.broadcast(m, self.next_one())
+        super().store_records(self.leader, m)
+        if self.is_prefix_in_epoch(m.epoch) and m.at + len(m.records) <= len(self.log):
+            self.broadcast(m, self.next_in_chain())

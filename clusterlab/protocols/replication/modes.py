@@ -23,7 +23,7 @@ from clusterlab.protocols.replication.store import Store
 class Asynchronous(Store):
     """A store that acknowledges a write as soon as the primary has it."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return the length of the whole log, regardless of how much the standbys have."""
         return len(self.log)
 
@@ -31,17 +31,17 @@ class Asynchronous(Store):
 class SemiSynchronous(Store):
     """A store that acknowledges a write once at least one standby has it."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return the fastest standby's log length, or the primary's if there are no standbys."""
-        return max(self.confirmed(), default=len(self.log))
+        return max(self.confirmed_lengths(), default=len(self.log))
 
 
 class Synchronous(Store):
     """A store that acknowledges a write once all standbys have it."""
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return the slowest standby's log length, or the primary's if there are no standbys."""
-        return min(self.confirmed(), default=len(self.log))
+        return min(self.confirmed_lengths(), default=len(self.log))
 
 
 class InSync(Synchronous):
@@ -56,10 +56,10 @@ class InSync(Synchronous):
 
     min_in_sync: int = 1
 
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return the log length that all standbys have.
 
         If there are too few in-sync replicas, the length doesn't advance.
         """
         enough = 1 + len(self.standbys) >= self.min_in_sync
-        return super().safe_length() if enough else self.committed
+        return super().committable_length() if enough else self.committed

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, NodeId, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Client, NotLeader, Reply, Request
@@ -72,7 +73,7 @@ class ReadReplicas(Asynchronous):
         """Return whether this server has applied at least `position` records."""
         return self.committed >= position
 
-    def answer(self, client: NodeId, serial: int, result: Any) -> None:
+    def reply_to_client(self, client: NodeId, serial: int, result: Any) -> None:
         """Reply with the result and the current log position."""
         self.send(client, Stamped(serial, result, self.committed))
 
@@ -99,6 +100,7 @@ class ReadsAnywhere(Client):
         self.on_reply(src, Reply(m.serial, m.result))
 
 
+@aliases(remember="update_token")
 class WithToken(ReadsAnywhere):
     """A client that uses a token to get read-your-writes and monotonic reads."""
 
@@ -111,10 +113,10 @@ class WithToken(ReadsAnywhere):
 
     def on_stamped(self, src: NodeId, m: Stamped) -> None:
         """Update the token from the reply's log position."""
-        self.remember(m.position)
+        self.update_token(m.position)
         super().on_stamped(src, m)
 
-    def remember(self, position: int) -> None:
+    def update_token(self, position: int) -> None:
         """Advance the token. A delayed reply must never move the token backward."""
         self.token = max(self.token, position)
 

@@ -6,7 +6,7 @@ PostgreSQL manual.
 
 The leader ships its log to the other servers. The subclasses in `modes` decide when a write can be
 acknowledged. A server that rejoins after a failover discards any records that the new leader
-doesn't have, and receives the records that it missed (see `Replicator.keep`).
+doesn't have, and receives the records that it missed (see `Replicator.store_records`).
 
 A hot standby can serve as soon as it is promoted. A warm standby first has to replay its log, and a
 cold standby has to boot. `warm_up_ms` models this delay.
@@ -28,7 +28,7 @@ from clusterlab.protocols.log_shipping import (
     ReplicateDue,
     Replicator,
 )
-from clusterlab.protocols.records import BACKUP, PRIMARY, Record, in_records
+from clusterlab.protocols.records import BACKUP, PRIMARY, Record, format_record_count
 from clusterlab.protocols.replicated_log import Close, Lead, Led, LogEnd
 
 
@@ -48,6 +48,14 @@ class WarmedUp(Timer):
     on_copy="on_replicate",
     on_copied="on_replicate_ack",
     on_copy_due="on_replicate_due",
+    serve="become_primary",
+    enter="enter_epoch",
+    copy_out="replicate_up_to",
+    admit="admit_standby",
+    commit_what_is_safe="commit_safe_records",
+    confirmed="confirmed_lengths",
+    safe_length="committable_length",
+    finish_handing_over="finish_switchover",
 )
 class Store(Replicator):
     """A server in a replicated store.
@@ -77,19 +85,20 @@ class Store(Replicator):
     transfer_to: NodeId | None = volatile(None)  # the target of a switchover in progress
 
     @classmethod
+    @aliases(by="manager_class", managing="manager_options")
     def group(
         cls,
         size: int = 2,
-        by: type[FailoverManager] = FailoverManager,
-        managing: Mapping[str, Any] = MappingProxyType({}),
+        manager_class: type[FailoverManager] = FailoverManager,
+        manager_options: Mapping[str, Any] = MappingProxyType({}),
         **options: Any,
     ) -> list[Node]:
         """Create the servers of a store and their failover manager.
 
         Args:
             size: The number of servers, named n1, n2, ...
-            by: The class of the manager, which is named m.
-            managing: Settings for the manager.
+            manager_class: The class of the manager, which is named m.
+            manager_options: Settings for the manager.
             **options: Settings for each server.
 
         Returns:
@@ -97,14 +106,14 @@ class Store(Replicator):
         """
         members = tuple(f"n{number}" for number in range(1, size + 1))
         servers: list[Node] = [cls(name, members=members, **options) for name in members]
-        return [*servers, by("m", members=members, **managing)]
+        return [*servers, manager_class("m", members=members, **manager_options)]
 
     # --- Orders from the manager -----------------------------------------------------------------
 
     def on_close(self, src: NodeId, m: Close) -> None:
         """Stop accepting records from earlier epochs, and report where the log ends."""
         if m.epoch > self.epoch:
-            self.enter(m.epoch, None)
+            self.enter_epoch(m.epoch, None)
         if m.epoch == self.epoch and self.leader is None:
             last = self.log[-1].epoch if self.log else 0
             self.send(src, LogEnd(m.epoch, last, len(self.log)))
@@ -113,26 +122,26 @@ class Store(Replicator):
         """Start leading or following if the leader is new, and reply to the health check."""
         if m.epoch > self.epoch or (m.epoch == self.epoch and self.leader is None):
             stays_leader = self.role == PRIMARY and m.leader == self.id
-            self.enter(m.epoch, m.leader)
+            self.enter_epoch(m.epoch, m.leader)
             if m.leader == self.id:
                 self.standbys = self.manager_knows = m.standbys
                 if stays_leader or not self.warm_up_ms:
-                    self.serve()
+                    self.become_primary()
                 else:
                     self.set_timer(WarmedUp(), self.warm_up_ms)
         if m.epoch == self.epoch:
             if self.role == PRIMARY:
                 reported = (*self.manager_knows, *m.standbys)
                 self.manager_knows = tuple(node for node in self.standbys if node in reported)
-                self.admit()
-                self.commit_what_is_safe()
+                self.admit_standby()
+                self.commit_safe_records()
             self.send(src, Led(m.epoch, self.standbys, m.sent_ms))
 
-    def enter(self, epoch: int, leader: NodeId | None) -> None:
+    def enter_epoch(self, epoch: int, leader: NodeId | None) -> None:
         """Move to a new epoch. `leader` is None if no leader has been appointed yet."""
         if self.role == PRIMARY and leader != self.id:
             self.role = BACKUP
-            self.turn_away(leader)
+            self.redirect_clients(leader)
             self.cancel_timer(ReplicateDue())
         self.cancel_timer(WarmedUp())
         self.epoch, self.leader, self.transfer_to = epoch, leader, None
@@ -140,9 +149,9 @@ class Store(Replicator):
 
     def on_warmed_up(self, t: WarmedUp) -> None:
         """Start serving, now that the warm-up is complete."""
-        self.serve()
+        self.become_primary()
 
-    def serve(self) -> None:
+    def become_primary(self) -> None:
         """Become leader and append a no-op. Committing it also commits all earlier records."""
         if self.role != PRIMARY:
             self.reset_state()
@@ -150,7 +159,7 @@ class Store(Replicator):
         self.note("leader", self.epoch)
         self.log += (Record(self.epoch),)
         self.sent, self.copied = 0, {}
-        self.copy_out(len(self.log))
+        self.replicate_up_to(len(self.log))
         self.set_timer(ReplicateDue(), self.resend_ms)
 
     # --- The leader ------------------------------------------------------------------------------
@@ -159,24 +168,24 @@ class Store(Replicator):
         """Append a client's operation to the log and replicate it. Reads are logged too."""
         if self.transfer_to is not None:
             self.send(src, NotLeader(m.serial, self.transfer_to))
-        elif self.take(src, m, self.epoch, self.leader):
+        elif self.append_request(src, m, self.epoch, self.leader):
             if self.lag_ms:
                 self.set_timer(CopyOut(len(self.log)), self.lag_ms)
-                self.commit_what_is_safe()
+                self.commit_safe_records()
             else:
-                self.copy_out(len(self.log))
+                self.replicate_up_to(len(self.log))
 
     def on_copy_out(self, t: CopyOut) -> None:
         """Send the records whose replication lag has passed."""
         if self.role == PRIMARY and t.length > self.sent:
-            self.copy_out(min(t.length, len(self.log)))
+            self.replicate_up_to(min(t.length, len(self.log)))
 
-    def copy_out(self, length: int) -> None:
+    def replicate_up_to(self, length: int) -> None:
         """Send the unsent records up to `length`, and commit any that are already safe."""
         new = self.log[self.sent : length]
         self.broadcast(Replicate(self.epoch, self.sent, new), self.receivers())
         self.sent = length
-        self.commit_what_is_safe()
+        self.commit_safe_records()
 
     def on_replicate_due(self, t: ReplicateDue) -> None:
         """Resend unconfirmed records, in case a message was lost or its receiver was down."""
@@ -200,17 +209,17 @@ class Store(Replicator):
         if self.role != PRIMARY or m.epoch != self.epoch:
             return
         self.copied[src] = max(m.length, self.copied.get(src, 0))
-        self.admit()
-        self.commit_what_is_safe()
-        self.finish_handing_over()
+        self.admit_standby()
+        self.commit_safe_records()
+        self.finish_switchover()
 
-    def admit(self) -> None:
+    def admit_standby(self) -> None:
         """Add a server that has caught up to the in-sync standbys, one server at a time."""
         if self.manager_knows == self.standbys:
             others = (node for node in self.others if node not in self.standbys)
             self.standbys += tuple(n for n in others if self.copied.get(n, 0) >= self.sent)[:1]
 
-    def commit_what_is_safe(self) -> None:
+    def commit_safe_records(self) -> None:
         """Commit the records that are safe according to two lists of standbys.
 
         One list is the leader's, and the other is the manager's.
@@ -218,10 +227,10 @@ class Store(Replicator):
         The manager may not know about the newest standby yet. If a write were stored only on that
         standby, the manager could promote a server that doesn't have the write.
         """
-        length = self.safe_length()
+        length = self.committable_length()
         if self.manager_knows != self.standbys:
             standbys, self.standbys = self.standbys, self.manager_knows
-            length = min(length, self.safe_length())
+            length = min(length, self.committable_length())
             self.standbys = standbys
         self.commit(length)
 
@@ -230,12 +239,12 @@ class Store(Replicator):
         if self.role == PRIMARY and m.epoch == self.epoch:
             self.send(src, Replicate(self.epoch, 0, self.log[: self.sent]))
 
-    def confirmed(self) -> list[int]:
+    def confirmed_lengths(self) -> list[int]:
         """Return how many records each in-sync standby has confirmed."""
         return [self.copied.get(node, 0) for node in self.standbys]
 
     @abstractmethod
-    def safe_length(self) -> int:
+    def committable_length(self) -> int:
         """Return how many records can be acknowledged in this replication mode."""
 
     # --- Switchover ------------------------------------------------------------------------------
@@ -244,10 +253,10 @@ class Store(Replicator):
         """Stop accepting requests, and wait for the next leader to catch up."""
         if m.epoch == self.epoch and self.leader == self.id:
             self.transfer_to = m.to
-            self.turn_away(m.to)
-            self.finish_handing_over()
+            self.redirect_clients(m.to)
+            self.finish_switchover()
 
-    def finish_handing_over(self) -> None:
+    def finish_switchover(self) -> None:
         """Step down once the next leader has the whole log."""
         if self.transfer_to is not None and self.copied.get(self.transfer_to, 0) == len(self.log):
             self.role = BACKUP
@@ -259,13 +268,13 @@ class Store(Replicator):
     def on_replicate(self, src: NodeId, m: Replicate) -> None:
         """Store the leader's records. They may arrive before the manager announces that leader."""
         if m.epoch > self.epoch or (m.epoch == self.epoch and self.leader is None):
-            self.enter(m.epoch, src)
+            self.enter_epoch(m.epoch, src)
         if m.epoch == self.epoch and self.role != PRIMARY:
-            self.keep(src, m)
+            self.store_records(src, m)
 
     def status(self) -> dict[str, Any]:
         role = "primary" if self.role == PRIMARY else "standby"
-        return {"role": role, "epoch": self.epoch, "label": in_records(len(self.log))}
+        return {"role": role, "epoch": self.epoch, "label": format_record_count(len(self.log))}
 
     def marks(self) -> dict[str, dict[str, int]]:
         return {"log": {"committed": self.committed}}

@@ -23,7 +23,7 @@ from clusterlab.core.naming.lazy import lazy_exports
 from clusterlab.protocols.sharding.client import SlotClient
 from clusterlab.protocols.sharding.mover import Copied, Mover, StepOverdue
 from clusterlab.protocols.sharding.server import SlotServer
-from clusterlab.protocols.sharding.slots import Planner, moves, slot_of
+from clusterlab.protocols.sharding.slots import Planner, moves_between, slot_of
 
 if TYPE_CHECKING:
     from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
@@ -56,6 +56,6 @@ __all__ = [
     "SplitKeys",
     "StepOverdue",
     "Unfenced",
-    "moves",
+    "moves_between",
     "slot_of",
 ]

@@ -9,7 +9,7 @@ from collections.abc import Hashable
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.load_balancing.messages import Work
 from clusterlab.protocols.load_balancing.policies import HashModulo
-from clusterlab.protocols.load_balancing.ring import place_of
+from clusterlab.protocols.load_balancing.ring import stable_hash
 
 
 class SplitKeys(HashModulo):
@@ -28,4 +28,4 @@ class SplitKeys(HashModulo):
         if m.key not in self.hot:
             return super().pick(m)
         part = self.choose(range(self.parts))
-        return self.up[place_of((m.key, part)) % len(self.up)]
+        return self.up[stable_hash((m.key, part)) % len(self.up)]

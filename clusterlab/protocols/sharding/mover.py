@@ -7,6 +7,7 @@ current move again, so a mover only has to persist the number of completed moves
 from typing import Any, Self
 
 from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Delay, Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.sharding.messages import Freeze, Frozen, Install, Installed, Outdated
 from clusterlab.protocols.sharding.slots import Move
@@ -20,6 +21,7 @@ class StepOverdue(Timer):
     """Fires when a server hasn't replied in time."""
 
 
+@aliases(is_now="is_current_move", begin="start_move")
 class Mover(Node):
     """Executes a plan of slot moves.
 
@@ -41,9 +43,9 @@ class Mover(Node):
 
     def on_start(self) -> None:
         """Start the plan, or restart the move that a crash interrupted."""
-        self.begin()
+        self.start_move()
 
-    def begin(self) -> None:
+    def start_move(self) -> None:
         """Start the next move by asking the old owner to freeze the slot."""
         self.carries = None
         if self.done < len(self.plan):
@@ -55,16 +57,16 @@ class Mover(Node):
 
     def on_step_overdue(self, t: StepOverdue) -> None:
         """Restart the move, which is safe because every step is idempotent."""
-        self.begin()
+        self.start_move()
 
-    def is_now(self, number: int, slot: int) -> bool:
+    def is_current_move(self, number: int, slot: int) -> bool:
         """Whether a reply belongs to the move in progress."""
         current = self.plan[self.done : self.done + 1]
         return not self.replaced and (number, slot) in [move[:2] for move in current]
 
     def on_frozen(self, src: NodeId, m: Frozen) -> None:
         """Start transferring the frozen slot's data to its new owner."""
-        if self.is_now(m.number, m.slot) and self.carries is None:
+        if self.is_current_move(m.number, m.slot) and self.carries is None:
             self.carries = m
             if self.copy_ms:
                 self.cancel_timer(StepOverdue())
@@ -86,13 +88,13 @@ class Mover(Node):
 
     def on_installed(self, src: NodeId, m: Installed) -> None:
         """Record the move as complete, and start the next move."""
-        if self.is_now(m.number, m.slot):
+        if self.is_current_move(m.number, m.slot):
             self.done += 1
-            self.begin()
+            self.start_move()
 
     def on_outdated(self, src: NodeId, m: Outdated) -> None:
         """Stop, because a mover with a newer configuration has taken over."""
-        if self.is_now(m.number, m.slot):
+        if self.is_current_move(m.number, m.slot):
             self.replaced = True
             self.cancel_timer(StepOverdue())
 

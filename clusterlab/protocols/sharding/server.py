@@ -12,6 +12,7 @@ group.
 from typing import Any, ClassVar, Self
 
 from clusterlab.core.display import draw
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId, durable
 from clusterlab.core.spec import KeyValue, Spec, try_apply
 from clusterlab.protocols.client import Request, reply_with
@@ -28,6 +29,7 @@ from clusterlab.protocols.sharding.messages import (
 from clusterlab.protocols.sharding.slots import slot_of
 
 
+@aliases(refuse="reject_outdated")
 class SlotServer(Node):
     """One server in a sharded store.
 
@@ -98,7 +100,7 @@ class SlotServer(Node):
     def on_freeze(self, src: NodeId, m: Freeze) -> None:
         """Stop serving the slot, and send its data to the mover."""
         if m.number < self.newest[m.slot]:
-            self.refuse(src, m)
+            self.reject_outdated(src, m)
             return
         self.newest[m.slot] = m.number
         self.serving.discard(m.slot)
@@ -107,7 +109,7 @@ class SlotServer(Node):
     def on_install(self, src: NodeId, m: Install) -> None:
         """Start serving the slot. A duplicate `Install` changes nothing."""
         if m.number < self.newest[m.slot]:
-            self.refuse(src, m)
+            self.reject_outdated(src, m)
             return
         if m.number > self.newest[m.slot]:
             self.newest[m.slot] = m.number
@@ -115,7 +117,7 @@ class SlotServer(Node):
             self.serving.add(m.slot)
         self.send(src, Installed(m.number, m.slot))
 
-    def refuse(self, src: NodeId, m: Freeze | Install) -> None:
+    def reject_outdated(self, src: NodeId, m: Freeze | Install) -> None:
         """Reject a command from a mover whose configuration is outdated."""
         self.send(src, Outdated(m.number, m.slot))
 

@@ -28,14 +28,14 @@ class Move(NamedTuple):
     dst: NodeId
 
 
-def moves(
+def moves_between(
     number: int, before: Mapping[int, NodeId], after: Mapping[int, NodeId]
 ) -> tuple[Move, ...]:
     """Return the moves that turn the assignment `before` into `after`.
 
     `number` is the number of the new configuration.
 
-    >>> moves(2, {0: "n1", 1: "n1"}, {0: "n1", 1: "n2"})
+    >>> moves_between(2, {0: "n1", 1: "n1"}, {0: "n1", 1: "n2"})
     (Move(number=2, slot=1, src='n1', dst='n2'),)
     """
     return tuple(
@@ -56,7 +56,7 @@ class Planner(Node):
         """
         after = dict(owners)
         while True:
-            held = held_by(after, servers)
+            held = slots_by_server(after, servers)
             most = max(servers, key=lambda server: len(held[server]))
             fewest = min(servers, key=lambda server: len(held[server]))
             if len(held[most]) - len(held[fewest]) <= 1:
@@ -64,6 +64,8 @@ class Planner(Node):
             after[held[most][0]] = fewest
 
 
-def held_by(owners: Mapping[int, NodeId], servers: Collection[NodeId]) -> dict[NodeId, list[int]]:
+def slots_by_server(
+    owners: Mapping[int, NodeId], servers: Collection[NodeId]
+) -> dict[NodeId, list[int]]:
     """Return each server's slots."""
     return {server: [slot for slot in owners if owners[slot] == server] for server in servers}

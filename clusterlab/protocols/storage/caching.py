@@ -192,10 +192,10 @@ class CachingClient(Client):
             return entry
         return entry if self.now_ms < entry.expires_ms else None
 
-    def ask(self) -> None:
+    def send_current_request(self) -> None:
         """Use the cache if possible, and otherwise ask the server."""
         if self.usable_entry() is None:
-            super().ask()
+            super().send_current_request()
         else:
             self.set_timer(CacheHit(), 1)
 
@@ -204,7 +204,7 @@ class CachingClient(Client):
         if (entry := self.usable_entry()) is not None:
             self.end("ok", entry.value)
         elif self.operation is not None:
-            self.ask()
+            self.send_current_request()
 
     def on_cacheable(self, src: NodeId, m: Cacheable) -> None:
         """Complete a read, and cache the file unless its invalidation has overtaken this reply."""

@@ -47,13 +47,13 @@ class FileClient(BaseClient):
         self.parts = ()
         super().begin(operation)
 
-    def ask(self) -> None:
+    def send_current_request(self) -> None:
         """Ask where the next chunk is, or reject an operation that a file doesn't support."""
         match self.operation:
             case Put(value=text) if not isinstance(text, str) or len(text) > FILE_SIZE_MAX:
                 self.reject(self.serial, f"a file is a string of up to {FILE_SIZE_MAX} characters")
             case Put() | Get():
-                super().ask()
+                super().send_current_request()
             case _:
                 self.reject(self.serial, "a file system supports only Put and Get")
 
@@ -101,7 +101,7 @@ class FileClient(BaseClient):
         if part is not None:
             self.parts += (part,)
         if part is not None and len(part) == CHUNK_SIZE:
-            self.ask()
+            self.send_current_request()
         elif isinstance(self.operation, Get) and self.parts:
             self.end("ok", "".join(self.parts))
         else:

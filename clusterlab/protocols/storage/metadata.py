@@ -23,6 +23,7 @@ from zlib import crc32
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId, Timer, durable, volatile
 from clusterlab.protocols.storage.chunk_server import ChunkServer, LeaseExpired
 from clusterlab.protocols.storage.messages import (
@@ -59,6 +60,7 @@ class Proposal(NamedTuple):
     servers: tuple[NodeId, ...]
 
 
+@aliases(up_to_date="up_to_date_servers", place="place_replicas")
 class MetadataServer(Node):
     """The server that tracks chunks, grants leases and replaces lost replicas.
 
@@ -139,7 +141,7 @@ class MetadataServer(Node):
         self.changes.pop(t.server, None)
         self.unheard.discard(t.server)
 
-    def up_to_date(self, chunk: Chunk) -> set[NodeId]:
+    def up_to_date_servers(self, chunk: Chunk) -> set[NodeId]:
         """Return the live servers whose replica of an existing chunk isn't stale."""
         # §4.5: a higher version belongs to a proposal that was interrupted, and is up to date too.
         current = self.versions[chunk]
@@ -147,7 +149,7 @@ class MetadataServer(Node):
 
     def holders_of(self, chunk: Chunk) -> set[NodeId]:
         """Return the servers that clients may use. A chunk that doesn't exist yet has none."""
-        return set(self.up_to_date(chunk)) if chunk in self.versions else set()
+        return set(self.up_to_date_servers(chunk)) if chunk in self.versions else set()
 
     # --- Clients ---
 
@@ -187,7 +189,7 @@ class MetadataServer(Node):
             holders.pop()  # to make room for a replica in another rack
         candidates = self.emptiest_first(chunk, self.reports.keys() - holders)
         count = min(self.replicas - len(holders), len(candidates))
-        added = tuple(self.place(list(holders), candidates, count))
+        added = tuple(self.place_replicas(list(holders), candidates, count))
         servers = (*holders, *added)
 
         current = self.versions.get(chunk, 0)
@@ -219,7 +221,9 @@ class MetadataServer(Node):
 
     # --- Placement and re-replication ---
 
-    def place(self, holders: list[NodeId], candidates: list[NodeId], count: int) -> list[NodeId]:
+    def place_replicas(
+        self, holders: list[NodeId], candidates: list[NodeId], count: int
+    ) -> list[NodeId]:
         """Choose `count` of the candidates to store a chunk that `holders` already have."""
         return across_racks(holders, candidates, count, self.racks)
 

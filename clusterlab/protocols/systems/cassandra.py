@@ -26,12 +26,13 @@ from typing import Any, Self
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, NodeId, Timer, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.dynamo.messages import (
-    NOBODY,
+    NO_TICKET,
     FallBack,
     Fetch,
     Fetched,
@@ -57,6 +58,7 @@ class WriteOverdue(Timer):
     number: Ticket
 
 
+@aliases(level="consistency_level")
 class CassandraNode(QuorumStore):
     """A Cassandra node.
 
@@ -99,22 +101,22 @@ class CassandraNode(QuorumStore):
         """
         n = min(size, 3)
         levels = {"write_level": write, "read_level": read}
-        counts = {"r": answers(read, n), "w": answers(write, n)}
+        counts = {"r": required_replies(read, n), "w": required_replies(write, n)}
         return super().group(size, sloppy=write == "ANY", **levels, **counts, **options)
 
-    def level(self, operation: Get | Put) -> str:
+    def consistency_level(self, operation: Get | Put) -> str:
         """Return the operation's consistency level: its own `level`, or else the default."""
         default = self.write_level if isinstance(operation, Put) else self.read_level
         return getattr(operation, "level", None) or default
 
-    def awaited(self, job: Job) -> int:
+    def replies_needed(self, job: Job) -> int:
         """Return the number of replies that the consistency level requires."""
-        level = self.level(job.operation)
+        level = self.consistency_level(job.operation)
         if level == "ANY" and isinstance(job.operation, Get):
             raise ScenarioError(
                 "A read can't use the level ANY, because a hint can't answer it. Use ONE or higher."
             )
-        return answers(level, self.n)
+        return required_replies(level, self.n)
 
     # --- Failure detection ---
 
@@ -125,12 +127,15 @@ class CassandraNode(QuorumStore):
         our clients retry, and an error wouldn't prove that an earlier attempt had no effect.
         """
         operation = m.operation
-        if isinstance(operation, Get | Put) and (level := self.level(operation)) != "ANY":
-            down = [home for home in self.homes(operation.key) if self.is_down(home)]
-            if down and self.n - len(down) < answers(level, self.n):
+        if (
+            isinstance(operation, Get | Put)
+            and (level := self.consistency_level(operation)) != "ANY"
+        ):
+            down = [home for home in self.preference_list(operation.key) if self.is_down(home)]
+            if down and self.n - len(down) < required_replies(level, self.n):
                 self.note("unavailable", level)
                 for home in down:  # in place of gossip, which would notice when they return
-                    self.send(home, Fetch(NOBODY, operation.key))
+                    self.send(home, Fetch(NO_TICKET, operation.key))
                 return
         super().on_request(src, m)
 
@@ -143,7 +148,7 @@ class CassandraNode(QuorumStore):
         """Record a replica's reply. A coordinator that is a replica counts its own data first."""
         self.silent_since.pop(src, None)
         job = self.jobs.get(m.number)
-        if job is not None and self.id in self.homes(job.operation.key):
+        if job is not None and self.id in self.preference_list(job.operation.key):
             own = self.versions.get(job.operation.key, ())
             super().on_fetched(self.id, Fetched(m.number, own))
         super().on_fetched(src, m)
@@ -155,12 +160,12 @@ class CassandraNode(QuorumStore):
 
     # --- Blocking read repair ---
 
-    def know(self, number: Ticket, found: tuple[Version, ...]) -> None:
+    def finish_read_phase(self, number: Ticket, found: tuple[Version, ...]) -> None:
         """If some of a read's replies were stale, update those replicas before responding."""
         job = self.jobs[number]
         stale = [replica for replica, versions in job.fetched if versions != found]
         if not (self.read_repair and stale and isinstance(job.operation, Get)):
-            super().know(number, found)
+            super().finish_read_phase(number, found)
             return
         current = tuple(replica for replica, _ in job.fetched if replica not in stale)
         self.jobs[number] = job._replace(keeping=found, kept=current)
@@ -175,7 +180,7 @@ class CassandraNode(QuorumStore):
     def write(self, number: Ticket, versions: tuple[Version, ...]) -> None:
         """Send the write to all replicas, regardless of the consistency level."""
         key = self.jobs[number].operation.key
-        self.overdue[number] = (key, versions, self.homes(key))
+        self.overdue[number] = (key, versions, self.preference_list(key))
         self.set_timer(WriteOverdue(number), self.write_timeout_ms)
         super().write(number, versions)
 
@@ -194,7 +199,7 @@ class CassandraNode(QuorumStore):
         for home in missing:
             since = self.silent_since.setdefault(home, self.now_ms)
             if self.now_ms - since <= self.hint_window_ms:
-                self.send(self.id, ReplicaWrite(NOBODY, key, versions, home))
+                self.send(self.id, ReplicaWrite(NO_TICKET, key, versions, home))
             else:
                 self.note("no hint", home)
 
@@ -204,9 +209,9 @@ class CassandraNode(QuorumStore):
         if job is not None and job.keeping is not None and isinstance(job.operation, Put):
             self.finish(t.number, job)
 
-    def counted(self, job: Job) -> int:
+    def count_acks(self, job: Job) -> int:
         """Return the number of home replicas that have acknowledged the write."""
-        return len(set(job.kept) & set(self.homes(job.operation.key)))
+        return len(set(job.kept) & set(self.preference_list(job.operation.key)))
 
     # --- Repair ---
 
@@ -217,15 +222,15 @@ class CassandraNode(QuorumStore):
             self.send(WORLD, Returned("fail", f"{m.operation!r} is for a client to ask"))
             return
         for key, versions in sorted(self.versions.items()):
-            for home in self.homes(key):
-                self.send(home, ReplicaWrite(NOBODY, key, versions))
+            for home in self.preference_list(key):
+                self.send(home, ReplicaWrite(NO_TICKET, key, versions))
         self.send(WORLD, Returned("ok"))
 
 
-def answers(level: str, n: int) -> int:
+def required_replies(level: str, n: int) -> int:
     """Return how many of `n` replicas must reply at a consistency level.
 
-    >>> [answers(level, 3) for level in ("ONE", "QUORUM", "ALL")]
+    >>> [required_replies(level, 3) for level in ("ONE", "QUORUM", "ALL")]
     [1, 2, 3]
     """
     counts = {"ANY": 1, "ONE": 1, "TWO": 2, "THREE": 3, "QUORUM": majority(n), "ALL": n}

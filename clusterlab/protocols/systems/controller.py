@@ -40,7 +40,7 @@ class PodCrash(Timer):
     """Simulates a node failure that takes down one pod."""
 
 
-@aliases(on_pod_dies="on_pod_crash")
+@aliases(on_pod_dies="on_pod_crash", keep="set_pods")
 class PodStore(Node):
     """A minimal API server, which stores pods and notifies its watchers of every change.
 
@@ -58,10 +58,10 @@ class PodStore(Node):
 
     def on_start(self) -> None:
         """Send the watchers the current pods, and schedule a pod crash in one second."""
-        self.keep(self.first if self.pods is None else self.pods)
+        self.set_pods(self.first if self.pods is None else self.pods)
         self.set_timer(PodCrash(), 1_000)
 
-    def keep(self, pods: Collection[str]) -> None:
+    def set_pods(self, pods: Collection[str]) -> None:
         """Store the new set of pods, and notify the watchers."""
         self.pods = tuple(sorted(pods))
         for watcher in self.watchers:
@@ -70,16 +70,16 @@ class PodStore(Node):
     def on_create(self, src: NodeId, m: Create) -> None:
         """Create the pod, unless a pod with that name exists."""
         if m.pod not in (self.pods or ()):
-            self.keep({*(self.pods or ()), m.pod})
+            self.set_pods({*(self.pods or ()), m.pod})
 
     def on_delete(self, src: NodeId, m: Delete) -> None:
         """Delete the pod if it exists."""
         if m.pod in (self.pods or ()):
-            self.keep({*(self.pods or ())} - {m.pod})
+            self.set_pods({*(self.pods or ())} - {m.pod})
 
     def on_pod_crash(self, t: PodCrash) -> None:
         """Remove the first pod, as if it had crashed."""
-        self.keep((self.pods or ())[1:])
+        self.set_pods((self.pods or ())[1:])
 
     def status(self) -> dict[str, Any]:
         return {"role": "store", "epoch": 0, "label": " ".join(self.pods or ()) or "no pods"}
@@ -103,9 +103,10 @@ class Controller(Node):
         """Reconcile on every watch event."""
         self.reconcile(m.wanted, m.pods)
 
-    def reconcile(self, wanted: int, pods: Collection[str]) -> None:
+    @aliases(wanted="replicas")
+    def reconcile(self, replicas: int, pods: Collection[str]) -> None:
         """Create the missing pods, and delete any extra pods."""
-        desired = [f"{self.app}-{number}" for number in range(wanted)]
+        desired = [f"{self.app}-{number}" for number in range(replicas)]
         for pod in desired:
             if pod not in pods:
                 self.create(pod)

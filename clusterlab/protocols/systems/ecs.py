@@ -2,7 +2,7 @@
 
 Not modeled: load balancers, capacity providers, rebalancing between zones, and Fargate. The real
 ECS learns from EC2 that an instance is gone. This model instead waits until the instance's agent
-has been silent for `gone_ms`, whose default is our own choice.
+has been silent for `instance_timeout_ms`, whose default is our own choice.
 
 | Behavior | Value | Source |
 |---|---|---|
@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import AdminOperation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, Unit, as_item
 
@@ -40,19 +41,20 @@ class Deployment(NamedTuple):
     failures: int = 0
 
 
+@aliases(keep="reconcile_service", gone_ms="instance_timeout_ms")
 class EcsScheduler(Manager):
     """The ECS service scheduler.
 
     Args:
         zones: The Availability Zone of each instance in `hosts`.
         circuit_breaker: Whether a failed deployment is rolled back.
-        gone_ms: How long an instance may go without reporting before the instance and its tasks are
-            considered lost.
+        instance_timeout_ms: How long an instance may go without reporting before the instance and
+            its tasks are considered lost.
     """
 
     zones: tuple[str, ...]
     circuit_breaker: bool = True
-    gone_ms: int = 60_000
+    instance_timeout_ms: int = 60_000
 
     services: dict[str, Deployment] = durable({})
 
@@ -70,7 +72,7 @@ class EcsScheduler(Manager):
             return
         service = service._replace(failures=service.failures + 1)
         self.services[unit.owner] = service
-        if self.circuit_breaker and service.failures >= threshold(service.wish.desired):
+        if self.circuit_breaker and service.failures >= failure_threshold(service.wish.desired):
             self.note("deployment failed", service.wish.version)
             if service.completed is not None:
                 self.services[unit.owner] = Deployment(service.completed, service.completed)
@@ -80,19 +82,19 @@ class EcsScheduler(Manager):
         alive = self.alive()
         self.units = tuple(unit for unit in self.units if unit.host in alive)
         for name, service in sorted(self.services.items()):
-            self.keep(name, service)
+            self.reconcile_service(name, service)
 
     def alive(self) -> list[NodeId]:
         """Return the instances that have reported recently."""
-        since = self.now_ms - self.gone_ms
+        since = self.now_ms - self.instance_timeout_ms
         return [host for host in self.hosts if self.heard.get(host, since - 1) >= since]
 
-    def keep(self, name: str, service: Deployment) -> None:
+    def reconcile_service(self, name: str, service: Deployment) -> None:
         """Start and stop a service's tasks, within its minimum and maximum percentages."""
         target = service.wish
         min_healthy = -(-target.desired * target.minimum_healthy_percent // 100)
         max_tasks = target.desired * target.maximum_percent // 100
-        tasks = self.of(name)
+        tasks = self.units_of(name)
         new = [task for task in tasks if task.version == target.version]
         old = [task for task in tasks if task.version != target.version]
         healthy = sum(task.ready for task in tasks)
@@ -102,7 +104,7 @@ class EcsScheduler(Manager):
                 self.delete({task.number})
                 old.remove(task)
         while self.alive() and len(new) < target.desired and len(new) + len(old) < max_tasks:
-            self.make(f"{name}-{self.made + 1}", name, target.version, self.place(name))
+            self.create_unit(f"{name}-{self.made + 1}", name, target.version, self.place(name))
             new.append(self.units[-1])
         if sum(task.ready for task in new) > 0 and service.failures:
             self.services[name] = service._replace(failures=0)
@@ -112,7 +114,7 @@ class EcsScheduler(Manager):
     def place(self, name: str) -> NodeId:
         """Pick the zone, and then the instance, with the fewest of the service's tasks."""
         zone_of = dict(zip(self.hosts, self.zones, strict=True))
-        tasks = self.of(name)
+        tasks = self.units_of(name)
 
         def load(host: NodeId) -> tuple[int, int, NodeId]:
             zone = sum(zone_of[t.host] == zone_of[host] for t in tasks if t.host is not None)
@@ -135,10 +137,10 @@ class EcsScheduler(Manager):
         return [draw.Items("healthy tasks", map(as_item, self.units), desired=desired)]
 
 
-def threshold(desired: int) -> int:
+def failure_threshold(desired: int) -> int:
     """Return the number of failed tasks that trips the circuit breaker.
 
-    >>> threshold(4), threshold(20), threshold(1000)
+    >>> failure_threshold(4), failure_threshold(20), failure_threshold(1000)
     (3, 10, 200)
     """
     return min(max(-(-desired // 2), 3), 200)

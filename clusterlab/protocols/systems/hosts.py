@@ -135,7 +135,13 @@ class Host(Node):
         return [draw.Items("running", containers)]
 
 
-@aliases(look_ms="resync_ms", on_look="on_reconcile_due")
+@aliases(
+    look_ms="resync_ms",
+    on_look="on_reconcile_due",
+    tell="send_assignments",
+    make="create_unit",
+    of="units_of",
+)
 class Manager(Node):
     """A control loop that repeatedly reconciles the actual state with the desired state.
 
@@ -173,7 +179,7 @@ class Manager(Node):
             if unit.number in m.failed and not unit.deleting:
                 self.unit_failed(unit)
         self.reconcile()
-        self.tell(src)
+        self.send_assignments(src)
 
     def unit_failed(self, unit: Unit) -> None:
         """Handle a container that has exited on its own. Subclasses may override this."""
@@ -184,16 +190,16 @@ class Manager(Node):
         self.decide()
         for host in self.hosts:
             if _on(host, before) != _on(host, self.units):
-                self.tell(host)
+                self.send_assignments(host)
 
     def decide(self) -> None:
         """Move `units` toward the desired state. Subclasses override this."""
 
-    def tell(self, host: NodeId) -> None:
+    def send_assignments(self, host: NodeId) -> None:
         """Send a host its assigned units."""
         self.send(host, Assign(_on(host, self.units)))
 
-    def make(self, name: str, owner: str, version: int, host: NodeId | None) -> None:
+    def create_unit(self, name: str, owner: str, version: int, host: NodeId | None) -> None:
         """Create a unit on `host`. If `host` is None, the unit is left unscheduled."""
         self.made += 1
         self.units += (Unit(self.made, name, owner, version, host),)
@@ -206,7 +212,7 @@ class Manager(Node):
             if not (unit.number in numbers and unit.host is None)
         )
 
-    def of(self, owner: str) -> list[Unit]:
+    def units_of(self, owner: str) -> list[Unit]:
         """Return a service's units, excluding those that are being deleted."""
         return [unit for unit in self.units if unit.owner == owner and not unit.deleting]
 

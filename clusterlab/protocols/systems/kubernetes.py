@@ -20,10 +20,11 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.display import draw
 from clusterlab.core.history import Apply, ForceDelete
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId, durable
 from clusterlab.protocols.systems.hosts import Manager, as_item
 
-SPARE_PERCENT = 25
+ROLLOUT_PERCENT = 25
 
 
 class Workload(NamedTuple):
@@ -34,6 +35,7 @@ class Workload(NamedTuple):
     version: int
 
 
+@aliases(keep_deployment="reconcile_deployment", keep_stateful_set="reconcile_stateful_set")
 class ControlPlane(Manager):
     """The control plane: the API server, etcd, the scheduler and the controllers.
 
@@ -78,22 +80,22 @@ class ControlPlane(Manager):
                 self.delete(pods)
         for name, workload in sorted(self.workloads.items()):
             if workload.kind == "StatefulSet":
-                self.keep_stateful_set(name, workload)
+                self.reconcile_stateful_set(name, workload)
             else:
-                self.keep_deployment(name, workload)
+                self.reconcile_deployment(name, workload)
         self.schedule()
 
-    def keep_deployment(self, name: str, wanted: Workload) -> None:
+    def reconcile_deployment(self, name: str, wanted: Workload) -> None:
         """Perform one step of a rolling update.
 
         Create new pods, and delete old pods as long as enough pods are ready.
         """
-        surge = -(-wanted.replicas * SPARE_PERCENT // 100)
-        min_ready = wanted.replicas - wanted.replicas * SPARE_PERCENT // 100
-        pods = self.of(name)
+        surge = -(-wanted.replicas * ROLLOUT_PERCENT // 100)
+        min_ready = wanted.replicas - wanted.replicas * ROLLOUT_PERCENT // 100
+        pods = self.units_of(name)
         new = [pod for pod in pods if pod.version == wanted.version]
         while len(new) < wanted.replicas and len(pods) < wanted.replicas + surge:
-            self.make(f"{name}-{self.made + 1}", name, wanted.version, None)
+            self.create_unit(f"{name}-{self.made + 1}", name, wanted.version, None)
             new.append(self.units[-1])
             pods.append(self.units[-1])
         old = sorted((p for p in pods if p.version != wanted.version), key=lambda p: p.ready)
@@ -104,7 +106,7 @@ class ControlPlane(Manager):
                 ready -= pod.ready
                 self.delete({pod.number})
 
-    def keep_stateful_set(self, name: str, wanted: Workload) -> None:
+    def reconcile_stateful_set(self, name: str, wanted: Workload) -> None:
         """Create, delete or update one pod if all the other pods are ready.
 
         A terminating pod keeps its name, so it can't be replaced until it is gone.
@@ -113,7 +115,7 @@ class ControlPlane(Manager):
         ordered = [pods.pop(f"{name}-{index}", None) for index in range(wanted.replicas)]
         for index, pod in enumerate(ordered):
             if pod is None:
-                self.make(f"{name}-{index}", name, wanted.version, None)
+                self.create_unit(f"{name}-{index}", name, wanted.version, None)
             if pod is None or pod.deleting or not pod.ready:
                 return
         surplus = sorted(pods.values(), key=lambda pod: int(pod.name.rpartition("-")[2]))

@@ -94,9 +94,9 @@ class ReplicaSetMember(CheckQuorum):
 
     # --- Read and write concerns ---
 
-    def is_majority_free(self) -> bool:
+    def is_quorum_ready(self) -> bool:
         """Whether to append right away. A `w: 1` primary doesn't wait to batch requests."""
-        return self.write_concern == 1 or super().is_majority_free()
+        return self.write_concern == 1 or super().is_quorum_ready()
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Serve `local` reads from the primary's own log, including uncommitted entries."""

@@ -17,6 +17,7 @@ from typing import Any
 from clusterlab.core.display import draw
 from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable
 from clusterlab.protocols.two_phase_commit import Book
 
@@ -153,14 +154,15 @@ class Orchestrator(Node):
         return {"role": "orchestrator", "epoch": 0, "label": f"{len(self.outbox)} in outbox"}
 
 
+@aliases(places="capacity")
 class SagaService(Node):
     """An airline or hotel that commits each booking immediately.
 
     Args:
-        places: The total number of places.
+        capacity: The total number of places.
     """
 
-    places: int = 2
+    capacity: int = 2
 
     taken: int = durable(0)  # the number of places that are sold
     booked: set[str] = durable(set())
@@ -175,7 +177,7 @@ class SagaService(Node):
     def on_reserve(self, src: NodeId, m: Reserve) -> None:
         """Book a place, unless none is free or the trip is already booked or canceled."""
         is_new = m.trip not in self.booked and m.trip not in self.canceled
-        if is_new and self.taken < self.places:
+        if is_new and self.taken < self.capacity:
             self.booked.add(m.trip)
             self.taken += 1
         self.send(src, Reserved(m.trip, m.trip in self.booked))
@@ -189,7 +191,7 @@ class SagaService(Node):
         self.send(src, Canceled(m.trip))
 
     def status(self) -> dict[str, Any]:
-        label = f"{self.places - self.taken} of {self.places} free"
+        label = f"{self.capacity - self.taken} of {self.capacity} free"
         return {"role": "service", "epoch": 0, "label": label}
 
     def drawing(self) -> list[draw.Figure]:

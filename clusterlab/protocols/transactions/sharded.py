@@ -27,7 +27,7 @@ from clusterlab.core.spec import Txn
 from clusterlab.protocols.client import NotLeader, Refused, Reply, Request
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.messages import LEADER, Command, Entry
-from clusterlab.protocols.transactions.statements import Rows, appended, problem_with
+from clusterlab.protocols.transactions.statements import Rows, appended, validate_transaction
 
 TxnId: TypeAlias = tuple[NodeId, int]
 """The client and the serial number of its request."""
@@ -249,7 +249,7 @@ class ShardCoordinator(_Group):
 
     def on_request(self, src: NodeId, m: Request) -> None:
         """Start a transaction. Any replica can run one that only reads."""
-        if problem := problem_with(m.operation):
+        if problem := validate_transaction(m.operation):
             self.send(src, Refused(m.serial, problem))
             return
         assert isinstance(m.operation, Txn)

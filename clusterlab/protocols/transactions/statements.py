@@ -66,7 +66,7 @@ class Rollback(Message):
 Statement: TypeAlias = Begin | Select | Update | Upsert | Commit | Rollback
 
 
-def problem_with(operation: Message) -> str | None:
+def validate_transaction(operation: Message) -> str | None:
     """Return the reason why an operation isn't a valid `Txn`, or None if it is one."""
     example = "as in Txn((('r', 'x', None), ('append', 'y', 1)))"
     if not isinstance(operation, Txn) or not isinstance(operation.ops, tuple | list):

@@ -30,7 +30,7 @@ from clusterlab.protocols.transactions.statements import (
     Upsert,
     Where,
     appended,
-    problem_with,
+    validate_transaction,
 )
 
 # These are PostgreSQL's messages, word for word.
@@ -136,7 +136,7 @@ class ReadCommittedStore(Node):
         if m.serial <= max(last.serial if last else 0, txn.serial if txn else 0):
             return
         operation = m.operation
-        if not isinstance(operation, Statement) and (problem := problem_with(operation)):
+        if not isinstance(operation, Statement) and (problem := validate_transaction(operation)):
             self.respond(src, Refused(m.serial, problem))
             return
         if isinstance(operation, Begin | Txn):  # this replaces a transaction that was abandoned
