@@ -91,8 +91,8 @@ def replicated_log_model(node: type[Any], size: int) -> Model:
 @target("primary-backup", Witnessed, sizes=())
 def witness_models(node: type[Any], _: None) -> Models:
     """A primary, a backup and a witness lose no acknowledged writes."""
-    return _key_value_model(node.trio), _key_value_model(
-        node.trio, clients=partial(_two_clients, RoundRobinClient)
+    return _key_value_model(node.with_witness), _key_value_model(
+        node.with_witness, clients=partial(_two_clients, RoundRobinClient)
     )
 
 
