@@ -22,10 +22,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.iteration_order import handler, inside, order_matters, outcome, spoken
-from clusterlab.check.purity import Surroundings, codes_of, watched
+from clusterlab.check.iteration_order import (
+    handler_name,
+    nested_values,
+    order_dependencies,
+    step_result_key,
+    visible_effects,
+)
+from clusterlab.check.purity import SharedState, code_objects_of, record_impure_calls
 from clusterlab.core.errors import BadValue, NodeError, ScenarioError
 from clusterlab.core.history import Invoke
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -50,7 +57,7 @@ from clusterlab.core.values import MUTABLE_TYPES, freeze, is_immutable
 from clusterlab.core.values.shapes import SHAPES
 
 STEPS_MAX = 300
-QUICK_STEPS, QUICK_LOOKS = 60, 2
+QUICK_STEPS, QUICK_CHECKS_PER_HANDLER = 60, 2
 
 CAUSES = (
     *("set order", "dict order", "clock", "chance", "hash", "globals", "sharing"),
@@ -59,8 +66,9 @@ CAUSES = (
 """The kinds of problems that the check can report."""
 
 
+@aliases(sentence="message")
 @dataclass(frozen=True)
-class Finding:
+class DeterminismProblem:
     """A problem that makes a handler unsafe to simulate, model-check or replay."""
 
     cause: str
@@ -69,10 +77,10 @@ class Finding:
     handler: str
     event: Event
     """The first event that revealed the problem."""
-    sentence: str
+    message: str
 
     def __str__(self) -> str:
-        return self.sentence
+        return self.message
 
 
 @skipping_breakpoints()
@@ -83,7 +91,7 @@ def check_determinism(
     operations: Iterable[tuple[NodeId, Message]] = (),
     steps_max: int = STEPS_MAX,
     ignore: Collection[str] = (),
-) -> list[Finding]:
+) -> list[DeterminismProblem]:
     """Check that the nodes' handlers are deterministic and don't share mutable state.
 
     Args:
@@ -117,11 +125,11 @@ def check_determinism(
     """
     for cause in ignore:
         check_name(cause, CAUSES, "cause")
-    found: dict[tuple[str, str, str], Finding] = {}
-    for finding in _findings(_nodes(nodes), events, operations, steps_max):
-        if finding.cause not in ignore:
-            found.setdefault((finding.node, finding.handler, finding.cause), finding)
-    return list(found.values())
+    problems: dict[tuple[str, str, str], DeterminismProblem] = {}
+    for problem in _find_problems(_as_nodes(nodes), events, operations, steps_max):
+        if problem.cause not in ignore:
+            problems.setdefault((problem.node, problem.handler, problem.cause), problem)
+    return list(problems.values())
 
 
 @skipping_breakpoints()
@@ -133,28 +141,30 @@ def quick_determinism_check(
     Each handler is examined only a few times, so this takes less than 0.1 s. It skips restarts and
     exceptions in handlers, which the model checker covers itself.
     """
-    found: dict[tuple[str, str, str], str] = {}
+    problems: dict[tuple[str, str, str], str] = {}
     with suppress(NodeError):
-        for finding in _findings(nodes, None, operations, QUICK_STEPS, looks=QUICK_LOOKS):
-            found.setdefault((finding.node, finding.handler, finding.cause), finding.sentence)
-    return tuple(found.values())
+        for problem in _find_problems(
+            nodes, None, operations, QUICK_STEPS, checks_per_handler=QUICK_CHECKS_PER_HANDLER
+        ):
+            problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
+    return tuple(problems.values())
 
 
-def _findings(
+def _find_problems(
     nodes: Iterable[Node],
     events: Iterable[tuple[NodeId, Event]] | None,
     operations: Iterable[tuple[NodeId, Message]],
     steps_max: int,
-    looks: int | None = None,
-) -> Iterator[Finding]:
-    """Yield the problems in the nodes' steps, examining each handler at most `looks` times."""
+    checks_per_handler: int | None = None,
+) -> Iterator[DeterminismProblem]:
+    """Yield the problems in the nodes' steps. `checks_per_handler` limits the effort."""
     cluster = {node.id: node.copy() for node in nodes}
     queue = deque(itertools.islice(events or (), steps_max))
     if events is None:
         queue.extend((name, Start()) for name in cluster)
         queue.extend((name, Deliver(WORLD, Invoke(call))) for name, call in operations)
     timers: dict[tuple[NodeId, Timer], None] = {}
-    around = {type(node): Surroundings(type(node)) for node in cluster.values()}
+    shared_state = {type(node): SharedState(type(node)) for node in cluster.values()}
     calls: Counter[tuple[type[Node], str]] = Counter()
     for _ in range(steps_max):
         if not queue:
@@ -166,11 +176,16 @@ def _findings(
         name, event = queue.popleft()
         check_name(name, cluster)
         node = cluster[name]
-        calls[type(node), handler(event)] += 1
-        if looks is None or calls[type(node), handler(event)] <= looks:
-            examined = _Examined(node, event, around[type(node)], restarts=looks is None)
-            yield from examined.findings()
-            after = examined.after
+        calls[type(node), handler_name(event)] += 1
+        if (
+            checks_per_handler is None
+            or calls[type(node), handler_name(event)] <= checks_per_handler
+        ):
+            checker = _StepChecker(
+                node, event, shared_state[type(node)], checks_restart=checks_per_handler is None
+            )
+            yield from checker.find_problems()
+            after = checker.after
         else:
             after = step(node, event, Env(1))
         if after is not None:
@@ -185,7 +200,7 @@ def _findings(
                             timers[name, timer] = None
 
 
-def _nodes(nodes: type[Node] | Iterable[Node]) -> list[Node]:
+def _as_nodes(nodes: type[Node] | Iterable[Node]) -> list[Node]:
     if not isinstance(nodes, type):
         return list(nodes)
     try:
@@ -197,78 +212,84 @@ def _nodes(nodes: type[Node] | Iterable[Node]) -> list[Node]:
         ) from error
 
 
-class _Examined:
+class _StepChecker:
     """One step of a node, which is run repeatedly to look for problems."""
 
     def __init__(
-        self, node: Node, event: Event, around: Surroundings, *, restarts: bool = True
+        self, node: Node, event: Event, shared_state: SharedState, *, checks_restart: bool = True
     ) -> None:
-        self._around = around
-        self._restarting = restarts
+        self._shared_state = shared_state
+        self._checks_restart = checks_restart
         self._node = node
         self._event = event
         self.after: Step | None = None
-        self._found: list[Finding] = []
+        self._problems: list[DeterminismProblem] = []
 
-    def findings(self) -> list[Finding]:
+    def find_problems(self) -> list[DeterminismProblem]:
         """Return the problems in this step, and store its result in `after`."""
         node, event = self._node, self._event
-        self._around.look()
-        before = repr(event), _frozen(node.configuration())
+        self._shared_state.snapshot()
+        before = repr(event), _frozen_configuration(node.configuration())
         try:
-            with watched(codes_of(type(node))) as impure_calls:
+            with record_impure_calls(code_objects_of(type(node))) as impure_calls:
                 self.after = step(node, event, Env(1))
         except BadValue as error:
             self._add("state", f"creates a value that can't be stored or sent: {error}")
-            return self._found
+            return self._problems
         for cause, call in impure_calls.items():
             name, _, where = call.partition(" in ")
             place = f". The call is in {where}" if where else ""
             self._add(cause, _IMPURITY_MESSAGES[cause].format(call=name) + place)
-        for name in self._around.changed():
+        for name in self._shared_state.changed_names():
             self._add(
                 "globals",
                 f"changes {name}, which all nodes share and which is not part of any node's "
                 "state. Store the value in a field declared with durable(...) or volatile(...)",
             )
-        self._sharing(before)
-        if not self._state_is_fit():
-            return self._found
-        if not self._found and outcome(*self.after) != outcome(*step(node, event, Env(1))):
+        self._check_sharing(before)
+        if not self._check_field_values():
+            return self._problems
+        if not self._problems and step_result_key(*self.after) != step_result_key(
+            *step(node, event, Env(1))
+        ):
             self._add(
                 "outside",
                 "gives different results when run twice from the same state, so it depends on "
                 "something outside the node, such as a shared object. Read only the node's "
                 "fields and the event",
             )
-        if not self._found:
-            for cause, what in order_matters(node, event):
-                self._add(cause, what)
+        if not self._problems:
+            for cause, description in order_dependencies(node, event):
+                self._add(cause, description)
         saved = any(isinstance(effect, Save) for effect in self.after.effects)
-        if self._restarting and (isinstance(event, Start) or saved):
-            self._restarts()
-        return self._found
+        if self._checks_restart and (isinstance(event, Start) or saved):
+            self._check_restart()
+        return self._problems
 
-    def _add(self, cause: str, what: str, event: Event | None = None) -> None:
+    def _add(self, cause: str, description: str, event: Event | None = None) -> None:
         event = event or self._event
-        kind, name = type(self._node).__name__, handler(event)
-        self._found.append(Finding(cause, kind, name, event, f"{kind}.{name} {what}."))
+        class_name, name = type(self._node).__name__, handler_name(event)
+        self._problems.append(
+            DeterminismProblem(
+                cause, class_name, name, event, f"{class_name}.{name} {description}."
+            )
+        )
 
-    def _state_is_fit(self) -> bool:
+    def _check_field_values(self) -> bool:
         """Return whether every field holds a value, and report the fields that don't."""
         assert self.after is not None
         node = self.after.node
-        fit = True
+        is_valid = True
         for name in (*node._durable, *node._volatile):
             value = node.__dict__[name]
             try:
                 freeze(value)
             except (BadValue, TypeError) as error:
                 self._add("state", f"leaves a value in self.{name} that can't be hashed: {error}")
-                fit = False
-        return fit
+                is_valid = False
+        return is_valid
 
-    def _sharing(self, before: tuple[str, Any]) -> None:
+    def _check_sharing(self, before: tuple[str, Any]) -> None:
         """Report mutable objects that have more than one owner."""
         assert self.after is not None
         node = self.after.node
@@ -278,7 +299,7 @@ class _Examined:
                 f"modifies the message that it received (now {self._event!r}), which other "
                 "receivers and the trace also refer to. Create a new message instead",
             )
-        if before[1] != _frozen(node.configuration()):
+        if before[1] != _frozen_configuration(node.configuration()):
             self._add(
                 "sharing",
                 "modifies its configuration, which all copies of the node share. Store values "
@@ -286,7 +307,7 @@ class _Examined:
             )
         seen: dict[int, str] = {}
         for name in node._durable:
-            for inner in filter(_is_container, inside(node.__dict__[name])):
+            for inner in filter(_is_container, nested_values(node.__dict__[name])):
                 if id(inner) in seen:
                     first = seen[id(inner)]
                     both = f"both self.{first} and self.{name}"
@@ -299,27 +320,31 @@ class _Examined:
                     )
                 seen[id(inner)] = name
 
-    def _restarts(self) -> None:
+    def _check_restart(self) -> None:
         """Check that starting twice leaves the same state as starting once."""
         assert self.after is not None
         once = step(restart(self.after.node), Start(), Env(1))
         twice = step(restart(once.node), Start(), Env(1))
-        if outcome(once.node, spoken(once.effects)) == outcome(twice.node, spoken(twice.effects)):
+        if step_result_key(once.node, visible_effects(once.effects)) == step_result_key(
+            twice.node, visible_effects(twice.effects)
+        ):
             return
-        differ = sorted(
+        differing_fields = sorted(
             name
             for name in (*once.node._durable, *once.node._volatile)
             if freeze(once.node.__dict__[name]) != freeze(twice.node.__dict__[name])
         )
-        what = (
-            f"different values in self.{', self.'.join(differ)}" if differ else "different effects"
+        description = (
+            f"different values in self.{', self.'.join(differing_fields)}"
+            if differing_fields
+            else "different effects"
         )
         self._add(
             "restart",
-            f"is not idempotent: restarting twice instead of once produces {what}, so a crash "
-            "during startup changes the node's behavior. Derive volatile fields from durable "
-            "ones, and leave durable fields unchanged. If the node counts its restarts on "
-            "purpose, pass ignore=['restart']",
+            f"is not idempotent: restarting twice instead of once produces {description}, so a "
+            "crash during startup changes the node's behavior. Derive volatile fields from "
+            "durable ones, and leave durable fields unchanged. If the node counts its restarts "
+            "on purpose, pass ignore=['restart']",
             Start(),
         )
 
@@ -339,6 +364,6 @@ def _is_container(value: Any) -> bool:
     return SHAPES[type(value)].is_mutable and not is_immutable(value)
 
 
-def _frozen(values: dict[str, Any]) -> Any:
+def _frozen_configuration(values: dict[str, Any]) -> Any:
     """Return frozen copies of the configuration's mutable containers, for comparison."""
     return {k: freeze(v) for k, v in values.items() if type(v) in MUTABLE_TYPES}

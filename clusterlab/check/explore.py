@@ -66,22 +66,22 @@ from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Invocation, Model, PropertyLike, check_cluster
 from clusterlab.check.properties import Property
-from clusterlab.check.search.breadth_first import Limits, Search
+from clusterlab.check.search.breadth_first import Search, SearchLimits
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.graph import GRAPH_MAX, graph_of
-from clusterlab.check.search.inboxes import DISCIPLINES
+from clusterlab.check.search.graph import GRAPH_STATES_MAX, build_state_graph
+from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import Clock, StepTable
-from clusterlab.check.search.reductions import local_tables, reductions_of
-from clusterlab.check.search.report import ProgressHook, ProgressTeller, Report
+from clusterlab.check.search.node_steps import BoundedClock, StepTable
+from clusterlab.check.search.reductions import build_reductions, build_step_table
+from clusterlab.check.search.report import ProgressHook, ProgressReporter, Report
 from clusterlab.check.search.symmetry import Groups
-from clusterlab.check.search.tables import Restarts, Rules, Tables
+from clusterlab.check.search.tables import ModelRules, Restarts, TransitionTables
 from clusterlab.check.vacuity import (
-    needs_of,
-    refuse_if_none_applies,
-    refuse_inapplicable,
-    unchecked,
+    describe_vacuous,
+    preconditions_of,
+    require_all_applicable,
+    require_any_applicable,
 )
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Restart
@@ -272,47 +272,47 @@ def _explore(
     servers, nodes, invoke = _participants(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
     must_apply = () if allow_vacuous or bounds.goal is not None else properties
-    refuse_if_none_applies(must_apply, nodes)
+    require_any_applicable(must_apply, nodes)
     rules, budgets = _rules_and_budgets(model, servers, len(nodes))
-    clock = Clock(bounds.ticks, bounds.tick_ms)
-    locals_, ghosts = local_tables(
+    clock = BoundedClock(bounds.ticks, bounds.tick_ms)
+    step_table, ghosts = build_step_table(
         nodes, rules, clock, bounds.constraint, properties, bounds.symmetry
     )
-    tables = Tables(locals_, rules, budgets, ghosts)
+    tables = TransitionTables(step_table, rules, budgets, ghosts)
     evaluator = PropertyEvaluator(tables, properties, _prune(model, servers), bounds.goal)
-    reductions = reductions_of(tables, evaluator, bounds.partial_order)
+    reductions = build_reductions(tables, evaluator, bounds.partial_order)
     states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
-    states_max = min(states_max, GRAPH_MAX) if keep_graph else states_max
-    limits = Limits(states_max, bounds.depth_max, bounds.seconds_max)
-    search = Search(nodes, tables, evaluator, limits, ProgressTeller(progress), reductions)
-    report = search.run(_client_requests(locals_, invoke), bounds.after)
+    states_max = min(states_max, GRAPH_STATES_MAX) if keep_graph else states_max
+    limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
+    search = Search(nodes, tables, evaluator, limits, ProgressReporter(progress), reductions)
+    report = search.run(_client_requests(step_table, invoke), bounds.after)
     report.not_covered += tuple(
         f"the liveness property {prop.name}, which only the fuzzer checks"
         for prop in model.properties
         if prop.kind == "eventually"
     )
     if report.verdict == "holds":
-        unmet = _unmet_needs(must_apply, locals_)
-        refuse_inapplicable(must_apply, nodes, unmet)
-        report.unchecked = tuple(unchecked(must_apply, unmet))
+        unmet = _unmet_preconditions(must_apply, step_table)
+        require_all_applicable(must_apply, nodes, unmet)
+        report.unchecked = tuple(describe_vacuous(must_apply, unmet))
     elif report.verdict == "not finished" and not report.interrupted:
-        refuse_inapplicable(must_apply, nodes, _unmet_needs(must_apply, locals_))
+        require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
     if check_determinism:
         report.determinism_problems = quick_determinism_check(
             nodes, invoke
-        ) or check_iteration_order(locals_.taken())
+        ) or check_iteration_order(step_table.computed_steps())
     if keep_graph:
-        report.graph = graph_of(search, report.path)
+        report.graph = build_state_graph(search, report.path)
     return report
 
 
-def _unmet_needs(properties: Iterable[Property], steps: StepTable) -> set[str]:
+def _unmet_preconditions(properties: Iterable[Property], steps: StepTable) -> set[str]:
     """Return descriptions of the needs that no state or note in the search satisfied."""
     return {
-        need.what
-        for need in needs_of(properties)
-        if not any(need.is_met_by_node(local.node) for local in chain(*steps.states))
-        and not any(need.is_met_by_note(name, data) for _, name, data in steps.notes())
+        precondition.description
+        for precondition in preconditions_of(properties)
+        if not any(precondition.is_met_by_node(local.node) for local in chain(*steps.states))
+        and not any(precondition.is_met_by_note(name, data) for _, name, data in steps.notes())
     }
 
 
@@ -333,22 +333,28 @@ def _safety_properties(model: Model) -> list[Property]:
     return properties
 
 
-def _rules_and_budgets(model: Model, servers: Sequence[NodeId], size: int) -> tuple[Rules, Budgets]:
+def _rules_and_budgets(
+    model: Model, servers: Sequence[NodeId], size: int
+) -> tuple[ModelRules, Budgets]:
     faults, bounds = model.faults, model.bounds
-    discipline = DISCIPLINES[network_model(bounds, faults)]
+    network = NETWORK_MODELS[network_model(bounds, faults)]
     limits: dict[str, int | None] = {"crashes": bounds.crashes}
-    if not discipline.keeps:
+    if not network.redelivers:
         limits["losses"], limits["duplicates"] = bounds.losses, bounds.duplicates
         limits["partitions"] = bounds.partitions or None
     ticks = bounds.ticks or 0
     limits |= {**timer_budgets(bounds.timers), "ticks": ticks}
-    cuts = _partitions(size) if bounds.partitions else ()
+    possible_partitions = _partitions(size) if bounds.partitions else ()
     crashable = frozenset(faults.crashable if isinstance(faults.crashable, Collection) else servers)
     restarts = faults.restarts if faults.allows(Restart) else "never"
     if faults.lost_disks == 0:
         restarts = "keep" if restarts == "either" else restarts
-    rules = Rules(discipline, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, cuts)
-    return rules, Budgets({kind: n for kind, n in limits.items() if n is not None}, len(cuts))
+    rules = ModelRules(
+        network, bounds.timers, restarts, crashable, ticks, bounds.crashes > 0, possible_partitions
+    )
+    return rules, Budgets(
+        {kind: n for kind, n in limits.items() if n is not None}, len(possible_partitions)
+    )
 
 
 def _prune(model: Model, servers: Sequence[NodeId]) -> Callable[[GlobalState], bool] | None:
@@ -375,12 +381,12 @@ def _partitions(nodes: int) -> tuple[frozenset[int], ...]:
             f"many to explore. Remove `partitions`, or use at most {PARTED_MAX} nodes."
         )
     ways = (combinations(range(1, nodes), size) for size in range(1, nodes))
-    return tuple(frozenset(apart) for way in ways for apart in way)
+    return tuple(frozenset(side) for sides in ways for side in sides)
 
 
-def _client_requests(locals_: StepTable, invoke: Iterable[Invocation]) -> list[tuple[int, int]]:
+def _client_requests(step_table: StepTable, invoke: Iterable[Invocation]) -> list[tuple[int, int]]:
     requests = []
     for name, operation in invoke:
-        message_id = locals_.letter(Envelope(WORLD, name, Invoke(operation)))
-        requests.append((locals_.index[name], message_id))
+        message_id = step_table.intern_message(Envelope(WORLD, name, Invoke(operation)))
+        requests.append((step_table.index[name], message_id))
     return sorted(requests)

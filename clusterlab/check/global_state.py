@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.naming.aliases import aliases_of
+from clusterlab.core.naming.aliases import aliases, aliases_of
 from clusterlab.core.node import Env, Message, Node, NodeId
 
 
@@ -28,12 +28,13 @@ class NodeView:
     the checker reuse a result from a different state.
     """
 
-    __slots__ = ("_node", "_reads", "_whose")
+    __slots__ = ("_node", "_reader", "_reads")
 
-    def __init__(self, node: Node, reads: frozenset[str] | None = None, whose: str = "") -> None:
+    @aliases(whose="reader")
+    def __init__(self, node: Node, reads: frozenset[str] | None = None, reader: str = "") -> None:
         object.__setattr__(self, "_node", node)
         object.__setattr__(self, "_reads", reads)
-        object.__setattr__(self, "_whose", whose)
+        object.__setattr__(self, "_reader", reader)
 
     def __getattr__(self, name: str) -> Any:
         node, reads = self._node, self._reads
@@ -43,7 +44,7 @@ class NodeView:
         if aliases_of(type(node)).get(name) in node._config | reads:
             return value
         raise ScenarioError(
-            f"{self._whose} reads {node.id}.{name}, but its `reads` lists only: "
+            f"{self._reader} reads {node.id}.{name}, but its `reads` lists only: "
             f"{', '.join(sorted(reads)) or 'no fields'}. Add {name!r} to `reads`, or remove the "
             "`reads` argument."
         )
@@ -58,7 +59,7 @@ class NodeView:
         return repr(self._node)
 
 
-def read(view: NodeView, name: str, default: Any) -> Any:
+def read_field(view: NodeView, name: str, default: Any) -> Any:
     """Like `getattr` with a default, but faster when the node doesn't have the field."""
     return getattr(view, name) if hasattr(view._node, name) else default
 
@@ -73,22 +74,24 @@ def with_clock(view: NodeView, now_ms: int) -> Any:
     return node
 
 
-class NoteTaker(NodeView):
+class RecordingView(NodeView):
     """A view that records each field that is read, so that an explanation can show the values."""
 
-    __slots__ = ("_taken",)
+    __slots__ = ("_values_read",)
 
-    def __init__(self, node: Node, taken: dict[tuple[NodeId, str], Any]) -> None:
+    @aliases(taken="values_read")
+    def __init__(self, node: Node, values_read: dict[tuple[NodeId, str], Any]) -> None:
         super().__init__(node)
-        object.__setattr__(self, "_taken", taken)
+        object.__setattr__(self, "_values_read", values_read)
 
     def __getattr__(self, name: str) -> Any:
         value = super().__getattr__(name)
         if name not in self._node._config and not callable(value):
-            self._taken[self._node.id, name] = value
+            self._values_read[self._node.id, name] = value
         return value
 
 
+@aliases(looked_at_messages="messages_were_read")
 class GlobalState(Mapping[NodeId, NodeView]):
     """The state of the cluster at one moment, as a mapping from node IDs to read-only nodes.
 
@@ -97,13 +100,14 @@ class GlobalState(Mapping[NodeId, NodeView]):
     values.
     """
 
-    __slots__ = ("_having", "_letters", "_views", "ghost", "looked_at_messages", "nodes", "up")
+    __slots__ = ("_get_messages", "_having", "_views", "ghost", "messages_were_read", "nodes", "up")
 
+    @aliases(letters="get_messages")
     def __init__(
         self,
         views: Mapping[NodeId, NodeView],
         up: frozenset[NodeId],
-        letters: Callable[[], tuple[Envelope, ...]],
+        get_messages: Callable[[], tuple[Envelope, ...]],
         ghost: Any = None,
     ) -> None:
         self._views = views
@@ -114,22 +118,22 @@ class GlobalState(Mapping[NodeId, NodeView]):
         """The IDs of the nodes that have not crashed."""
         self.ghost = ghost
         """The current value of the property's ghost variable."""
-        self._letters = letters
-        self.looked_at_messages = False
+        self._get_messages = get_messages
+        self.messages_were_read = False
 
     @property
     def messages(self) -> tuple[Envelope, ...]:
         """The messages in flight, each with `src`, `dst` and `msg`."""
-        self.looked_at_messages = True
-        return self._letters()
+        self.messages_were_read = True
+        return self._get_messages()
 
     def having(self, *names: str) -> tuple[NodeView, ...]:
         """Return the nodes that have all these fields; `having("promised")` selects acceptors."""
-        found = self._having.get(names)
-        if found is None:
+        nodes = self._having.get(names)
+        if nodes is None:
             having = (view for view in self.nodes if all(hasattr(view, name) for name in names))
-            found = self._having[names] = tuple(having)
-        return found
+            nodes = self._having[names] = tuple(having)
+        return nodes
 
     def __getitem__(self, node: NodeId) -> NodeView:
         try:

@@ -28,8 +28,8 @@ from clusterlab.core.values.shapes import PLAIN_TYPES, SHAPES, find_shared, regi
 
 STEPS_MAX = 200
 
-Order: TypeAlias = Callable[[list[Any]], list[Any]]
-Make: TypeAlias = Callable[[type, Iterable[Any]], Any]
+Ordering: TypeAlias = Callable[[list[Any]], list[Any]]
+ContainerFactory: TypeAlias = Callable[[type, Iterable[Any]], Any]
 """A function that builds a container from its type (set, frozenset or dict) and its items."""
 
 _SCALARS = frozenset((int, str, float, bool, type(None)))
@@ -46,47 +46,49 @@ def check_iteration_order(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...
         for node, event in steps
         if any(map(_may_have_an_order, node.__dict__.values()))
     ]
-    found: dict[tuple[str, str, str], str] = {}
+    problems: dict[tuple[str, str, str], str] = {}
     for node, event in candidates[:: len(candidates) // STEPS_MAX + 1]:
         try:
-            for cause, what in order_matters(node, event):
-                key = (type(node).__name__, handler(event), cause)
-                found.setdefault(key, f"{key[0]}.{key[1]} {what}.")
+            for cause, description in order_dependencies(node, event):
+                key = (type(node).__name__, handler_name(event), cause)
+                problems.setdefault(key, f"{key[0]}.{key[1]} {description}.")
         except NodeError:
             continue  # the search itself reports a handler that raises
-    return tuple(found.values())
+    return tuple(problems.values())
 
 
 def _may_have_an_order(value: Any) -> bool:
     return len(value) > 1 if type(value) in MUTABLE_TYPES else SHAPES[type(value)].name == "record"
 
 
-def order_matters(node: Node, event: Event) -> Iterator[tuple[str, str]]:
+def order_dependencies(node: Node, event: Event) -> Iterator[tuple[str, str]]:
     """Yield a (cause, description) pair for each way in which the step depends on order."""
-    what = _depends_on(node, event, (set, frozenset))
-    if what:
-        why = f"which can differ between processes: {what}. Iterate over sorted(...) instead"
-        yield "set order", f"depends on the iteration order of a set, {why}"
-    what = _depends_on(node, event, (dict,))
-    if what:
+    description = _order_dependence(node, event, (set, frozenset))
+    if description:
+        reason = (
+            f"which can differ between processes: {description}. Iterate over sorted(...) instead"
+        )
+        yield "set order", f"depends on the iteration order of a set, {reason}"
+    description = _order_dependence(node, event, (dict,))
+    if description:
         fix = "Iterate over sorted(d.items()) or a tuple of node IDs instead"
-        why = "but the checker treats dicts with the same items as equal"
+        reason = "but the checker treats dicts with the same items as equal"
         yield (
             "dict order",
-            f"depends on the insertion order of a dict, {why}: {what}. {fix}",
+            f"depends on the insertion order of a dict, {reason}: {description}. {fix}",
         )
 
 
-def _depends_on(node: Node, event: Event, kinds: tuple[type, ...]) -> str:
+def _order_dependence(node: Node, event: Event, container_types: tuple[type, ...]) -> str:
     """Describe how reordering containers of these types changes the step.
 
     Return "" if the order makes no difference.
     """
-    fields_ = (*node._durable, *node._volatile, *node._config)
+    field_names = (*node._durable, *node._volatile, *node._config)
     names = [
         name
-        for name in fields_
-        if any(_has_an_order(one, kinds) for one in inside(node.__dict__[name]))
+        for name in field_names
+        if any(_has_an_order(item, container_types) for item in nested_values(node.__dict__[name]))
     ]
     if not names or find_shared(node)[0]:  # reordering would separate shared objects
         return ""
@@ -94,25 +96,27 @@ def _depends_on(node: Node, event: Event, kinds: tuple[type, ...]) -> str:
     for order in (_ascending, _descending, _rotated):
         after = node.copy()
         for name in names:
-            after.__dict__[name] = rebuilt(node.__dict__[name], _made_in(order, kinds))
+            after.__dict__[name] = rebuild_containers(
+                node.__dict__[name], _ordered_factory(order, container_types)
+            )
         before = _Ordered.iterations
         effects = run_in_place(after, event, Env(1))
-        if dict not in kinds and _Ordered.iterations == before:
+        if dict not in container_types and _Ordered.iterations == before:
             return ""  # set order is observable only through iteration
-        for name in fields_:
-            after.__dict__[name] = plain(after.__dict__[name])
-        outcomes.append((outcome(after, effects), effects))
+        for name in field_names:
+            after.__dict__[name] = with_plain_sets(after.__dict__[name])
+        outcomes.append((step_result_key(after, effects), effects))
     first, effects = outcomes[0]
-    other = next((one for one in outcomes[1:] if one[0] != first), None)
-    return "" if other is None else _difference(effects, other[1])
+    other = next((item for item in outcomes[1:] if item[0] != first), None)
+    return "" if other is None else _describe_difference(effects, other[1])
 
 
-def _has_an_order(value: Any, kinds: tuple[type, ...]) -> bool:
+def _has_an_order(value: Any, container_types: tuple[type, ...]) -> bool:
     """Return whether order can matter. An empty set counts, because the step may fill it."""
-    return isinstance(value, kinds) and (not isinstance(value, dict) or len(value) > 1)
+    return isinstance(value, container_types) and (not isinstance(value, dict) or len(value) > 1)
 
 
-def handler(event: Event) -> str:
+def handler_name(event: Event) -> str:
     """The name of the method that the event calls."""
     match event:
         case Deliver(msg=msg):
@@ -122,20 +126,30 @@ def handler(event: Event) -> str:
     return "on_start"
 
 
-def spoken(effects: Sequence[Effect]) -> tuple[Effect, ...]:
+def visible_effects(effects: Sequence[Effect]) -> tuple[Effect, ...]:
     """Return the externally visible effects, that is, all effects except disk writes."""
     return tuple(effect for effect in effects if not isinstance(effect, Save))
 
 
-def outcome(node: Node, effects: Sequence[Effect]) -> tuple[Hashable, ...]:
+def step_result_key(node: Node, effects: Sequence[Effect]) -> tuple[Hashable, ...]:
     """Return a comparable key for the state and the effects after a step."""
-    return (node.frozen_key(), *(freeze(plain(effect)) for effect in spoken(effects)))
+    return (
+        node.frozen_key(),
+        *(freeze(with_plain_sets(effect)) for effect in visible_effects(effects)),
+    )
 
 
-def _difference(a: Sequence[Effect], b: Sequence[Effect]) -> str:
-    for one, other in itertools.zip_longest(spoken(a), spoken(b)):
-        if one is None or other is None or freeze(plain(one)) != freeze(plain(other)):
-            return f"one order produces {plain(one)}, and another produces {plain(other)}"
+def _describe_difference(a: Sequence[Effect], b: Sequence[Effect]) -> str:
+    for first, second in itertools.zip_longest(visible_effects(a), visible_effects(b)):
+        if (
+            first is None
+            or second is None
+            or freeze(with_plain_sets(first)) != freeze(with_plain_sets(second))
+        ):
+            return (
+                f"one order produces {with_plain_sets(first)}, and another produces "
+                f"{with_plain_sets(second)}"
+            )
     return "the resulting states differ"
 
 
@@ -161,7 +175,7 @@ class _Ordered:
     Sets that are computed from such a set keep the same order.
     """
 
-    order: Order
+    order: Ordering
     iterations: ClassVar[int] = 0
     """The total number of iterations over all instances."""
 
@@ -169,12 +183,12 @@ class _Ordered:
         _Ordered.iterations += 1
         return iter(self.order(list(super().__iter__())))  # type: ignore[misc]
 
-    def _like(self, items: Iterable[Any]) -> Any:
+    def _with_items(self, items: Iterable[Any]) -> Any:
         return type(self)(items, self.order)  # type: ignore[call-arg]
 
 
 class _OrderedSet(_Ordered, set[Any]):
-    def __init__(self, items: Iterable[Any], order: Order) -> None:
+    def __init__(self, items: Iterable[Any], order: Ordering) -> None:
         super().__init__(items)
         self.order = order
 
@@ -185,18 +199,18 @@ class _OrderedSet(_Ordered, set[Any]):
 
 
 class _OrderedFrozenSet(_Ordered, frozenset[Any]):
-    def __new__(cls, items: Iterable[Any], order: Order) -> Self:
+    def __new__(cls, items: Iterable[Any], order: Ordering) -> Self:
         new = super().__new__(cls, items)
         new.order = order
         return new
 
 
-def _keeping_order(kind: type, name: str) -> Callable[..., Any]:
-    method = getattr(kind, name)
+def _order_preserving_method(base: type, name: str) -> Callable[..., Any]:
+    method = getattr(base, name)
 
     def ordered(self: _Ordered, *others: Any) -> Any:
-        made = method(self, *others)
-        return made if made is NotImplemented else self._like(made)
+        result = method(self, *others)
+        return result if result is NotImplemented else self._with_items(result)
 
     ordered.__name__ = name
     return ordered
@@ -210,15 +224,15 @@ for _name in (
     *("__or__", "__and__", "__sub__", "__xor__", "__ror__", "__rand__", "__rsub__", "__rxor__"),
     *("union", "intersection", "difference", "symmetric_difference", "copy"),
 ):
-    setattr(_OrderedSet, _name, _keeping_order(set, _name))
-    setattr(_OrderedFrozenSet, _name, _keeping_order(frozenset, _name))
+    setattr(_OrderedSet, _name, _order_preserving_method(set, _name))
+    setattr(_OrderedFrozenSet, _name, _order_preserving_method(frozenset, _name))
 
 
-def _made_in(order: Order, kinds: tuple[type, ...]) -> Make:
+def _ordered_factory(order: Ordering, container_types: tuple[type, ...]) -> ContainerFactory:
     """Return a factory that applies `order` to containers of the given types only."""
 
     def make(kind: type, items: Any) -> Any:
-        if kind not in kinds:
+        if kind not in container_types:
             return kind(items)
         if kind is dict:
             return {key: items[key] for key in order(list(items))}
@@ -227,25 +241,27 @@ def _made_in(order: Order, kinds: tuple[type, ...]) -> Make:
     return make
 
 
-def rebuilt(value: Any, make: Make) -> Any:
+def rebuild_containers(value: Any, make: ContainerFactory) -> Any:
     """Return a deep copy of a value, using `make` to build its sets and dicts."""
     if type(value) in _SCALARS or type(value) in THAWED_TYPES:
         return value
     shape = SHAPES[type(value)].name
     if shape == "dict":
-        items = {rebuilt(k, make): rebuilt(v, make) for k, v in value.items()}
+        items = {rebuild_containers(k, make): rebuild_containers(v, make) for k, v in value.items()}
         return dict_like(value, make(dict, items))
     if shape in ("set", "frozenset"):
-        return make(set if shape == "set" else frozenset, (rebuilt(item, make) for item in value))
-    return rebuild(value, lambda part: rebuilt(part, make)) if _parts(value) else value
+        return make(
+            set if shape == "set" else frozenset, (rebuild_containers(item, make) for item in value)
+        )
+    return rebuild(value, lambda part: rebuild_containers(part, make)) if _parts(value) else value
 
 
-def plain(value: Any) -> Any:
+def with_plain_sets(value: Any) -> Any:
     """A copy of the value with ordinary sets."""
-    return rebuilt(value, lambda kind, items: kind(items))
+    return rebuild_containers(value, lambda kind, items: kind(items))
 
 
-def inside(value: Any) -> Iterator[Any]:
+def nested_values(value: Any) -> Iterator[Any]:
     """Yield the value and everything nested inside it. A shared object is searched only once."""
     pending, searched = [value], set[int]()
     while pending:

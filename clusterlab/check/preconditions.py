@@ -15,10 +15,10 @@ from clusterlab.core.node_support.components import classes_in
 
 
 @dataclass(frozen=True)
-class Need:
+class Precondition:
     """Something that a property looks for. A single node state or note can meet the need."""
 
-    what: str
+    description: str
     """A description that completes the sentence "It looks for ..."."""
     depends_on_state: ClassVar[bool] = False
     """Whether a step can change the result of `is_met_by_node`."""
@@ -37,7 +37,7 @@ class Need:
 
 
 @dataclass(frozen=True)
-class NeedsNote(Need):
+class NotePrecondition(Precondition):
     """Some node must call `self.note(name, ...)`."""
 
     name: str
@@ -57,7 +57,7 @@ class NeedsNote(Need):
 
 
 @dataclass(frozen=True)
-class NeedsNode(Need):
+class NodePrecondition(Precondition):
     """Some node must pass `test`, which depends only on the node's class and configuration."""
 
     test: Callable[[Node], bool]
@@ -72,7 +72,7 @@ class NeedsNode(Need):
 
 
 @dataclass(frozen=True)
-class _NeedsLeader(Need):
+class _LeaderPrecondition(Precondition):
     depends_on_state = True
 
     def is_met_by_node(self, node: Node) -> bool:
@@ -80,27 +80,31 @@ class _NeedsLeader(Need):
 
 
 @dataclass(frozen=True)
-class _NeedsOperation(Need):
+class _OperationPrecondition(Precondition):
     def is_met_by_note(self, name: str, data: Any) -> bool:
         return name == "return" and isinstance(data, tuple) and data[:1] == ("ok",)
 
 
 @dataclass(frozen=True)
-class _NeedsTransaction(Need):
+class _TransactionPrecondition(Precondition):
     functions: tuple[str, ...]
 
     def is_met_by_note(self, name: str, data: Any) -> bool:
-        if not AN_OPERATION.is_met_by_note(name, data) or not isinstance(data[1], (list, tuple)):
+        if not HAS_SUCCESSFUL_OPERATION.is_met_by_note(name, data) or not isinstance(
+            data[1], (list, tuple)
+        ):
             return False
         return any(
             isinstance(op, (list, tuple)) and op and op[0] in self.functions for op in data[1]
         )
 
 
-A_READING_TRANSACTION = _NeedsTransaction("a committed transaction that reads", ("r", "read"))
-A_WRITING_TRANSACTION = _NeedsTransaction(
+HAS_READ_TRANSACTION = _TransactionPrecondition("a committed transaction that reads", ("r", "read"))
+HAS_WRITE_TRANSACTION = _TransactionPrecondition(
     "a committed transaction that writes", ("append", "w", "write")
 )
-A_LEADER = _NeedsLeader("a node whose `role` is 'leader'")
-AN_OPERATION = _NeedsOperation("a client operation that succeeds")
-A_LEADER_NOTE = NeedsNote("a call of `self.note('leader', term)` by a new leader", "leader")
+HAS_LEADER = _LeaderPrecondition("a node whose `role` is 'leader'")
+HAS_SUCCESSFUL_OPERATION = _OperationPrecondition("a client operation that succeeds")
+HAS_LEADER_NOTE = NotePrecondition(
+    "a call of `self.note('leader', term)` by a new leader", "leader"
+)

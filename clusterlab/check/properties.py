@@ -27,18 +27,18 @@ from dataclasses import dataclass, fields, replace
 from pkgutil import resolve_name
 from typing import Any, Literal, TypeAlias
 
-from clusterlab.check.global_state import GlobalState, NodeView, NoteTaker
-from clusterlab.check.preconditions import Need
+from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
+from clusterlab.check.preconditions import Precondition
 from clusterlab.core.errors import ClusterlabError, ScenarioError, error_location
-from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 
-Answer: TypeAlias = "bool | str"
+PredicateResult: TypeAlias = "bool | str"
 """A predicate's result: True, False, or a string that explains the violation."""
 
-Kind: TypeAlias = Literal["always", "step", "sometimes", "eventually"]
+PropertyKind: TypeAlias = Literal["always", "step", "sometimes", "eventually"]
 
 
 @dataclass(frozen=True)
@@ -58,20 +58,21 @@ class Ghost:
     fold: Callable[[Any, NodeId, str, Any], Any]
 
 
-def _nothing_yet(*_: Any) -> Answer:
+def _missing_predicate(*_: Any) -> PredicateResult:
     """A placeholder predicate, which is replaced when the property is used as a decorator."""
     raise ScenarioError(
         "This property has no predicate. Pass a function, or use `@always(...)` as a decorator."
     )
 
 
+@aliases(needs="preconditions")
 @dataclass(frozen=True)
 class Property:
     """A named property. Create one with `always`, `always_step`, `sometimes` or `eventually`."""
 
     name: str
-    kind: Kind
-    predicate: Callable[..., Answer]
+    kind: PropertyKind
+    predicate: Callable[..., PredicateResult]
     explain: Callable[..., str] | None = None
     ghost: Ghost | None = None
     reads: tuple[str, ...] | None = None
@@ -79,7 +80,7 @@ class Property:
     across_crashes: bool = False
     within_ms: float | None = None
     stays: bool = False
-    needs: tuple[Need, ...] = ()
+    preconditions: tuple[Precondition, ...] = ()
 
     def __post_init__(self) -> None:
         if not callable(self.predicate):
@@ -89,7 +90,7 @@ class Property:
                 "string."
             )
 
-    def __call__(self, predicate: Callable[..., Answer]) -> "Property":
+    def __call__(self, predicate: Callable[..., PredicateResult]) -> "Property":
         """Return a copy of this property with the decorated function as its predicate."""
         return replace(self, predicate=predicate)
 
@@ -106,15 +107,16 @@ class Property:
         return self.name
 
 
+@aliases(needs="preconditions")
 def always(
     name: str,
-    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
+    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
     explain: Callable[[GlobalState], str] | None = None,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
     messages: Iterable[str] | None = None,
     *,
-    needs: Iterable[Need] = (),
+    preconditions: Iterable[Precondition] = (),
 ) -> Property:
     """Define an invariant: a safety property that must hold in every state.
 
@@ -134,9 +136,9 @@ def always(
         messages: The names of the message classes that the predicate inspects. `world.messages`
             then contains only messages of these classes. A predicate that inspects messages without
             declaring them has to run in every state, which is much slower.
-        needs: Conditions that at least one run must meet for the check to be meaningful, such as
-            `needs.A_LEADER`. Fields that no node has are detected automatically, so you don't have
-            to list them.
+        preconditions: Conditions that at least one run must meet for the check to be meaningful,
+            such as `preconditions.A_LEADER`. Fields that no node has are detected automatically, so
+            you don't have to list them.
 
     Returns:
         A `Property` to list in a `Model`.
@@ -149,17 +151,30 @@ def always(
         >>> ONE_LEADER.name
         'OneLeader'
     """
-    read, classes = _names(name, "reads", reads), _names(name, "messages", messages)
-    return Property(name, "always", predicate, explain, ghost, read, classes, needs=tuple(needs))
+    field_names, classes = (
+        _name_tuple(name, "reads", reads),
+        _name_tuple(name, "messages", messages),
+    )
+    return Property(
+        name,
+        "always",
+        predicate,
+        explain,
+        ghost,
+        field_names,
+        classes,
+        preconditions=tuple(preconditions),
+    )
 
 
+@aliases(needs="preconditions")
 def always_step(
     name: str,
-    predicate: Callable[[NodeView, NodeView], Answer] = _nothing_yet,
+    predicate: Callable[[NodeView, NodeView], PredicateResult] = _missing_predicate,
     explain: Callable[[NodeView, NodeView], str] | None = None,
     *,
     across_crashes: bool = False,
-    needs: Iterable[Need] = (),
+    preconditions: Iterable[Precondition] = (),
 ) -> Property:
     """Define a safety property that must hold for every step of every node.
 
@@ -174,16 +189,21 @@ def always_step(
         across_crashes: Whether to also check crashes and restarts. For a crash, `after` is the
             state on disk. For a restart, `before` is the state on disk. If you set this, compare
             only durable fields.
-        needs: See `always`.
+        preconditions: See `always`.
     """
     return Property(
-        name, "step", predicate, explain, across_crashes=across_crashes, needs=tuple(needs)
+        name,
+        "step",
+        predicate,
+        explain,
+        across_crashes=across_crashes,
+        preconditions=tuple(preconditions),
     )
 
 
 def sometimes(
     name: str,
-    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
+    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
     messages: Iterable[str] | None = None,
@@ -194,22 +214,26 @@ def sometimes(
     elected", and the check reports VACUOUS if that condition never becomes true. The arguments are
     the same as for `always`.
     """
-    read, classes = _names(name, "reads", reads), _names(name, "messages", messages)
-    return Property(name, "sometimes", predicate, None, ghost, read, classes)
+    field_names, classes = (
+        _name_tuple(name, "reads", reads),
+        _name_tuple(name, "messages", messages),
+    )
+    return Property(name, "sometimes", predicate, None, ghost, field_names, classes)
 
 
 FAULTS_STOPPED = "faults stopped"
 """The note that the ghost variable of a liveness property receives when the faults stop."""
 
 
+@aliases(needs="preconditions")
 def eventually(
     name: str,
-    predicate: Callable[[GlobalState], Answer] = _nothing_yet,
+    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
     within_ms: float = 10_000,
     ghost: Ghost | None = None,
     *,
     stays: bool = False,
-    needs: Iterable[Need] = (),
+    preconditions: Iterable[Precondition] = (),
 ) -> Property:
     """Define a liveness property: a condition that must become true after the faults stop.
 
@@ -223,7 +247,7 @@ def eventually(
         within_ms: The deadline, in milliseconds after the faults stop.
         ghost: See `always`.
         stays: Whether the condition must also hold at the end of the run.
-        needs: See `always`.
+        preconditions: See `always`.
 
     Raises:
         ScenarioError: If `within_ms` is not positive.
@@ -239,43 +263,44 @@ def eventually(
         ghost=ghost,
         within_ms=within_ms,
         stays=stays,
-        needs=tuple(needs),
+        preconditions=tuple(preconditions),
     )
 
 
-def _names(name: str, argument: str, given: Iterable[str] | None) -> tuple[str, ...] | None:
-    if isinstance(given, str):
+def _name_tuple(name: str, argument: str, values: Iterable[str] | None) -> tuple[str, ...] | None:
+    if isinstance(values, str):
         raise ScenarioError(
-            f"Property {name!r} has {argument}={given!r}, but `{argument}` must be a collection "
-            f"of names. Write {argument}=({given!r},)."
+            f"Property {name!r} has {argument}={values!r}, but `{argument}` must be a collection "
+            f"of names. Write {argument}=({values!r},)."
         )
-    if given is None:
+    if values is None:
         return None
-    names = tuple(given)
+    names = tuple(values)
     return (*names, *(NEW_CLASS_NAMES[old] for old in names if old in NEW_CLASS_NAMES))
 
 
-def check_properties(properties: Property | Iterable[Property]) -> tuple[Property, ...]:
+def validate_properties(properties: Property | Iterable[Property]) -> tuple[Property, ...]:
     """Return the properties as a tuple. Reject duplicate names and anything but a `Property`."""
     if isinstance(properties, Property):
         properties = (properties,)
-    found = tuple(properties)
-    for prop in found:
+    validated = tuple(properties)
+    for prop in validated:
         if not isinstance(prop, Property):
-            called = getattr(prop, "__name__", "...")
+            function_name = getattr(prop, "__name__", "...")
             raise ScenarioError(
-                f"{prop!r} is not a property. Wrap it as always('ItsName', {called})."
+                f"{prop!r} is not a property. Wrap it as always('ItsName', {function_name})."
             )
-    names = [prop.name for prop in found]
+    names = [prop.name for prop in validated]
     duplicates = {name for name in names if names.count(name) > 1}
     if duplicates:
         raise ScenarioError(
             f"Two properties are named {', '.join(sorted(duplicates))}. Rename one of them."
         )
-    return found
+    return validated
 
 
-def call(what: str, function: Callable[..., Any], *arguments: Any) -> Any:
+@aliases(what="name")
+def call_user_code(name: str, function: Callable[..., Any], *arguments: Any) -> Any:
     """Call a user's function, and convert any exception into a descriptive ScenarioError."""
     try:
         return function(*arguments)
@@ -283,47 +308,53 @@ def call(what: str, function: Callable[..., Any], *arguments: Any) -> Any:
         raise
     except Exception as error:
         raise ScenarioError(
-            f"Property {what} raised {type(error).__name__} ({error}){error_location(error)}. Fix "
+            f"Property {name} raised {type(error).__name__} ({error}){error_location(error)}. Fix "
             "the property and run the check again; this error is not a protocol violation."
         ) from error
 
 
-def said(name: str, answer: Any) -> bool:
+@aliases(answer="result")
+def is_satisfied(name: str, result: Any) -> bool:
     """Return whether a predicate's result means "holds".
 
     Raise ScenarioError if the result is invalid.
     """
-    if isinstance(answer, bool):
-        return answer
-    if isinstance(answer, str) and answer:
+    if isinstance(result, bool):
+        return result
+    if isinstance(result, str) and result:
         return False
     raise ScenarioError(
-        f"Property {name} returned {answer!r}, but it must return True, False or a string that "
+        f"Property {name} returned {result!r}, but it must return True, False or a string that "
         "explains the violation. Is a `return` missing?"
     )
 
 
-def why(one: Property, answer: Answer, world: GlobalState, nodes: Mapping[NodeId, Node]) -> str:
+@aliases(one="prop", answer="result")
+def explain_violation(
+    prop: Property, result: PredicateResult, world: GlobalState, nodes: Mapping[NodeId, Node]
+) -> str:
     """Explain a violation. The default explanation lists the values that the predicate read."""
-    if isinstance(answer, str):
-        return answer
-    if one.explain is not None:
-        return str(call(one.name, one.explain, world))
-    taken: dict[tuple[NodeId, str], Any] = {}
-    views = {name: NoteTaker(node, taken) for name, node in nodes.items()}
-    call(one.name, one.predicate, GlobalState(views, world.up, lambda: world.messages, world.ghost))
-    if one.ghost is not None:
-        taken["world", "ghost"] = world.ghost
-    return shown(taken.items())
+    if isinstance(result, str):
+        return result
+    if prop.explain is not None:
+        return str(call_user_code(prop.name, prop.explain, world))
+    values_read: dict[tuple[NodeId, str], Any] = {}
+    views = {name: RecordingView(node, values_read) for name, node in nodes.items()}
+    call_user_code(
+        prop.name, prop.predicate, GlobalState(views, world.up, lambda: world.messages, world.ghost)
+    )
+    if prop.ghost is not None:
+        values_read["world", "ghost"] = world.ghost
+    return format_values(values_read.items())
 
 
-def shown(values: Collection[tuple[tuple[NodeId, str], Any]]) -> str:
+def format_values(values: Collection[tuple[tuple[NodeId, str], Any]]) -> str:
     """Format the values that a predicate read: `n1.role = 'leader', n2.role = 'leader'`."""
     parts = (f"{node}.{name} = {abbreviate(value, exact=True)}" for (node, name), value in values)
     return ", ".join(parts) or "the predicate returned False"
 
 
-def changed(
+def format_changes(
     node: NodeId, old: Mapping[str, Any], new: Mapping[str, Any], read: Collection[str] = ()
 ) -> str:
     """Format a step's changes, preferring the fields in `read`: `n1: term 2 -> 1`."""

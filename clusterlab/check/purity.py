@@ -16,20 +16,21 @@ from typing import Any
 
 from clusterlab._runtime.debugging import is_writing_diagnostics, where_running
 from clusterlab.core.errors import BadValue
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.core.values import MUTABLE_TYPES, copy_value, equal
 
 _CLOCK_METHODS = ("now", "utcnow", "today")
-_CHANCE = (
+_RANDOM_FUNCTIONS = (
     *("urandom", "getrandom", "getentropy", "token_bytes"),
     *("uuid4", "uuid1", "generate_time_safe"),
 )
 
 
 @contextmanager
-def watched(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
+def record_impure_calls(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
     """Record the impure calls made inside the block, by their cause.
 
     An example is `{"clock": "time.time() in on_tick, line 3: `now = time.time()`"}`. The clock that
@@ -43,20 +44,24 @@ def watched(codes: frozenset[CodeType]) -> Iterator[dict[str, str]]:
 
     def profile(frame: FrameType, event: str, function: Any) -> None:
         if event == "c_call":
-            found = _impurity(function, frame.f_code in codes)
-            if found is not None and found[0] not in calls and not is_writing_diagnostics(frame):
-                calls[found[0]] = found[1] + where_running(frame)
+            impurity = _impurity(function, frame.f_code in codes)
+            if (
+                impurity is not None
+                and impurity[0] not in calls
+                and not is_writing_diagnostics(frame)
+            ):
+                calls[impurity[0]] = impurity[1] + where_running(frame)
 
-    before = sys.getprofile()
+    previous_profiler = sys.getprofile()
     with no_garbage_collection():  # don't blame the node for calls made by gc.callbacks
         sys.setprofile(profile)
         try:
             yield calls
         finally:
-            sys.setprofile(before)
+            sys.setprofile(previous_profiler)
 
 
-def _impurity(function: Any, own: bool) -> tuple[str, str] | None:
+def _impurity(function: Any, is_direct_call: bool) -> tuple[str, str] | None:
     """Return (cause, call) if this built-in function is impure, or None if it is pure."""
     name = getattr(function, "__name__", "")
     owner = getattr(function, "__self__", None)
@@ -66,17 +71,18 @@ def _impurity(function: Any, own: bool) -> tuple[str, str] | None:
         return ("clock", f"{owner.__name__}.{name}()")
     if owner is random._inst or isinstance(owner, random.SystemRandom):
         return ("chance", f"the random module ({name})")
-    if name in _CHANCE:
+    if name in _RANDOM_FUNCTIONS:
         return ("chance", f"{name}()")
-    if own and function in (hash, id):
+    if is_direct_call and function in (hash, id):
         return ("hash", f"{name}()")
     return None
 
 
-def functions(kind: type[Node]) -> list[FunctionType]:
+@aliases(kind="node_class")
+def functions_of(node_class: type[Node]) -> list[FunctionType]:
     """The functions that make up a node class, excluding those defined by `Node` itself."""
-    found: list[FunctionType] = []
-    for cls in classes_in(kind):
+    functions: list[FunctionType] = []
+    for cls in classes_in(node_class):
         if cls.__module__.startswith("clusterlab.core.") or cls is object:
             continue
         for value in vars(cls).values():
@@ -85,68 +91,71 @@ def functions(kind: type[Node]) -> list[FunctionType]:
                 inner = body  # a procedure
             # Python 3.14 compiles a class's annotations to a function, which no handler runs.
             if isinstance(inner, FunctionType) and inner.__name__ != "__annotate__":
-                found.append(inner)
-    return found
+                functions.append(inner)
+    return functions
 
 
-def codes_of(kind: type[Node]) -> frozenset[CodeType]:
+@aliases(kind="node_class")
+def code_objects_of(node_class: type[Node]) -> frozenset[CodeType]:
     """The code objects of the functions that make up a node class."""
-    return frozenset(function.__code__ for function in functions(kind))
+    return frozenset(function.__code__ for function in functions_of(node_class))
 
 
-class Surroundings:
+@aliases(look="snapshot", changed="changed_names")
+class SharedState:
     """The globals, closures and class attributes that a node class could change."""
 
-    def __init__(self, kind: type[Node]) -> None:
+    @aliases(kind="node_class")
+    def __init__(self, node_class: type[Node]) -> None:
         self._readers: dict[str, Callable[[], Any]] = {}
-        self._seen: dict[str, tuple[Any, Any]] = {}
-        for function in functions(kind):
+        self._snapshot: dict[str, tuple[Any, Any]] = {}
+        for function in functions_of(node_class):
             code = function.__code__
-            names = {name for inner in _codes_in(code) for name in inner.co_names}
+            names = {name for inner in _nested_code_objects(code) for name in inner.co_names}
             for name in names & set(function.__globals__):
                 self._readers[f"the global {name}"] = partial(function.__globals__.get, name)
             for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
                 if name != "__class__":
-                    self._readers[f"the variable {name}"] = partial(_contents, cell)
-        for cls in classes_in(kind):
+                    self._readers[f"the variable {name}"] = partial(_cell_contents, cell)
+        for cls in classes_in(node_class):
             if not cls.__module__.startswith("clusterlab.core.") and cls is not object:
                 for name in vars(cls):
                     if not name.startswith("_"):
                         self._readers[f"the class attribute {name}"] = partial(vars(cls).get, name)
 
-    def look(self) -> None:
+    def snapshot(self) -> None:
         """Record the current values."""
         for name, read in self._readers.items():
             value = read()
-            self._seen[name] = (value, _contents_of(value))
+            self._snapshot[name] = (value, _copy_if_container(value))
 
-    def changed(self) -> list[str]:
-        """The names of values that have changed since `look`."""
-        found = []
-        for name, (value, copied) in self._seen.items():
-            now = self._readers[name]()
-            if now is not value or (copied is not None and not equal(now, copied)):
-                found.append(name)
-        return found
+    def changed_names(self) -> list[str]:
+        """The names of values that have changed since `snapshot`."""
+        names = []
+        for name, (value, copied) in self._snapshot.items():
+            current = self._readers[name]()
+            if current is not value or (copied is not None and not equal(current, copied)):
+                names.append(name)
+        return names
 
 
-def _contents_of(value: Any) -> Any:
+def _copy_if_container(value: Any) -> Any:
     """Return a copy of a container. Return None for anything else, or if it can't be copied."""
     with suppress(BadValue):
         return copy_value(value) if type(value) in MUTABLE_TYPES else None
     return None
 
 
-def _contents(cell: CellType) -> Any:
+def _cell_contents(cell: CellType) -> Any:
     try:
         return cell.cell_contents
     except ValueError:
         return None  # not assigned yet
 
 
-def _codes_in(code: CodeType) -> Iterator[CodeType]:
+def _nested_code_objects(code: CodeType) -> Iterator[CodeType]:
     """The code objects of a function and of its nested functions."""
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _codes_in(constant)
+            yield from _nested_code_objects(constant)

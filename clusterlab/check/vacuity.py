@@ -1,9 +1,9 @@
 """Detects properties that hold only because they never applied to any node.
 
 There are two cases. If the nodes lack the fields or notes that a property looks for, no run could
-violate the property, and `refuse_inapplicable` raises an error. If the nodes are suitable but the
-runs never got far enough (no leader was elected, no operation succeeded), the report says VACUOUS
-and includes the messages from `unchecked`.
+violate the property, and `require_all_applicable` raises an error. If the nodes are suitable but
+the runs never got far enough (no leader was elected, no operation succeeded), the report says
+VACUOUS and includes the messages from `describe_vacuous`.
 """
 
 from collections import defaultdict
@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.preconditions import Need
+from clusterlab.check.preconditions import Precondition
 from clusterlab.check.properties import Property
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
@@ -19,21 +19,21 @@ from clusterlab.core.node import Node
 CLASSES_SHOWN = 4
 
 
-def needs_of(properties: Iterable[Property]) -> set[Need]:
+def preconditions_of(properties: Iterable[Property]) -> set[Precondition]:
     """Return all the needs of these properties."""
-    return {need for prop in properties for need in prop.needs}
+    return {precondition for prop in properties for precondition in prop.preconditions}
 
 
-def refuse_if_none_applies(properties: Sequence[Property], nodes: Sequence[Node]) -> None:
+def require_any_applicable(properties: Sequence[Property], nodes: Sequence[Node]) -> None:
     """Raise ScenarioError if no node has the fields that any of the properties looks for.
 
     This check runs first, so that a long run isn't wasted.
     """
     if all(missing_fields(prop, nodes) for prop in properties):
-        refuse_inapplicable(properties, nodes, unmet=())
+        require_all_applicable(properties, nodes, unmet=())
 
 
-def refuse_inapplicable(
+def require_all_applicable(
     properties: Iterable[Property], nodes: Sequence[Node], unmet: Collection[str]
 ) -> None:
     """Raise ScenarioError if a property cannot apply to any of these nodes.
@@ -43,43 +43,43 @@ def refuse_inapplicable(
         nodes: All nodes, including clients.
         unmet: The descriptions of the needs that no run has met.
     """
-    names_by_lack = defaultdict(list)
+    names_by_missing = defaultdict(list)
     for prop in properties:
         impossible = (
-            need.what
-            for need in prop.needs
-            if need.what in unmet and not any(map(need.is_possible, nodes))
+            precondition.description
+            for precondition in prop.preconditions
+            if precondition.description in unmet and not any(map(precondition.is_possible, nodes))
         )
-        if lack := missing_fields(prop, nodes) or next(impossible, ""):
-            names_by_lack[lack].append(prop.name)
-    if not names_by_lack:
+        if missing := missing_fields(prop, nodes) or next(impossible, ""):
+            names_by_missing[missing].append(prop.name)
+    if not names_by_missing:
         return
     problems = [
         f"{', '.join(names)} never applied to any node: "
-        f"{'it looks' if len(names) == 1 else 'they look'} for {lack}."
-        for lack, names in names_by_lack.items()
+        f"{'it looks' if len(names) == 1 else 'they look'} for {missing}."
+        for missing, names in names_by_missing.items()
     ]
     advice = (
         "Use these names in your class, write a property that reads your own fields with "
         "`always(name, predicate)`, or leave the property out."
     )
-    raise ScenarioError("\n".join([*problems, *_describe(nodes), advice]))
+    raise ScenarioError("\n".join([*problems, *_describe_fields(nodes), advice]))
 
 
-def unchecked(properties: Iterable[Property], unmet: Collection[str]) -> list[str]:
+def describe_vacuous(properties: Iterable[Property], unmet: Collection[str]) -> list[str]:
     """Return one message per unmet need, naming the properties that have that need."""
-    names_by_need = defaultdict(list)
+    names_by_precondition = defaultdict(list)
     for prop in properties:
-        for need in prop.needs:
-            if need.what in unmet:
-                names_by_need[need.what].append(prop.name)
+        for precondition in prop.preconditions:
+            if precondition.description in unmet:
+                names_by_precondition[precondition.description].append(prop.name)
     return [
-        f"{', '.join(names)} checked nothing, because no run had {what}"
-        for what, names in names_by_need.items()
+        f"{', '.join(names)} checked nothing, because no run had {description}"
+        for description, names in names_by_precondition.items()
     ]
 
 
-def _describe(nodes: Sequence[Node]) -> list[str]:
+def _describe_fields(nodes: Sequence[Node]) -> list[str]:
     fields = {type(node).__name__: (*node._durable, *node._volatile) for node in nodes}
     return [
         f"The fields of {name} are: {', '.join(names) or 'none'}."
@@ -94,57 +94,59 @@ def _describe(nodes: Sequence[Node]) -> list[str]:
 # attributes.
 
 
-def missing_fields(one: Property, nodes: Sequence[Node]) -> str:
+def missing_fields(prop: Property, nodes: Sequence[Node]) -> str:
     """If no node has the fields that a property looks for, name those fields.
 
     Otherwise, return an empty string.
     """
-    probe = _Probe(one, nodes)
+    probe = _Probe(prop, nodes)
     try:
-        answers = list(probe.answers())
-    except (_ReadsState, Exception):  # noqa: BLE001 - the real run reports a predicate that raises
+        results = list(probe.results())
+    except (_PropertyApplies, Exception):  # noqa: BLE001 - the real run reports a predicate that raises
         return ""
     finally:
         probe.is_active = False
-    if not probe.missed or (one.kind != "sometimes" and any(a is not True for a in answers)):
+    if not probe.missing_attributes or (
+        prop.kind != "sometimes" and any(a is not True for a in results)
+    ):
         return ""
     if probe.read_more_than_nodes:
         # The result may still depend on notes or messages, unless the property's `reads` shows that
         # it concerns only the missing fields.
-        others = set(one.reads or ()).difference(*probe.missed)
-        if not one.reads or any(hasattr(node, name) for node in nodes for name in others):
+        others = set(prop.reads or ()).difference(*probe.missing_attributes)
+        if not prop.reads or any(hasattr(node, name) for node in nodes for name in others):
             return ""
-    groups = (", ".join(f"`{name}`" for name in names) for names in probe.missed)
+    groups = (", ".join(f"`{name}`" for name in names) for names in probe.missing_attributes)
     return f"a node with {' or with '.join(groups)}"
 
 
-class _ReadsState(BaseException):
+class _PropertyApplies(BaseException):
     """Stops a predicate as soon as it has found something to check."""
 
 
 class _Probe:
     """Calls a predicate and records what it looks for."""
 
-    def __init__(self, about: Property, nodes: Sequence[Node]) -> None:
-        self.about = about
+    def __init__(self, prop: Property, nodes: Sequence[Node]) -> None:
+        self.prop = prop
         self.nodes = nodes
-        self.missed: dict[tuple[str, ...], None] = {}
+        self.missing_attributes: dict[tuple[str, ...], None] = {}
         """The groups of attributes that were looked for and not found, in order."""
         self.read_more_than_nodes = False
         self.is_active = True
 
-    def answers(self) -> Iterator[Any]:
+    def results(self) -> Iterator[Any]:
         """Call the predicate on the world. For a step property, call it on each node instead."""
         views = {node.id: _ProbedNode(node, self) for node in self.nodes}
-        if self.about.kind == "step":
-            yield from (self.about.predicate(view, view) for view in views.values())
+        if self.prop.kind == "step":
+            yield from (self.prop.predicate(view, view) for view in views.values())
         else:
-            yield self.about.predicate(_ProbedWorld(views, self))
+            yield self.prop.predicate(_ProbedState(views, self))
 
-    def found(self) -> None:
+    def stop_evaluating(self) -> None:
         """Stop evaluating the predicate, because it applies to at least one node."""
         if self.is_active:
-            raise _ReadsState
+            raise _PropertyApplies
 
 
 class _ProbedNode(NodeView):
@@ -156,17 +158,17 @@ class _ProbedNode(NodeView):
 
     def __getattr__(self, name: str) -> Any:
         if not hasattr(self._node, name):
-            self._probe.missed[name,] = None
+            self._probe.missing_attributes[name,] = None
         elif name != "id":
-            self._probe.found()
+            self._probe.stop_evaluating()
         return super().__getattr__(name)
 
 
-class _ProbedWorld(GlobalState):
+class _ProbedState(GlobalState):
     __slots__ = ("_probe",)
 
     def __init__(self, views: dict[str, _ProbedNode], probe: _Probe) -> None:
-        ghost = probe.about.ghost
+        ghost = probe.prop.ghost
         super().__init__(views, frozenset(views), tuple, None if ghost is None else ghost.initial)
         self._probe = probe
 
@@ -177,7 +179,7 @@ class _ProbedWorld(GlobalState):
 
     def having(self, *names: str) -> tuple[NodeView, ...]:
         if any(all(hasattr(node, name) for name in names) for node in self._probe.nodes):
-            self._probe.found()
+            self._probe.stop_evaluating()
             return super().having(*names)
-        self._probe.missed[names] = None
+        self._probe.missing_attributes[names] = None
         return ()

@@ -18,7 +18,7 @@ from clusterlab.check.invariants.byzantine import (
     HONEST_REPLICAS_AGREE,
     NO_FORGED_REQUESTS,
 )
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put
 from clusterlab.notebook.traitor_game import TraitorGame, be_the_traitor
@@ -41,7 +41,7 @@ __all__ = ["generals", "pbft", "raft", "signed_generals"]
 SPLIT_THE_GENERALS = "Make the loyal generals disagree."
 
 
-def _have_same_state(world: GlobalState) -> Answer:
+def _have_same_state(world: GlobalState) -> PredicateResult:
     """Servers that have applied the same number of entries have the same state."""
     first: dict[int, NodeView] = {}
     for server in world.having("machine", "last_applied"):

@@ -9,8 +9,8 @@ from contextlib import suppress
 from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.check.purity import watched
-from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.check.purity import record_impure_calls
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
 from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
@@ -37,7 +37,7 @@ SEARCH_AFTER_FAILURE_S = 0.8
 
 This is usually enough time to find one.
 """
-UNNAMED_PROPERTIES = (HANDLERS, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
+UNNAMED_PROPERTIES = (HANDLERS_SUCCEED, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
 """Property names that the feedback omits, because they add nothing to the explanation."""
 
 
@@ -125,7 +125,7 @@ def _run_checks(exercise: Exercise, answer: Answer, say: Say, search_s: float) -
     number = 0
     for number, test in enumerate(exercise.tries, 1):
         try:
-            with watched(frozenset()) as impure_calls:
+            with record_impure_calls(frozenset()) as impure_calls:
                 problem = test.problem(answer)
         except NodeError as error:
             raise NodeError(f"The test “{test.says}” failed: {error}") from error
@@ -152,7 +152,7 @@ def _run_checks(exercise: Exercise, answer: Answer, say: Say, search_s: float) -
             if failure is None:
                 raise
             continue  # out of time, or the unit test already found this bug
-        if failure is not None and (finding.trace is None or finding.broken == HANDLERS):
+        if failure is not None and (finding.trace is None or finding.broken == HANDLERS_SUCCEED):
             continue
         if not finding.ok:
             return _failure_from(finding)

@@ -30,8 +30,8 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.determinism import check_determinism
 from clusterlab.check.model.faults import FAULT_PHASE_MS
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import Property, check_properties
-from clusterlab.check.vacuity import refuse_if_none_applies
+from clusterlab.check.properties import Property, validate_properties
+from clusterlab.check.vacuity import require_any_applicable
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.aliases import aliases
@@ -94,7 +94,7 @@ def fuzz(
         nodes,
         clients,
         tuple(invoke),
-        check_properties(properties),
+        validate_properties(properties),
         spec,
         fault_phase_ms,
         spare,
@@ -130,7 +130,7 @@ def run_seed(
     """
     if not isinstance(nodes, Model | Trial):
         arguments["invoke"] = tuple(arguments.get("invoke", ()))
-        arguments["properties"] = check_properties(arguments.get("properties", ()))
+        arguments["properties"] = validate_properties(arguments.get("properties", ()))
         nodes = Trial(nodes, **arguments)
     elif arguments:
         raise ScenarioError(
@@ -223,7 +223,7 @@ def run_seeds(
         raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
     for model in models:
         if model.spec is None:
-            refuse_if_none_applies(model.properties, runner_for(model).nodes(0))
+            require_any_applicable(model.properties, runner_for(model).nodes(0))
     begun = time.perf_counter()
     if address is not None:
         verdicts = by_ray(models, wanted, address, say)

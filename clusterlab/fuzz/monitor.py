@@ -15,9 +15,21 @@ from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.check.properties import FAULTS_STOPPED, Property, call, changed, said, why
-from clusterlab.check.replica_notes import Replica, has_replica_state, notes_between, replica_of
-from clusterlab.check.vacuity import needs_of
+from clusterlab.check.properties import (
+    FAULTS_STOPPED,
+    Property,
+    call_user_code,
+    explain_violation,
+    format_changes,
+    is_satisfied,
+)
+from clusterlab.check.replica_notes import (
+    ReplicaSnapshot,
+    has_replica_state,
+    notes_between,
+    snapshot_replica,
+)
+from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
@@ -42,14 +54,15 @@ class ViolationError(Exception):
 class Snapshot(NodeView):
     """A view that stores its own copy of the fields, and looks up methods on the node."""
 
+    @aliases(whose="reader")
     def __init__(
         self,
         node: Node,
         values: Mapping[str, Any],
         reads: frozenset[str] | None = None,
-        whose: str = "",
+        reader: str = "",
     ) -> None:
-        super().__init__(node, reads, whose)
+        super().__init__(node, reads, reader)
         self.__dict__.update(node.configuration())
         self.__dict__.update(
             values if reads is None else {k: v for k, v in values.items() if k in reads}
@@ -151,10 +164,10 @@ class _Monitor:
     def ask(self) -> bool | str:
         """Evaluate the property. Return True if it holds. Otherwise, return False or a string."""
         self.due = self.each_step
-        answer = call(self.about.name, self.about.predicate, self.world)
-        if self.world.looked_at_messages:
+        answer = call_user_code(self.about.name, self.about.predicate, self.world)
+        if self.world.messages_were_read:
             self.due = self.each_step = True
-        return True if answer is True or said(self.about.name, answer) else answer
+        return True if answer is True or is_satisfied(self.about.name, answer) else answer
 
 
 @aliases(
@@ -184,12 +197,18 @@ class PropertyMonitor:
         )
         self.reached: dict[str, float] = {}
         """The time (ms) at which each `sometimes` and `eventually` property became true."""
-        self._unmet = needs_of(properties)
-        self._depending_on_state = [need for need in self._unmet if need.depends_on_state]
+        self._unmet = preconditions_of(properties)
+        self._depending_on_state = [
+            precondition for precondition in self._unmet if precondition.depends_on_state
+        ]
         for seen in self._nodes.values():
-            self._unmet -= {need for need in self._unmet if need.is_met_by_node(seen.node)}
+            self._unmet -= {
+                precondition
+                for precondition in self._unmet
+                if precondition.is_met_by_node(seen.node)
+            }
         self._update_ghosts()
-        self._replicas: dict[NodeId, Replica | None] = {
+        self._replicas: dict[NodeId, ReplicaSnapshot | None] = {
             node.id: None for node in nodes if has_replica_state(node)
         }
         for name in self._replicas:
@@ -237,24 +256,28 @@ class PropertyMonitor:
             seen.move_to(restart(host.node, host.disk), up=False)
         elif host.alive:
             seen.up = True
-        changed = seen.changes() if self._reads_fields else {}
+        format_changes = seen.changes() if self._reads_fields else {}
         if died or birth:
             up_nodes = self._up_nodes()
             for monitor in self._monitors:
                 monitor.due, monitor.world.up = True, up_nodes
-        for name in changed:
+        for name in format_changes:
             for monitor in self._readers[name]:
                 monitor.due = True
-        for need in self._depending_on_state:
-            if need.is_met_by_node(seen.node):
-                self._unmet.discard(need)
-                self._depending_on_state = [n for n in self._depending_on_state if n is not need]
+        for precondition in self._depending_on_state:
+            if precondition.is_met_by_node(seen.node):
+                self._unmet.discard(precondition)
+                self._depending_on_state = [
+                    n for n in self._depending_on_state if n is not precondition
+                ]
         if self._folding:
             self._update_ghosts()
-        if host.id in self._replicas and (changed or died or birth or not self._reads_fields):
+        if host.id in self._replicas and (
+            format_changes or died or birth or not self._reads_fields
+        ):
             self._follow_replica(seen)
         broken = self._check_state()
-        if changed or died or birth:
+        if format_changes or died or birth:
             broken = self._check_step(seen, across=died or birth) + broken
         self._raise(broken)
 
@@ -269,20 +292,20 @@ class PropertyMonitor:
                 monitor.waits = monitor.due = True
                 if (ghost := monitor.about.ghost) is not None:
                     note = (monitor.world.ghost, WORLD, FAULTS_STOPPED, None)
-                    monitor.world.ghost = call(monitor.about.name, ghost.fold, *note)
+                    monitor.world.ghost = call_user_code(monitor.about.name, ghost.fold, *note)
         self._raise(self._check_state())
 
     def pending_liveness(self) -> list[Property]:
         """Return the liveness properties that are not yet satisfied."""
         return [q.about for q in self._monitors if q.about.kind == "eventually" and q.waits]
 
-    def unmet_needs(self) -> frozenset[str]:
+    def unmet_preconditions(self) -> frozenset[str]:
         """Describe each need that a property declares and that this run has not met."""
         events = self._sim.trace.events
         return frozenset(
-            need.what
-            for need in self._unmet
-            if not any(need.is_met_by_note(*_note(e)) for e in events if e.kind in _HEARD)
+            precondition.description
+            for precondition in self._unmet
+            if not any(precondition.is_met_by_note(*_note(e)) for e in events if e.kind in _HEARD)
         )
 
     def _up_nodes(self) -> frozenset[NodeId]:
@@ -301,7 +324,7 @@ class PropertyMonitor:
         """Update the ghost variables with the changes to a node's `replica_state`."""
         name = seen.host.id
         before = self._replicas[name]
-        after = self._replicas[name] = replica_of(seen.node, before) if seen.up else None
+        after = self._replicas[name] = snapshot_replica(seen.node, before) if seen.up else None
         for note in notes_between(before, after):
             self._fold(name, *note)
 
@@ -309,7 +332,7 @@ class PropertyMonitor:
         for monitor in self._folding:
             about, world = monitor.about, monitor.world
             assert about.ghost is not None
-            after = call(about.name, about.ghost.fold, world.ghost, node, name, data)
+            after = call_user_code(about.name, about.ghost.fold, world.ghost, node, name, data)
             if after is not world.ghost:
                 world.ghost, monitor.due = after, True
 
@@ -320,8 +343,8 @@ class PropertyMonitor:
         for prop in self._steps:
             if across and not prop.across_crashes:
                 continue
-            answer = call(prop.name, prop.predicate, seen.was, seen.now)
-            if answer is not True and not said(prop.name, answer):
+            answer = call_user_code(prop.name, prop.predicate, seen.was, seen.now)
+            if answer is not True and not is_satisfied(prop.name, answer):
                 broken.append(self._violation(prop, _step_explained(prop, seen, answer)))
         return broken
 
@@ -350,7 +373,7 @@ class PropertyMonitor:
 
     def _why(self, monitor: _Monitor, answer: bool | str) -> str:
         nodes = {name: seen.node for name, seen in self._nodes.items()}
-        return why(monitor.about, answer, monitor.world, nodes)
+        return explain_violation(monitor.about, answer, monitor.world, nodes)
 
     def stability_violations(self) -> list[Violation]:
         """Return violations for the `stays` properties that no longer hold."""
@@ -374,9 +397,9 @@ def _step_explained(prop: Property, seen: _Seen, answer: Any) -> str:
     if isinstance(answer, str):
         return answer
     if prop.explain is not None:
-        return str(call(prop.name, prop.explain, seen.was, seen.now))
+        return str(call_user_code(prop.name, prop.explain, seen.was, seen.now))
     was, now = seen.was.__dict__, seen.now.__dict__
-    return changed(seen.host.id, {name: was[name] for name in seen.fields}, now)
+    return format_changes(seen.host.id, {name: was[name] for name in seen.fields}, now)
 
 
 _HEARD = frozenset(("note", "invoke", "return"))

@@ -14,8 +14,8 @@ from itertools import combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.model.model import Model
-from clusterlab.check.search.report import ProgressTeller, Report
-from clusterlab.check.vacuity import refuse_inapplicable, unchecked
+from clusterlab.check.search.report import ProgressReporter, Report
+from clusterlab.check.vacuity import describe_vacuous, require_all_applicable
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.result import Result, Violation
@@ -382,7 +382,7 @@ class ReportBuilder:
         self._given = tuple(models)
         self._models = tuple(map(as_model, models))
         self._features = {name for m in self._models for name in runner_for(m).feature_names}
-        self._progress = ProgressTeller(progress or False)
+        self._progress = ProgressReporter(progress or False)
         self._verdicts: list[SeedVerdict] = []
         self._failed = 0
         self.interrupted = False
@@ -392,11 +392,11 @@ class ReportBuilder:
         self._verdicts.append(verdict)
         self._failed += bool(verdict.violations)
         done, seconds = len(self._verdicts), self._progress.seconds
-        self._progress.tell(Progress(done, self._of, self._failed, seconds, self._of_seconds))
+        self._progress.update(Progress(done, self._of, self._failed, seconds, self._of_seconds))
 
     def report(self, seconds: float, hygiene: Sequence[str]) -> FuzzReport:
         """Build the report from all results so far."""
-        self._progress.end()
+        self._progress.finish()
         fired, operations, reached = Counter[str](), Counter[str](), Counter[str]()
         met = Counter[tuple[str, str]]()
         ran: dict[Line, bool] = {}
@@ -454,10 +454,10 @@ class ReportBuilder:
     def _unchecked(self) -> Iterator[str]:
         """Describe each vacuous check. Raise ScenarioError if a property can never apply."""
         for model, verdicts in self._by_model():
-            unmet = frozenset.intersection(*(verdict.unmet_needs for verdict in verdicts))
+            unmet = frozenset.intersection(*(verdict.unmet_preconditions for verdict in verdicts))
             nodes = runner_for(model).nodes(verdicts[0].seed)
-            refuse_inapplicable(model.properties, nodes, unmet)
-            yield from unchecked(model.properties, unmet)
+            require_all_applicable(model.properties, nodes, unmet)
+            yield from describe_vacuous(model.properties, unmet)
             if model.spec is not None and not any(verdict.operations["ok"] for verdict in verdicts):
                 yield (
                     f"the spec {type(model.spec).__name__} checked no operation, because no client "

@@ -9,7 +9,7 @@ from random import Random
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.faults import check_crashable_count
 from clusterlab.check.model.model import Model, check_cluster
-from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import (
@@ -21,6 +21,7 @@ from clusterlab.core.faults import (
     Skew,
 )
 from clusterlab.core.history import History
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
@@ -48,6 +49,7 @@ The other runs wait only if no client operation succeeds soon after the faults s
 """
 
 
+@aliases(unmet_needs="unmet_preconditions")
 @dataclass
 class SeedVerdict(Result):
     """The result of one seed."""
@@ -70,7 +72,7 @@ class SeedVerdict(Result):
     work_s: float = 0.0
     place: str = ""
     """The worker or machine that ran the seed, such as "machine 3fa1". Empty for this process."""
-    unmet_needs: frozenset[str] = field(default=frozenset(), kw_only=True)
+    unmet_preconditions: frozenset[str] = field(default=frozenset(), kw_only=True)
     """Descriptions of the properties' needs that this run didn't meet."""
     elections: int = field(default=0, kw_only=True)
     """How many times a server became the leader, according to the roles that the servers report."""
@@ -226,7 +228,9 @@ class _Run:
         except ViolationError as broken:
             violations = broken.violations
         except NodeError as error:
-            violations = [Violation(HANDLERS, str(error), self.sim.now_ms if self.sim else 0.0)]
+            violations = [
+                Violation(HANDLERS_SUCCEED, str(error), self.sim.now_ms if self.sim else 0.0)
+            ]
         return self._verdict(violations, undecided)
 
     def _cluster(self) -> MonitoredSimulation:
@@ -371,7 +375,9 @@ class _Run:
             events=len(trace),
             duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
             undecided=undecided,
-            unmet_needs=self.watch.unmet_needs() if self.watch is not None else frozenset(),
+            unmet_preconditions=self.watch.unmet_preconditions()
+            if self.watch is not None
+            else frozenset(),
             elections=_elections(trace),
             states=self.guided.reached if self.guided is not None else {},
             schedule=self.injected,

@@ -6,7 +6,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.check.model.faults import FAULT_PHASE_MS, Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import Property, check_properties
+from clusterlab.check.properties import Property, validate_properties
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import (
     Fault,
@@ -92,7 +92,7 @@ class Trial:
     recovering: Callable[[Any], bool] | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:
-        check_properties(self.properties)
+        validate_properties(self.properties)
         for name in ("spare", "damaged", "lost"):
             if (count := getattr(self, name) or 0) < 0:
                 raise ScenarioError(f"{name}={count} is negative. Use 0 or more servers.")

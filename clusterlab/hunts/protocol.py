@@ -6,7 +6,7 @@ from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Node
@@ -41,7 +41,7 @@ def cluster(server: type[Any]) -> list[Node]:
 
 def search(
     server: type[Node],
-    holds: Callable[[GlobalState], Answer],
+    holds: Callable[[GlobalState], PredicateResult],
     model: Mapping[str, Any],
     name: str = GUARANTEE,
     **options: Any,

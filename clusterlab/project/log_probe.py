@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, Ghost, always, eventually
+from clusterlab.check.properties import Ghost, PredicateResult, always, eventually
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.core.quorum import majority
@@ -109,13 +109,13 @@ _APPLIED = Ghost(((), ""), _record)
 
 
 @always("SameCommandsInSameOrder", ghost=_APPLIED, reads=())
-def SAME_COMMANDS(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
+def SAME_COMMANDS(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """After every start, each replica applies the same commands in the same order."""
     return str(world.ghost[1]) or True
 
 
 @always("CommittedOnMajority")
-def COMMITTED_ON_MAJORITY(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
+def COMMITTED_ON_MAJORITY(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """A majority stores every committed entry. This needs all servers to be up, with whole logs."""
     states = {node.id: node.replica_state() for node in world.having("commands_applied")}
     logs = {name: _commands(state) for name, state in states.items()}
@@ -137,7 +137,7 @@ def _commands(state: ReplicaState) -> dict[int, Any]:
 
 
 @eventually("ReplicasCatchUp", ghost=_APPLIED, within_ms=10_000)
-def REPLICAS_CATCH_UP(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
+def REPLICAS_CATCH_UP(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """Every running replica applies every command."""
     total = len(world.ghost[0])
     for node in world.having("commands_applied"):

@@ -11,7 +11,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import ONE_LEADER_PER_EPOCH
 from clusterlab.check.model.faults import FAULT_PHASE_MS
-from clusterlab.check.properties import Answer, eventually, sometimes
+from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import no_garbage_collection
@@ -138,7 +138,7 @@ def _describe(run: Run, error: ExpectationError) -> Diagnosis:
 
 
 @eventually("EveryOperationFinishes", within_ms=OPERATION_MS)
-def _ALL_FINISH(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
+def _ALL_FINISH(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     for client in world.having("operations_due"):
         if client.operation is not None:
             return f"{client.id} is still waiting for the result of {client.operation!r}"
@@ -148,7 +148,7 @@ def _ALL_FINISH(world: GlobalState) -> Answer:  # noqa: N802 - a property is a c
 
 
 @eventually("OneLeaderEventually", within_ms=OPERATION_MS)
-def _ONE_LEADER(world: GlobalState) -> Answer:  # noqa: N802 - a property is a constant
+def _ONE_LEADER(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     up = [node for node in world.nodes if node.id in world.up]
     leaders = [node.id for node in up if node.replica_state().role == "leader"]
     return len(leaders) == 1 or f"the leaders are {leaders}, but there should be exactly one"

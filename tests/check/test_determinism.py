@@ -189,7 +189,7 @@ class Twin(Node):
 def test_modifying_a_message_is_reported() -> None:
     (found, *_) = check_determinism(Changer, [("n1", Deliver("n2", Carry(1)))])
     assert (found.cause, found.handler) == ("sharing", "on_carry")
-    assert "modifies the message that it received" in found.sentence
+    assert "modifies the message that it received" in found.message
 
 
 class Memory(Node):
@@ -218,7 +218,7 @@ class Lives(Node):
 def test_a_restart_that_is_not_idempotent_is_reported() -> None:
     (found,) = check_determinism(Lives)
     assert (found.cause, found.handler) == ("restart", "on_start")
-    assert "different values in self.lives" in found.sentence
+    assert "different values in self.lives" in found.message
     assert check_determinism(Lives, ignore=["restart"]) == []
 
 
@@ -273,8 +273,8 @@ def test_each_problem_is_reported_with_its_handler(
     kind: type[Node], cause: str, words: str
 ) -> None:
     (found,) = [found for found in check_determinism(kind, POKE) if found.cause == cause]
-    assert found.sentence.startswith(f"{kind.__name__}.on_poke")
-    assert words in found.sentence
+    assert found.message.startswith(f"{kind.__name__}.on_poke")
+    assert words in found.message
 
 
 @pytest.mark.parametrize(

@@ -214,14 +214,14 @@ def test_a_long_search_reports_progress_by_default(
 ) -> None:
     explore(relays(), timers=1)
     assert not capsys.readouterr().err
-    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_S", 0.0)
+    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
     explore(relays(), timers=1, progress=True)
     assert "transitions, depth" in capsys.readouterr().err
     told: list[Progress] = []
     report = explore(relays(), timers=1, progress=told.append)
     assert [p.depth for p in told] == sorted(p.depth for p in told) != []
     assert told[-1].states <= report.states
-    monkeypatch.setattr("clusterlab.check.search.report.UNASKED_S", 0.0)
+    monkeypatch.setattr("clusterlab.check.search.report.DEFAULT_PROGRESS_INTERVAL_S", 0.0)
     explore(relays(), timers=1, progress=False)
     assert not capsys.readouterr().err
     explore(relays(), timers=1)

@@ -7,9 +7,9 @@ import pytest
 from clusterlab import Kill, Raft, Restart, Trace, explore
 from clusterlab.check.invariants import paxos, raft
 from clusterlab.check.properties import always, always_step, sometimes
-from clusterlab.check.search.breadth_first import _is_meant
+from clusterlab.check.search.breadth_first import _matches_move
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.check.search.report import Report
 from clusterlab.course.planted_bugs.paxos import IgnoresItsPromise
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote, VotesForAll
@@ -115,7 +115,7 @@ def test_a_mid_step_crash_reports_its_completed_effects() -> None:
 
 def test_an_exception_in_a_handler_is_a_violation_with_a_path() -> None:
     report = explore([Breaks("a", peer="b"), Breaks("b", peer="a")])
-    assert (report.verdict, report.property) == ("violated", HANDLERS)
+    assert (report.verdict, report.property) == ("violated", HANDLERS_SUCCEED)
     assert "AssertionError (a second token)" in report.explanation
     assert [str(move) for move in report.path] == ["b -> a Token(hops=0)"] * 2
     assert report.trace is not None
@@ -250,6 +250,6 @@ def test_a_partition_drops_crossing_messages_until_it_heals() -> None:
     ],
 )
 def test_after_accepts_moves_as_earlier_releases_printed_them(move: Move, old_text: str) -> None:
-    assert _is_meant(old_text, move)
-    assert _is_meant(str(move), move)
-    assert not _is_meant(old_text, move._replace(node="c"))
+    assert _matches_move(old_text, move)
+    assert _matches_move(str(move), move)
+    assert not _matches_move(old_text, move._replace(node="c"))

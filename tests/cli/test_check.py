@@ -94,8 +94,8 @@ def test_a_ray_that_does_not_answer_is_told(command):
 
 
 def test_an_interrupt_tells_what_is_known_and_exits_130(monkeypatch, capsys):
-    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_S", 0.0)
-    monkeypatch.setattr("clusterlab.check.search.report.LINE_S", 0.0)
+    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
+    monkeypatch.setattr("clusterlab.check.search.report.LOG_INTERVAL_S", 0.0)
 
     def write(text):
         if text.startswith("3 of"):

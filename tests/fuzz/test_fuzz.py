@@ -152,7 +152,7 @@ def test_an_error_in_a_worker_propagates():
 
 
 def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
-    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_S", 0.0)
+    monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
 
     def press_ctrl_c(progress):
         if progress.seeds == 4:

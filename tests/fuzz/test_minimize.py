@@ -9,7 +9,7 @@ import pytest
 from clusterlab import Get, KeyValue, Put, Trace
 from clusterlab.check.invariants import raft
 from clusterlab.check.properties import always, eventually
-from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Heal, Kill, Restart, Schedule
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
@@ -145,7 +145,7 @@ def test_shrinking_preserves_a_handlers_exception() -> None:
     played = play_scenario(LATE_HEARTBEAT, nodes)
     assert played.violation is not None
     found = minimize_trace(played.trace, nodes, [], search_s=0)
-    assert found.property == HANDLERS
+    assert found.property == HANDLERS_SUCCEED
     assert "(can't delete committed entry 1)" in found.explanation
     assert len(found.path) < len(played.path)
     assert {node.id for node in found.nodes} >= {"n1", "n2", "n3"}

@@ -11,13 +11,13 @@ from itertools import combinations
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, always, eventually
+from clusterlab.check.properties import PredicateResult, always, eventually
 
 # --- the generals --------------------------------------------------------------------------------
 
 
 @always("LoyalLieutenantsAgree", reads=("decision",))
-def LOYAL_LIEUTENANTS_AGREE(world: GlobalState) -> Answer:
+def LOYAL_LIEUTENANTS_AGREE(world: GlobalState) -> PredicateResult:
     """Condition IC1: all loyal lieutenants obey the same order."""
     decided = [g for g in world.having("decision") if g.decision and g.id != g.generals[0]]
     for one, other in combinations(decided, 2):
@@ -30,7 +30,7 @@ def LOYAL_LIEUTENANTS_AGREE(world: GlobalState) -> Answer:
 
 
 @always("LoyalCommanderIsObeyed", reads=("decision",))
-def LOYAL_COMMANDER_IS_OBEYED(world: GlobalState) -> Answer:
+def LOYAL_COMMANDER_IS_OBEYED(world: GlobalState) -> PredicateResult:
     """Condition IC2: if the commander is loyal, every loyal lieutenant obeys its order."""
     loyal = {general.id: general for general in world.having("decision")}
     for general in loyal.values():
@@ -44,7 +44,7 @@ def LOYAL_COMMANDER_IS_OBEYED(world: GlobalState) -> Answer:
 
 
 @eventually("LoyalGeneralsDecide", within_ms=5_000)
-def LOYAL_GENERALS_DECIDE(world: GlobalState) -> Answer:
+def LOYAL_GENERALS_DECIDE(world: GlobalState) -> PredicateResult:
     """Every loyal general decides, even if the traitors stay silent."""
     undecided = [general.id for general in world.having("decision") if not general.decision]
     return f"these generals have not decided: {', '.join(undecided)}" if undecided else True
@@ -62,7 +62,7 @@ def _named(request: Any) -> str:
 
 
 @always("OneRequestPerNumber", reads=("prepared", "view"))
-def ONE_REQUEST_PER_NUMBER(world: GlobalState) -> Answer:
+def ONE_REQUEST_PER_NUMBER(world: GlobalState) -> PredicateResult:
     """Honest replicas never prepare different requests with the same view and sequence number."""
     first: dict[tuple[int, int], tuple[str, Any]] = {}
     for replica in world.having("prepared", "view"):
@@ -78,7 +78,7 @@ def ONE_REQUEST_PER_NUMBER(world: GlobalState) -> Answer:
 
 
 @always("HonestReplicasAgree", reads=("executed",))
-def HONEST_REPLICAS_AGREE(world: GlobalState) -> Answer:
+def HONEST_REPLICAS_AGREE(world: GlobalState) -> PredicateResult:
     """Honest replicas execute the same requests in the same order."""
     for one, other in combinations(world.having("executed", "checkpoint_every"), 2):
         for seq, (a, b) in enumerate(zip(one.executed, other.executed, strict=False), 1):
@@ -91,7 +91,7 @@ def HONEST_REPLICAS_AGREE(world: GlobalState) -> Answer:
 
 
 @always("NoForgedRequests", reads=("executed",))
-def NO_FORGED_REQUESTS(world: GlobalState) -> Answer:
+def NO_FORGED_REQUESTS(world: GlobalState) -> PredicateResult:
     """An honest replica executes only requests that a client has really sent."""
     for replica in world.having("executed", "checkpoint_every"):
         for request in replica.executed:

@@ -13,14 +13,14 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.preconditions import (
-    A_READING_TRANSACTION,
-    A_WRITING_TRANSACTION,
-    AN_OPERATION,
+    HAS_READ_TRANSACTION,
+    HAS_SUCCESSFUL_OPERATION,
+    HAS_WRITE_TRANSACTION,
 )
 from clusterlab.check.properties import (
     FAULTS_STOPPED,
-    Answer,
     Ghost,
+    PredicateResult,
     Property,
     always,
     eventually,
@@ -63,11 +63,13 @@ def history(told: tuple[Any, ...]) -> History:
 def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
     """Return an invariant that the history so far is linearizable with respect to `spec`."""
 
-    def is_linearizable(world: GlobalState) -> Answer:
+    def is_linearizable(world: GlobalState) -> PredicateResult:
         verdict = check_linearizability(history(world.ghost), spec)
         return verdict.ok or verdict.message
 
-    return always(name, is_linearizable, ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
+    return always(
+        name, is_linearizable, ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,)
+    )
 
 
 def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
@@ -77,11 +79,11 @@ def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
     """
     name = level_name(level)
     predicate = partial(_is_isolated, name, initial)
-    needs = (A_READING_TRANSACTION, A_WRITING_TRANSACTION)
-    return always(name, predicate, ghost=HISTORY, reads=(), needs=needs)
+    preconditions = (HAS_READ_TRANSACTION, HAS_WRITE_TRANSACTION)
+    return always(name, predicate, ghost=HISTORY, reads=(), preconditions=preconditions)
 
 
-def _is_isolated(level: str, initial: Any, world: GlobalState) -> Answer:
+def _is_isolated(level: str, initial: Any, world: GlobalState) -> PredicateResult:
     verdict = check_isolation(history(world.ghost), level, initial=initial)
     return verdict.violation is None or verdict.explain()
 
@@ -108,7 +110,7 @@ def _track_waiting(ghost: Any, node: NodeId, name: str, data: Any) -> Any:
     return (busy, frozenset(busy)) if name == FAULTS_STOPPED else ghost
 
 
-def _is_everyone_answered(world: GlobalState) -> Answer:
+def _is_everyone_answered(world: GlobalState) -> PredicateResult:
     waiting = ", ".join(sorted(world.ghost[1]))
     return f"these clients are still waiting for a reply: {waiting}" if waiting else True
 
@@ -124,7 +126,9 @@ def answered(within_ms: float = 5_000) -> Property:
     """
     ghost = Ghost(((), frozenset[NodeId]()), _track_waiting)
     name = "EveryClientIsAnswered"
-    return eventually(name, _is_everyone_answered, within_ms, ghost, needs=(AN_OPERATION,))
+    return eventually(
+        name, _is_everyone_answered, within_ms, ghost, preconditions=(HAS_SUCCESSFUL_OPERATION,)
+    )
 
 
 EVERY_CLIENT_IS_ANSWERED = answered()
@@ -170,12 +174,12 @@ def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: GlobalS
     return ""
 
 
-def none_lost(kept: Kept) -> Callable[[GlobalState], Answer]:
+def none_lost(kept: Kept) -> Callable[[GlobalState], PredicateResult]:
     """Return a predicate that every location in `kept(world)` has every acknowledged Put."""
     return partial(_is_kept, kept)
 
 
-def _is_kept(kept: Kept, world: GlobalState) -> Answer:
+def _is_kept(kept: Kept, world: GlobalState) -> PredicateResult:
     return lost_write(kept(world), world) or True
 
 
@@ -186,7 +190,11 @@ def acknowledged_is_kept(kept: Kept, *, stays: bool = False) -> Property:
     the run.
     """
     return eventually(
-        "AcknowledgedIsKept", none_lost(kept), ghost=HISTORY, stays=stays, needs=(AN_OPERATION,)
+        "AcknowledgedIsKept",
+        none_lost(kept),
+        ghost=HISTORY,
+        stays=stays,
+        preconditions=(HAS_SUCCESSFUL_OPERATION,),
     )
 
 
@@ -200,11 +208,11 @@ def deleted_stays(kept: Kept) -> Property:
         partial(_is_gone, kept),
         ghost=HISTORY,
         stays=True,
-        needs=(AN_OPERATION,),
+        preconditions=(HAS_SUCCESSFUL_OPERATION,),
     )
 
 
-def _is_gone(kept: Kept, world: GlobalState) -> Answer:
+def _is_gone(kept: Kept, world: GlobalState) -> PredicateResult:
     places = kept(world)
     if not places:
         return True

@@ -17,16 +17,16 @@ from itertools import combinations, product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.preconditions import NeedsNode
-from clusterlab.check.properties import Answer, Property, always, always_step, eventually
+from clusterlab.check.preconditions import NodePrecondition
+from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 
 STATES = ("payload", "merge", "shares", "copy")
 
-A_MERGE = NeedsNode(
+A_MERGE = NodePrecondition(
     "a node with a `payload` and a `merge` method",
     lambda node: hasattr(node, "payload") and getattr(node, "merge", None) is not None,
 )
-WHOLE_STATES = NeedsNode(
+WHOLE_STATES = NodePrecondition(
     "a replica with a `seen` field and `send_deltas=False`",
     lambda node: hasattr(node, "seen") and not getattr(node, "send_deltas", True),
 )
@@ -65,8 +65,8 @@ def _states(world: GlobalState) -> tuple[Any, list[Any]]:
     return (_join_of(replicas[0]) if replicas else None), states
 
 
-@always("MergeIdempotent", reads=STATES, needs=(A_MERGE,))
-def MERGE_IDEMPOTENT(world: GlobalState) -> Answer:
+@always("MergeIdempotent", reads=STATES, preconditions=(A_MERGE,))
+def MERGE_IDEMPOTENT(world: GlobalState) -> PredicateResult:
     """merge(s, s) = s, so receiving a state twice has no effect."""
     merge, states = _states(world)
     for s in states:
@@ -75,8 +75,8 @@ def MERGE_IDEMPOTENT(world: GlobalState) -> Answer:
     return True
 
 
-@always("MergeCommutative", reads=STATES, needs=(A_MERGE,))
-def MERGE_COMMUTATIVE(world: GlobalState) -> Answer:
+@always("MergeCommutative", reads=STATES, preconditions=(A_MERGE,))
+def MERGE_COMMUTATIVE(world: GlobalState) -> PredicateResult:
     """merge(s, t) = merge(t, s), so the direction of a merge doesn't matter."""
     merge, states = _states(world)
     for s, t in combinations(states, 2):
@@ -88,8 +88,8 @@ def MERGE_COMMUTATIVE(world: GlobalState) -> Answer:
     return True
 
 
-@always("MergeAssociative", reads=STATES, needs=(A_MERGE,))
-def MERGE_ASSOCIATIVE(world: GlobalState) -> Answer:
+@always("MergeAssociative", reads=STATES, preconditions=(A_MERGE,))
+def MERGE_ASSOCIATIVE(world: GlobalState) -> PredicateResult:
     """merge(merge(s, t), u) = merge(s, merge(t, u)), so the grouping of merges doesn't matter."""
     merge, states = _states(world)
     for s, t, u in product(states, repeat=3):
@@ -102,8 +102,8 @@ def MERGE_ASSOCIATIVE(world: GlobalState) -> Answer:
     return True
 
 
-@always_step("Inflates", needs=(A_MERGE,))
-def INFLATES(before: NodeView, after: NodeView) -> Answer:
+@always_step("Inflates", preconditions=(A_MERGE,))
+def INFLATES(before: NodeView, after: NodeView) -> PredicateResult:
     """A replica's state only moves upward in the lattice, so no update is ever undone."""
     if not hasattr(before, "payload") or getattr(before, "merge", None) is None:
         return True
@@ -118,8 +118,8 @@ def INFLATES(before: NodeView, after: NodeView) -> Answer:
 # --- convergence -------------------------------------------------------------------------------
 
 
-@always("StrongConvergence", reads=(*STATES, "seen"), needs=(A_MERGE, WHOLE_STATES))
-def STRONG_CONVERGENCE(world: GlobalState) -> Answer:
+@always("StrongConvergence", reads=(*STATES, "seen"), preconditions=(A_MERGE, WHOLE_STATES))
+def STRONG_CONVERGENCE(world: GlobalState) -> PredicateResult:
     """Replicas that have delivered the same updates, in any order, have equal states."""
     replicas = [replica for replica in _merging(world) if not getattr(replica, "send_deltas", True)]
     for a, b in combinations(replicas, 2):
@@ -132,7 +132,7 @@ def STRONG_CONVERGENCE(world: GlobalState) -> Answer:
 
 
 @eventually("EventualConvergence")
-def EVENTUAL_CONVERGENCE(world: GlobalState) -> Answer:
+def EVENTUAL_CONVERGENCE(world: GlobalState) -> PredicateResult:
     """After updates and faults stop, all replicas converge to the same state."""
     replicas = world.having("payload")
     for replica in replicas[1:]:

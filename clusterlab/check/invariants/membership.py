@@ -14,7 +14,7 @@ For Raft's membership changes, see `raft_membership`.
 """
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer, Property, always, always_step, eventually
+from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 from clusterlab.core.node import NodeId
 
 ALIVE, DEAD = "alive", "dead"
@@ -22,7 +22,7 @@ AGREES_MS = 15_000
 
 
 @always_step("IncarnationMonotonic")
-def INCARNATION_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def INCARNATION_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """Section 4.2: information about a member is never replaced by older information."""
     for member, old in getattr(before, "known", {}).items():
         new = after.known[member]
@@ -35,7 +35,7 @@ def INCARNATION_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always_step("DeadUntilNewer")
-def DEAD_UNTIL_NEWER(before: NodeView, after: NodeView) -> Answer:
+def DEAD_UNTIL_NEWER(before: NodeView, after: NodeView) -> PredicateResult:
     """A member that was declared dead stays dead until it announces a newer incarnation."""
     for member, old in getattr(before, "known", {}).items():
         new = after.known[member]
@@ -48,7 +48,7 @@ def DEAD_UNTIL_NEWER(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("OnlyItsOwnIncarnation", reads=("known", "incarnation"))
-def ONLY_ITS_OWN(world: GlobalState) -> Answer:
+def ONLY_ITS_OWN(world: GlobalState) -> PredicateResult:
     """Section 4.2: only the member itself can increase its incarnation number."""
     members = world.having("known", "incarnation")
     for node in members:
@@ -79,7 +79,7 @@ def _suspicions(world: GlobalState) -> list[tuple[NodeView, set[NodeId], set[Nod
 
 
 @eventually("Accuracy", within_ms=AGREES_MS)
-def ACCURACY(world: GlobalState) -> Answer:
+def ACCURACY(world: GlobalState) -> PredicateResult:
     """Once the network is timely again, there is a moment when no healthy node is suspected."""
     for node, _, suspected in _suspicions(world):
         for member in sorted(suspected & world.up):
@@ -88,7 +88,7 @@ def ACCURACY(world: GlobalState) -> Answer:
 
 
 @eventually("Completeness", within_ms=AGREES_MS)
-def COMPLETENESS(world: GlobalState) -> Answer:
+def COMPLETENESS(world: GlobalState) -> PredicateResult:
     """Section 2: every healthy node eventually detects every crash."""
     for node, members, suspected in _suspicions(world):
         for member in sorted(members - world.up - suspected):

@@ -21,7 +21,7 @@ from itertools import combinations
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer, Property, always, always_step, sometimes
+from clusterlab.check.properties import PredicateResult, Property, always, always_step, sometimes
 from clusterlab.core.message import unpack
 from clusterlab.core.quorum import Majority, Quorums
 from clusterlab.core.spec import try_apply
@@ -64,7 +64,7 @@ def phase_1(replica: NodeView) -> Quorums:
 
 
 @always("SlotAgreement", reads=("promised", "log", "snapshot", "executed", "learned"))
-def AGREEMENT(world: GlobalState) -> Answer:
+def AGREEMENT(world: GlobalState) -> PredicateResult:
     """Lamport §2.1, for each slot: "only a single value is chosen".
 
     Compacted slots are compared through their snapshots, which all replicas take at the same slots.
@@ -85,7 +85,7 @@ def AGREEMENT(world: GlobalState) -> Answer:
 
 
 @always("OneValuePerSlotAndBallot", reads=SLOTS)
-def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
+def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
     """In each slot, a ballot has at most one value."""
     values: dict[tuple[int, Any], Any] = {}
     for replica in replicas(world):
@@ -101,7 +101,7 @@ def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
 
 
 @always("ChosenIsKept", reads=("promised", "log", "snapshot", "executed", "learned"))
-def CHOSEN_IS_KEPT(world: GlobalState) -> Answer:
+def CHOSEN_IS_KEPT(world: GlobalState) -> PredicateResult:
     """For each chosen value, every phase 1 quorum includes a replica that stores the value.
 
     The value may be in the replica's log or in its snapshot.
@@ -132,7 +132,7 @@ def _holds(held: tuple[int, dict[int, Any]], slot: int, command: Any) -> bool:
 
 
 @always("PromisedCoversSlots", reads=SLOTS)
-def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> Answer:
+def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> PredicateResult:
     """An accepted ballot never exceeds the promised ballot.
 
     Proposals whose value is known to be chosen are exempt.
@@ -152,7 +152,7 @@ def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> Answer:
 
 
 @always_step("SlotsMonotonic", across_crashes=True)
-def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """§2.2: an acceptor never retracts a promise or an acceptance, even across a crash."""
     if not hasattr(before, "promised"):
         return True
@@ -180,7 +180,7 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("ExecutedWithoutHoles", reads=(*SLOTS, "executed"))
-def NO_HOLES(world: GlobalState) -> Answer:
+def NO_HOLES(world: GlobalState) -> PredicateResult:
     """§3: "it can't execute commands 138-140, which it also knows, because commands 136 and 137
     have yet to be chosen"."""
     for replica in replicas(world):
@@ -195,7 +195,7 @@ def NO_HOLES(world: GlobalState) -> Answer:
 
 
 @always("ExecutedInOrderOnce", reads=(*SLOTS, "executed", "machine", "sessions"))
-def EXECUTED_IN_ORDER(world: GlobalState) -> Answer:
+def EXECUTED_IN_ORDER(world: GlobalState) -> PredicateResult:
     """The state machine equals the snapshot plus the later slots, applied in order.
 
     A command is applied only once, even if it was chosen in two slots.
@@ -223,7 +223,7 @@ def EXECUTED_IN_ORDER(world: GlobalState) -> Answer:
 
 
 @always_step("ExecutedMonotonic")
-def EXECUTED_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def EXECUTED_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """The number of executed slots never decreases."""
     if not hasattr(before, "executed"):
         return True

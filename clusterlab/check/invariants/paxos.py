@@ -13,7 +13,14 @@ from itertools import combinations
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer, Ghost, Property, always, always_step, sometimes
+from clusterlab.check.properties import (
+    Ghost,
+    PredicateResult,
+    Property,
+    always,
+    always_step,
+    sometimes,
+)
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
@@ -23,7 +30,7 @@ def _learned(world: GlobalState) -> Iterable[tuple[NodeId, Any]]:
 
 
 @always("Agreement", reads=("chosen",))
-def AGREEMENT(world: GlobalState) -> Answer:
+def AGREEMENT(world: GlobalState) -> PredicateResult:
     """§2.1: "only a single value is chosen". This checks the values that learners have learned."""
     for (a, one), (b, other) in combinations(_learned(world), 2):
         if one.value != other.value:
@@ -74,7 +81,7 @@ def chosen(world: GlobalState) -> set[Proposed]:
 
 
 @always("ChosenAgreement", reads=("promised", "accepted"), messages=("Accepted",))
-def CHOSEN_AGREEMENT(world: GlobalState) -> Answer:
+def CHOSEN_AGREEMENT(world: GlobalState) -> PredicateResult:
     """At most one value is chosen, whether or not a learner has learned it."""
     found = chosen(world)
     if len({value for _, value in found}) <= 1:
@@ -84,7 +91,7 @@ def CHOSEN_AGREEMENT(world: GlobalState) -> Answer:
 
 
 @always("LearnedWasChosen", reads=("promised", "accepted", "chosen"), messages=("Accepted",))
-def LEARNED_WAS_CHOSEN(world: GlobalState) -> Answer:
+def LEARNED_WAS_CHOSEN(world: GlobalState) -> PredicateResult:
     """§2.1: "a process never learns that a value has been chosen unless it actually has been"."""
     values = {proposal.value for proposal in chosen(world)}
     for name, proposal in _learned(world):
@@ -104,7 +111,7 @@ WISHES = Ghost(frozenset(), _record_proposed)
 
 
 @always("Validity", ghost=WISHES, reads=("chosen",))
-def VALIDITY(world: GlobalState) -> Answer:
+def VALIDITY(world: GlobalState) -> PredicateResult:
     """§2.1: "only a value that has been proposed may be chosen"."""
     for name, proposal in _learned(world):
         if proposal.value not in world.ghost:
@@ -129,7 +136,7 @@ def _proposals(world: GlobalState) -> set[tuple[Any, Any]]:
     reads=("promised", "accepted", "ballot", "proposed"),
     messages=("Accept", "Accepted"),
 )
-def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
+def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
     """Each ballot has at most one value, because a ballot number identifies one proposal."""
     values: dict[Any, Any] = {}
     for ballot, value in sorted(_proposals(world), key=repr):
@@ -141,7 +148,7 @@ def ONE_VALUE_PER_BALLOT(world: GlobalState) -> Answer:
 @always(
     "P2c", reads=("promised", "accepted", "ballot", "proposed"), messages=("Accept", "Accepted")
 )
-def P2C(world: GlobalState) -> Answer:
+def P2C(world: GlobalState) -> PredicateResult:
     """§2.2: "For any v and n, if a proposal with value v and number n is issued, then there is a
     set S consisting of a majority of acceptors such that either (a) no acceptor in S has accepted
     any proposal numbered less than n, or (b) v is the value of the highest-numbered proposal among
@@ -173,7 +180,7 @@ def _describe(proposal: Any) -> str:
 
 
 @always_step("AcceptorMonotonic", across_crashes=True)
-def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """§2.2: an acceptor's promised and accepted ballots never decrease, even across a crash."""
     if not hasattr(before, "promised"):
         return True
@@ -192,7 +199,7 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always("PromisedCoversAccepted", reads=("promised", "accepted"))
-def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> Answer:
+def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> PredicateResult:
     """An acceptor's accepted ballot is never higher than its promised ballot."""
     for n in world.having("promised", "accepted"):
         if n.accepted is not None and n.accepted.ballot > n.promised:

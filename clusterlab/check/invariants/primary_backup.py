@@ -22,22 +22,27 @@ from itertools import combinations, pairwise
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE, AN_OPERATION, NeedsNote
-from clusterlab.check.properties import Answer, Ghost, Property, always
+from clusterlab.check.preconditions import (
+    HAS_LEADER,
+    HAS_LEADER_NOTE,
+    HAS_SUCCESSFUL_OPERATION,
+    NotePrecondition,
+)
+from clusterlab.check.properties import Ghost, PredicateResult, Property, always
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.node import NodeId
 
 SERVING = "leader"
 
-A_WRITE = NeedsNote("a call of `self.note('applied', token)` by a resource", "applied")
-A_GRANT = NeedsNote("a call of `self.note('granted', (holder, token))`", "granted")
-A_LEASE = NeedsNote("a call of `self.note('lease', (start_ms, until_ms))`", "lease")
+A_WRITE = NotePrecondition("a call of `self.note('applied', token)` by a resource", "applied")
+A_GRANT = NotePrecondition("a call of `self.note('granted', (holder, token))`", "granted")
+A_LEASE = NotePrecondition("a call of `self.note('lease', (start_ms, until_ms))`", "lease")
 
 # --- single primary ----------------------------------------------------------------------------
 
 
-@always("OnePrimary", reads=("role",), needs=(A_LEADER,))
-def ONE_PRIMARY(world: GlobalState) -> Answer:
+@always("OnePrimary", reads=("role",), preconditions=(HAS_LEADER,))
+def ONE_PRIMARY(world: GlobalState) -> PredicateResult:
     """Property Pb1: "at any time, there is at most one server whose state satisfies Prmy".
 
     A violation is called split brain.
@@ -54,8 +59,8 @@ TERMS_OF_OFFICE = Ghost((), _begun)
 """A ghost variable with an (epoch, node) pair for each promotion, in order."""
 
 
-@always("OneWriterPerEpoch", ghost=TERMS_OF_OFFICE, reads=(), needs=(A_LEADER_NOTE,))
-def ONE_WRITER_PER_EPOCH(world: GlobalState) -> Answer:
+@always("OneWriterPerEpoch", ghost=TERMS_OF_OFFICE, reads=(), preconditions=(HAS_LEADER_NOTE,))
+def ONE_WRITER_PER_EPOCH(world: GlobalState) -> PredicateResult:
     """Each epoch has at most one primary, so the epoch identifies the author of a write."""
     for (a, one), (b, other) in combinations(world.ghost, 2):
         if a == b and one != other:
@@ -63,8 +68,8 @@ def ONE_WRITER_PER_EPOCH(world: GlobalState) -> Answer:
     return True
 
 
-@always("EpochsGrow", ghost=TERMS_OF_OFFICE, reads=(), needs=(A_LEADER_NOTE,))
-def EPOCHS_GROW(world: GlobalState) -> Answer:
+@always("EpochsGrow", ghost=TERMS_OF_OFFICE, reads=(), preconditions=(HAS_LEADER_NOTE,))
+def EPOCHS_GROW(world: GlobalState) -> PredicateResult:
     """A new primary has a higher epoch than all earlier primaries."""
     for (a, one), (b, other) in pairwise(world.ghost):
         if b < a or (b == a and one != other):
@@ -108,9 +113,9 @@ ACKNOWLEDGED = Ghost(Told(), _listen)
     "AckedIsKept",
     ghost=ACKNOWLEDGED,
     reads=("role", "epoch", "log"),
-    needs=(A_LEADER, AN_OPERATION),
+    preconditions=(HAS_LEADER, HAS_SUCCESSFUL_OPERATION),
 )
-def ACKED_IS_KEPT(world: GlobalState) -> Answer:
+def ACKED_IS_KEPT(world: GlobalState) -> PredicateResult:
     """Durability: every acknowledged operation is in the log of every later primary.
 
     This assumes that the faults stay within what the protocol tolerates, and that logs are not
@@ -151,8 +156,8 @@ def _apply(ghost: Applied, node: NodeId, name: str, data: Any) -> Applied:
     return Applied(tuple(sorted({**newest, node: data}.items())))
 
 
-@always("Fencing", ghost=Ghost(Applied(), _apply), reads=(), needs=(A_WRITE,))
-def FENCING(world: GlobalState) -> Answer:
+@always("Fencing", ghost=Ghost(Applied(), _apply), reads=(), preconditions=(A_WRITE,))
+def FENCING(world: GlobalState) -> PredicateResult:
     """A resource never accepts a lower token after a higher token, so stale holders can't write."""
     if world.ghost.late is None:
         return True
@@ -164,8 +169,8 @@ def _granted(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[A
     return (*ghost, data) if name == "granted" else ghost
 
 
-@always("GrantsGrow", ghost=Ghost((), _granted), reads=(), needs=(A_GRANT,))
-def GRANTS_GROW(world: GlobalState) -> Answer:
+@always("GrantsGrow", ghost=Ghost((), _granted), reads=(), preconditions=(A_GRANT,))
+def GRANTS_GROW(world: GlobalState) -> PredicateResult:
     """Each lock grant has a higher fencing token than all earlier grants."""
     for (one, before), (other, token) in pairwise(world.ghost):
         if token <= before:
@@ -187,8 +192,8 @@ def _grant(ghost: frozenset[Any], node: NodeId, name: str, data: Any) -> frozens
     return ghost | {(node, *data)} if name == "lease" else ghost
 
 
-@always("LeasesDisjoint", ghost=Ghost(frozenset(), _grant), reads=(), needs=(A_LEASE,))
-def LEASES_DISJOINT(world: GlobalState) -> Answer:
+@always("LeasesDisjoint", ghost=Ghost(frozenset(), _grant), reads=(), preconditions=(A_LEASE,))
+def LEASES_DISJOINT(world: GlobalState) -> PredicateResult:
     """No two leases overlap, given the model's bound on clock error."""
     for (a, *one), (b, *other) in combinations(sorted(world.ghost), 2):
         if a != b and max(one[0], other[0]) < min(one[1], other[1]):

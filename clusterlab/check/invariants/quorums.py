@@ -21,16 +21,16 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history, linearizable, none_lost
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, Property, always, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import PredicateResult, Property, always, eventually
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
 STORE = ("versions", "homes", "survivors")
 
 
-@always("Regularity", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def REGULARITY(world: GlobalState) -> Answer:
+@always("Regularity", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def REGULARITY(world: GlobalState) -> PredicateResult:
     """A read that starts after a write was acknowledged returns that value or a newer value."""
     verdict = check_staleness(history(world.ghost))
     return verdict.violation is None or verdict.message
@@ -47,7 +47,7 @@ returns.
 
 
 @always("QuorumsIntersect", reads=())
-def QUORUMS_INTERSECT(world: GlobalState) -> Answer:
+def QUORUMS_INTERSECT(world: GlobalState) -> PredicateResult:
     """R + W > N, so every read quorum overlaps every write quorum."""
     for node in world.having("n", "r", "w"):
         if node.r + node.w <= node.n:
@@ -85,7 +85,7 @@ ACKED_IN_EVERY_READ_QUORUM = always(
     none_lost(in_read_quorums),
     ghost=HISTORY,
     reads=STORE,
-    needs=(AN_OPERATION,),
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 """Every read quorum contains each acknowledged write or a newer write.
 
@@ -94,7 +94,7 @@ This doesn't hold if wall-clock timestamps decide which write is newer.
 
 
 @always("AVectorNamesOneWrite", reads=("written", "versions", "payload"))
-def VECTORS_DIFFER(world: GlobalState) -> Answer:
+def VECTORS_DIFFER(world: GlobalState) -> PredicateResult:
     """No two writes have the same version vector ("Dynamo", 2007, section 4.4)."""
     named: dict[tuple[str, Any], Any] = {}
     for node in world.having("written"):
@@ -112,7 +112,7 @@ def VECTORS_DIFFER(world: GlobalState) -> Answer:
 
 
 @eventually("ReplicasConverge")
-def REPLICAS_CONVERGE(world: GlobalState) -> Answer:
+def REPLICAS_CONVERGE(world: GlobalState) -> PredicateResult:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
     servers = world.having("versions", "homes")
     for key in sorted({key for server in servers for key in server.versions}):

@@ -34,8 +34,15 @@ from clusterlab.check.invariants.raft_logs import (
     told,
     told_committed,
 )
-from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE, NeedsNode
-from clusterlab.check.properties import Answer, Ghost, Property, always, always_step, sometimes
+from clusterlab.check.preconditions import HAS_LEADER, HAS_LEADER_NOTE, NodePrecondition
+from clusterlab.check.properties import (
+    Ghost,
+    PredicateResult,
+    Property,
+    always,
+    always_step,
+    sometimes,
+)
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
@@ -62,8 +69,8 @@ LEADERS = Ghost(frozenset(), _remember_leaders)
 """All leaders so far, with their terms."""
 
 
-@always("ElectionSafety", ghost=LEADERS, reads=(), needs=(A_LEADER_NOTE,))
-def ELECTION_SAFETY(world: GlobalState) -> Answer:
+@always("ElectionSafety", ghost=LEADERS, reads=(), preconditions=(HAS_LEADER_NOTE,))
+def ELECTION_SAFETY(world: GlobalState) -> PredicateResult:
     """Figure 3: "at most one leader can be elected in a given term"."""
     ever: frozenset[Leadership] = world.ghost
     if len({one.term for one in ever}) == len(ever):
@@ -72,8 +79,8 @@ def ELECTION_SAFETY(world: GlobalState) -> Answer:
     return f"{one.leader} and {other.leader} both became leader of term {one.term}"
 
 
-@always("MoreThanOneLeaderInv", reads=("role", "current_term", "log"), needs=(A_LEADER,))
-def MORE_THAN_ONE_LEADER(world: GlobalState) -> Answer:
+@always("MoreThanOneLeaderInv", reads=("role", "current_term", "log"), preconditions=(HAS_LEADER,))
+def MORE_THAN_ONE_LEADER(world: GlobalState) -> PredicateResult:
     """No two servers are leader of the same term at once. ElectionSafety is stronger."""
     leaders = [s for s in servers(world) if s.role == LEADER]
     for a, b in combinations(leaders, 2):
@@ -82,8 +89,8 @@ def MORE_THAN_ONE_LEADER(world: GlobalState) -> Answer:
     return True
 
 
-@always("ElectionSafetyInv", reads=(*LOG, "role"), needs=(A_LEADER,))
-def ELECTION_SAFETY_INV(world: GlobalState) -> Answer:
+@always("ElectionSafetyInv", reads=(*LOG, "role"), preconditions=(HAS_LEADER,))
+def ELECTION_SAFETY_INV(world: GlobalState) -> PredicateResult:
     """No server has more entries from a term than that term's leader has.
 
     This holds because only the leader creates entries in its term.
@@ -109,7 +116,7 @@ def _last_of_term(server: NodeView, term: int) -> int:
     return max((index for index, entry in log if entry.term == term), default=offset(server))
 
 
-RAFT_MESSAGES = NeedsNode(
+RAFT_MESSAGES = NodePrecondition(
     "a node that handles `RequestVote` or `AppendEntries` messages",
     lambda node: hasattr(node, "on_request_vote") or hasattr(node, "on_append_entries"),
 )
@@ -119,9 +126,9 @@ RAFT_MESSAGES = NeedsNode(
     "MessageTermsLtCurrentTerm",
     reads=("current_term", "log"),
     messages=("RequestVote", "VoteReply", "AppendEntries", "AppendReply"),
-    needs=(RAFT_MESSAGES,),
+    preconditions=(RAFT_MESSAGES,),
 )
-def MESSAGE_TERMS(world: GlobalState) -> Answer:
+def MESSAGE_TERMS(world: GlobalState) -> PredicateResult:
     """No message has a higher term than its sender's current term, even after a crash."""
     terms = {server.id: server.current_term for server in servers(world)}
     for src, dst, msg in world.messages:
@@ -134,7 +141,7 @@ def MESSAGE_TERMS(world: GlobalState) -> Answer:
 
 
 @always("LogMatching", reads=LOG)
-def LOG_MATCHING(world: GlobalState) -> Answer:
+def LOG_MATCHING(world: GlobalState) -> PredicateResult:
     """Figure 3: "if two logs contain an entry with the same index and term, then the logs are
     identical in all entries up through the given index"."""
     logs = [(server, log_of(server)) for server in servers(world)]
@@ -153,8 +160,8 @@ def LOG_MATCHING(world: GlobalState) -> Answer:
     return True
 
 
-@always("LeaderCompleteness", reads=(*LOG, "commit_index", "role"), needs=(A_LEADER,))
-def LEADER_COMPLETENESS(world: GlobalState) -> Answer:
+@always("LeaderCompleteness", reads=(*LOG, "commit_index", "role"), preconditions=(HAS_LEADER,))
+def LEADER_COMPLETENESS(world: GlobalState) -> PredicateResult:
     """Figure 3: "if a log entry is committed in a given term, then that entry will be present in
     the logs of the leaders for all higher-numbered terms"."""
     everyone = servers(world)
@@ -190,7 +197,7 @@ def _disagreeing(
 
 
 @always("StateMachineSafety", reads=(*LOG, "last_applied"))
-def STATE_MACHINE_SAFETY(world: GlobalState) -> Answer:
+def STATE_MACHINE_SAFETY(world: GlobalState) -> PredicateResult:
     """Figure 3: "if a server has applied a log entry at a given index to its state machine, no
     other server will ever apply a different log entry for the same index"."""
     for a, b, at in _disagreeing(world, lambda server: int(server.last_applied)):
@@ -200,7 +207,7 @@ def STATE_MACHINE_SAFETY(world: GlobalState) -> Answer:
 
 
 @always("LogInv", reads=(*LOG, "commit_index"))
-def LOG_INV(world: GlobalState) -> Answer:
+def LOG_INV(world: GlobalState) -> PredicateResult:
     """Any two servers have the same entries up to the lower of their commit indices."""
     for a, b, at in _disagreeing(world, commit_index):
         one, other = (entries(s)[at - offset(s) - 1] for s in (a, b))
@@ -209,7 +216,7 @@ def LOG_INV(world: GlobalState) -> Answer:
 
 
 @always("QuorumLogInv", reads=(*LOG, "commit_index"))
-def QUORUM_LOG_INV(world: GlobalState) -> Answer:
+def QUORUM_LOG_INV(world: GlobalState) -> PredicateResult:
     """Every quorum includes a server that has all committed entries on disk.
 
     If a server has lost entries but still votes as if it had them, it counts as having them.
@@ -233,7 +240,7 @@ def QUORUM_LOG_INV(world: GlobalState) -> Answer:
 
 
 @always("CommittedIsDurable", reads=(*LOG, "commit_index"))
-def COMMITTED_IS_DURABLE(world: GlobalState) -> Answer:
+def COMMITTED_IS_DURABLE(world: GlobalState) -> PredicateResult:
     """A server's commit index never exceeds the length of its on-disk log after a step."""
     for server in servers(world):
         held = offset(server) + len(server.log)
@@ -246,7 +253,7 @@ def COMMITTED_IS_DURABLE(world: GlobalState) -> Answer:
 
 
 @always("MoreUpToDateCorrect", reads=(*LOG, "commit_index"))
-def MORE_UP_TO_DATE_CORRECT(world: GlobalState) -> Answer:
+def MORE_UP_TO_DATE_CORRECT(world: GlobalState) -> PredicateResult:
     """§5.4.1: if log A is at least as up-to-date as log B, A has all of B's committed entries."""
     everyone = [
         (s, log_of(s), (last_term(s), last_index(s)), commit_index(s)) for s in servers(world)
@@ -262,7 +269,7 @@ def MORE_UP_TO_DATE_CORRECT(world: GlobalState) -> Answer:
 
 
 @always("IndicesInOrder", reads=(*LOG, "commit_index", "last_applied", "match_index", "next_index"))
-def INDICES_IN_ORDER(world: GlobalState) -> Answer:
+def INDICES_IN_ORDER(world: GlobalState) -> PredicateResult:
     """A server's indexes are consistent, and the terms in its log never decrease.
 
     Specifically, last_applied <= commit_index <= last index. For each peer, match_index <= last
@@ -293,8 +300,8 @@ def INDICES_IN_ORDER(world: GlobalState) -> Answer:
 # --- steps -------------------------------------------------------------------------------------
 
 
-@always_step("LeaderAppendOnly", needs=(A_LEADER,))
-def LEADER_APPEND_ONLY(before: NodeView, after: NodeView) -> Answer:
+@always_step("LeaderAppendOnly", preconditions=(HAS_LEADER,))
+def LEADER_APPEND_ONLY(before: NodeView, after: NodeView) -> PredicateResult:
     """Figure 3: "a leader never overwrites or deletes entries in its log; it only appends"."""
     if not hasattr(before, "current_term") or not before.role == after.role == LEADER:
         return True
@@ -308,7 +315,7 @@ def LEADER_APPEND_ONLY(before: NodeView, after: NodeView) -> Answer:
 
 
 @always_step("IndicesMonotonic")
-def INDICES_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def INDICES_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """Like MONOTONIC, but match_index may decrease, which happens if a disk loses entries."""
     if not hasattr(before, "current_term"):
         return True
@@ -320,7 +327,7 @@ def INDICES_MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always_step("Monotonic")
-def MONOTONIC(before: NodeView, after: NodeView) -> Answer:
+def MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
     """Terms, commit indexes and applied indexes never decrease.
 
     Within a term, match_index never decreases either.
@@ -337,7 +344,7 @@ def MONOTONIC(before: NodeView, after: NodeView) -> Answer:
 
 
 @always_step("MonotonicAcrossRestarts", across_crashes=True)
-def MONOTONIC_ACROSS_RESTARTS(before: NodeView, after: NodeView) -> Answer:
+def MONOTONIC_ACROSS_RESTARTS(before: NodeView, after: NodeView) -> PredicateResult:
     """§5.1, §5.2, §7: a server's term, vote and snapshot never regress, even across a crash.
 
     The exception is a corrupted snapshot, provided that the server has detected the corruption.

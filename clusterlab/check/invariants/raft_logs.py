@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from clusterlab.check.global_state import GlobalState, NodeView, read
+from clusterlab.check.global_state import GlobalState, NodeView, read_field
 
 
 def servers(world: GlobalState) -> tuple[NodeView, ...]:
@@ -22,14 +22,14 @@ def servers(world: GlobalState) -> tuple[NodeView, ...]:
 
 def offset(server: NodeView) -> int:
     """The number of log entries that have been compacted into a snapshot."""
-    before: int = read(server, "offset", 0)
+    before: int = read_field(server, "offset", 0)
     return before
 
 
 def entries(server: NodeView) -> tuple[Any, ...]:
     """The entries after the snapshot, including those not yet on disk."""
     log: tuple[Any, ...] = server.log
-    unsynced = read(server, "unsynced", ())
+    unsynced = read_field(server, "unsynced", ())
     return log + unsynced if unsynced else log
 
 
@@ -99,7 +99,7 @@ def committed_end(server: NodeView) -> tuple[int, int]:
 
 def misses_entries(server: NodeView) -> bool:
     """Whether the disk has lost entries that no leader has replaced yet."""
-    return bool(read(server, "lost", (0, 0)) != (0, 0))
+    return bool(read_field(server, "lost", (0, 0)) != (0, 0))
 
 
 def stands_for(server: NodeView, end: tuple[int, int]) -> bool:
@@ -109,7 +109,7 @@ def stands_for(server: NodeView, end: tuple[int, int]) -> bool:
     only for logs that end in a later term, then every log that it votes for contains all entries
     committed in earlier terms.
     """
-    return bool(read(server, "lost", (0, 0)) >= end > (0, 0))
+    return bool(read_field(server, "lost", (0, 0)) >= end > (0, 0))
 
 
 def told(server: NodeView, last: int | None = None) -> str:

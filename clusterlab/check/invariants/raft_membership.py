@@ -26,8 +26,8 @@ from clusterlab.check.invariants.raft_logs import (
     stands_for,
     told_committed,
 )
-from clusterlab.check.preconditions import A_LEADER, A_LEADER_NOTE
-from clusterlab.check.properties import Answer, Property, always, sometimes
+from clusterlab.check.preconditions import HAS_LEADER, HAS_LEADER_NOTE
+from clusterlab.check.properties import PredicateResult, Property, always, sometimes
 
 CONFIGURED = ("configurations", "config")
 LEASE = ("leased", "lease_began_ms", "released_term", "role", "current_term")
@@ -37,9 +37,9 @@ LEASE = ("leased", "lease_began_ms", "released_term", "role", "current_term")
     "CommittedHeldByQuorum",
     ghost=LEADERS,
     reads=(*LOG, "commit_index", *CONFIGURED),
-    needs=(A_LEADER_NOTE,),
+    preconditions=(HAS_LEADER_NOTE,),
 )
-def COMMITTED_HELD_BY_QUORUM(world: GlobalState) -> Answer:
+def COMMITTED_HELD_BY_QUORUM(world: GlobalState) -> PredicateResult:
     """§4.1, §4.2.2, §4.3: a leader commits only entries that a quorum has on disk.
 
     Only members of the leader's configuration count, so a removed leader doesn't count itself. A
@@ -80,7 +80,7 @@ def _holds(server: NodeView, other: NodeView) -> bool:
 
 
 @always("GoesByTheNewestConfiguration", reads=(*LOG, "config"))
-def GOES_BY_THE_NEWEST(world: GlobalState) -> Answer:
+def GOES_BY_THE_NEWEST(world: GlobalState) -> PredicateResult:
     """§4.1: a server uses the newest configuration in its log, even an uncommitted one."""
     for server in world.having("current_term", "log", "config"):
         if server.id not in world.up or misses_entries(server):
@@ -111,8 +111,8 @@ def _with_lease(world: GlobalState) -> Iterator[NodeView]:
             yield server
 
 
-@always("LeasedAlone", reads=LEASE, needs=(A_LEADER,))
-def LEASED_ALONE(world: GlobalState) -> Answer:
+@always("LeasedAlone", reads=LEASE, preconditions=(HAS_LEADER,))
+def LEASED_ALONE(world: GlobalState) -> PredicateResult:
     """§6.4.1: while a leader holds a lease, there is no leader in a later term.
 
     This ignores paused leaders, which check their clock before replying and then find that the
@@ -128,8 +128,8 @@ def LEASED_ALONE(world: GlobalState) -> Answer:
     return True
 
 
-@always("LeaseIsPromised", reads=(*LEASE, "read_replies", "voted_for"), needs=(A_LEADER,))
-def LEASE_IS_PROMISED(world: GlobalState) -> Answer:
+@always("LeaseIsPromised", reads=(*LEASE, "read_replies", "voted_for"), preconditions=(HAS_LEADER,))
+def LEASE_IS_PROMISED(world: GlobalState) -> PredicateResult:
     """§6.4.1: a server that granted a lease doesn't vote in a later term before the lease expires.
 
     This detects the bug before a second leader is elected. Like LeasedAlone, it ignores paused

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import LOG, commit_index, entries, offset, servers
-from clusterlab.check.properties import Answer, Property, always, sometimes
+from clusterlab.check.properties import PredicateResult, Property, always, sometimes
 from clusterlab.core.spec import Rejection, invalid_in_every_state, try_apply
 
 
@@ -36,7 +36,7 @@ def _reached(server: NodeView, up: bool) -> list[Reached]:
 
 
 @always("StateIsFoldOfLog", reads=(*LOG, "commit_index", "last_applied", "machine", "sessions"))
-def STATE_IS_FOLD(world: GlobalState) -> Answer:
+def STATE_IS_FOLD(world: GlobalState) -> PredicateResult:
     """Each state machine and snapshot equals the result of applying the log.
 
     Each command must be applied only once.
@@ -89,7 +89,7 @@ def _apply(spec: Any, machine: Any, sessions: dict[Any, Any], command: Any) -> t
 
 
 @always("LogIsBounded", reads=(*LOG, "last_applied"))
-def LOG_IS_BOUNDED(world: GlobalState) -> Answer:
+def LOG_IS_BOUNDED(world: GlobalState) -> PredicateResult:
     """A server never keeps more applied entries than its `snapshot_entries`."""
     for s in servers(world):
         applied = s.last_applied - offset(s)

@@ -9,14 +9,20 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.preconditions import NeedsNode
-from clusterlab.check.properties import Answer, Ghost, Property, always
-from clusterlab.check.replica_notes import COMMITS, LEADS, LOSES, STORES, has_replica_state
+from clusterlab.check.preconditions import NodePrecondition
+from clusterlab.check.properties import Ghost, PredicateResult, Property, always
+from clusterlab.check.replica_notes import (
+    BECAME_LEADER,
+    COMMITTED_ENTRY,
+    LOST_ENTRY,
+    STORED_ENTRY,
+    has_replica_state,
+)
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import freeze
 from clusterlab.replay.changes import abbreviate
 
-A_REPLICA = NeedsNode("a node with a `replica_state` method", has_replica_state)
+A_REPLICA = NodePrecondition("a node with a `replica_state` method", has_replica_state)
 
 Memory: TypeAlias = tuple[dict[Any, Any], Any]
 """A ghost's value: the first value seen for each key, and the first conflict or None."""
@@ -56,14 +62,14 @@ def _both(first: Any, second: Any) -> tuple[str, str]:
     return short if short[0] != short[1] else (repr(first), repr(second))
 
 
-_LEADERS = _agreement(LEADS, lambda node, data: (data, node))
-_ENTRIES = _agreement(STORES, lambda _, data: (data[:-1], data[-1]))
-_COMMITTED = _agreement(COMMITS, lambda _, data: (data[:-1], data[-1]))
-_LOST = Ghost(None, lambda lost, node, name, data: (node, data) if name == LOSES else lost)
+_LEADERS = _agreement(BECAME_LEADER, lambda node, data: (data, node))
+_ENTRIES = _agreement(STORED_ENTRY, lambda _, data: (data[:-1], data[-1]))
+_COMMITTED = _agreement(COMMITTED_ENTRY, lambda _, data: (data[:-1], data[-1]))
+_LOST = Ghost(None, lambda lost, node, name, data: (node, data) if name == LOST_ENTRY else lost)
 
 
-@always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), needs=(A_REPLICA,))
-def ONE_LEADER_PER_EPOCH(world: GlobalState) -> Answer:
+@always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), preconditions=(A_REPLICA,))
+def ONE_LEADER_PER_EPOCH(world: GlobalState) -> PredicateResult:
     """At most one node is ever the leader of an epoch."""
     if world.ghost[1] is None:
         return True
@@ -74,8 +80,8 @@ def ONE_LEADER_PER_EPOCH(world: GlobalState) -> Answer:
     )
 
 
-@always("LogsMatch", ghost=_ENTRIES, reads=(), needs=(A_REPLICA,))
-def LOGS_MATCH(world: GlobalState) -> Answer:
+@always("LogsMatch", ghost=_ENTRIES, reads=(), preconditions=(A_REPLICA,))
+def LOGS_MATCH(world: GlobalState) -> PredicateResult:
     """Entries with the same index and epoch have the same command.
 
     Raft also guarantees that all earlier entries match. Multi-Paxos doesn't, so that isn't checked.
@@ -90,8 +96,8 @@ def LOGS_MATCH(world: GlobalState) -> Answer:
     )
 
 
-@always("CommittedEntriesStay", ghost=_LOST, reads=(), needs=(A_REPLICA,))
-def COMMITTED_ENTRIES_STAY(world: GlobalState) -> Answer:
+@always("CommittedEntriesStay", ghost=_LOST, reads=(), preconditions=(A_REPLICA,))
+def COMMITTED_ENTRIES_STAY(world: GlobalState) -> PredicateResult:
     """A running node never changes or removes a committed entry, except by compacting its log."""
     if world.ghost is None:
         return True
@@ -102,8 +108,8 @@ def COMMITTED_ENTRIES_STAY(world: GlobalState) -> Answer:
     return f"{node} replaced its committed entry {index}, {old}, with {new}"
 
 
-@always("ReplicasAgree", ghost=_COMMITTED, reads=(), needs=(A_REPLICA,))
-def REPLICAS_AGREE(world: GlobalState) -> Answer:
+@always("ReplicasAgree", ghost=_COMMITTED, reads=(), preconditions=(A_REPLICA,))
+def REPLICAS_AGREE(world: GlobalState) -> PredicateResult:
     """All replicas commit, and therefore apply, the same command at each index."""
     if world.ghost[1] is None:
         return True

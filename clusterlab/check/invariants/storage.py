@@ -11,8 +11,8 @@ written twice.
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, Ghost, always, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import Ghost, PredicateResult, always, eventually
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
 
@@ -47,14 +47,14 @@ def _track_writes(ghost: Any, node: NodeId, name: str, data: Any) -> Any:
 WRITES = Ghost((frozenset[Write](), frozenset[Write](), frozenset(), ""), _track_writes)
 
 
-@always("ReadsAreFresh", ghost=WRITES, reads=(), needs=(AN_OPERATION,))
-def READS_ARE_FRESH(world: GlobalState) -> Answer:
+@always("ReadsAreFresh", ghost=WRITES, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def READS_ARE_FRESH(world: GlobalState) -> PredicateResult:
     """A read never returns a value that had been overwritten before the read began."""
     return str(world.ghost[3]) or True
 
 
 @always("CurrentReplicasAreFresh", ghost=WRITES, reads=("versions", "chunks"))
-def CURRENT_REPLICAS_ARE_FRESH(world: GlobalState) -> Answer:
+def CURRENT_REPLICAS_ARE_FRESH(world: GlobalState) -> PredicateResult:
     """A replica that has missed an acknowledged write has an older version than its chunk."""
     for meta in world.having("versions", "racks"):
         for server in world.having("chunks"):
@@ -69,7 +69,7 @@ def CURRENT_REPLICAS_ARE_FRESH(world: GlobalState) -> Answer:
 
 
 @eventually("ChunksAreReplicated", within_ms=10_000)
-def CHUNKS_ARE_REPLICATED(world: GlobalState) -> Answer:
+def CHUNKS_ARE_REPLICATED(world: GlobalState) -> PredicateResult:
     """After the faults stop, each chunk has enough current replicas, and not just in one rack."""
     live = [server for server in world.having("chunks") if server.id in world.up]
     for meta in world.having("versions", "racks"):
@@ -84,7 +84,7 @@ def CHUNKS_ARE_REPLICATED(world: GlobalState) -> Answer:
 
 
 @always("BlocksAreIntact", reads=("block",))
-def BLOCKS_ARE_INTACT(world: GlobalState) -> Answer:
+def BLOCKS_ARE_INTACT(world: GlobalState) -> PredicateResult:
     """A rebuilt block is identical to the block that was lost."""
     for server in world.having("block", "original"):
         if server.block not in (None, server.original):
@@ -93,7 +93,7 @@ def BLOCKS_ARE_INTACT(world: GlobalState) -> Answer:
 
 
 @eventually("StripeIsRepaired", within_ms=5_000)
-def STRIPE_IS_REPAIRED(world: GlobalState) -> Answer:
+def STRIPE_IS_REPAIRED(world: GlobalState) -> PredicateResult:
     """After the faults stop, every server has its block again."""
     empty = [server.id for server in world.having("block", "original") if server.block is None]
     return f"these servers still have no block: {', '.join(empty)}" if empty else True

@@ -8,11 +8,11 @@ committed transactions.
 """
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 
 
 @always("AllOrNone", reads=("kept", "booked"))
-def ALL_OR_NONE(world: GlobalState) -> Answer:
+def ALL_OR_NONE(world: GlobalState) -> PredicateResult:
     """No transaction is committed at one node and aborted at another."""
     participants = world.having("kept", "booked")
     for node in participants:
@@ -26,7 +26,7 @@ def ALL_OR_NONE(world: GlobalState) -> Answer:
 
 
 @always("SagaIsAtomic", reads=("sagas", "taken", "booked"))
-def SAGA_IS_ATOMIC(world: GlobalState) -> Answer:
+def SAGA_IS_ATOMIC(world: GlobalState) -> PredicateResult:
     """Once a saga has ended, its trip is booked with all services or with none."""
     for orchestrator in world.having("sagas"):
         for trip, state in orchestrator.sagas.items():
@@ -38,7 +38,7 @@ def SAGA_IS_ATOMIC(world: GlobalState) -> Answer:
 
 
 @always("PlacesAddUp", reads=("taken", "booked"))
-def PLACES_ADD_UP(world: GlobalState) -> Answer:
+def PLACES_ADD_UP(world: GlobalState) -> PredicateResult:
     """Each service has sold exactly as many places as it has bookings."""
     for service in world.having("taken", "booked"):
         if service.taken != len(service.booked):

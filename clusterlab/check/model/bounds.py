@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.faults import Faults, may_crash_at_all
 from clusterlab.check.search.budgets import Timers
-from clusterlab.check.search.inboxes import DISCIPLINES
+from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.symmetry import Groups
 from clusterlab.core.errors import ScenarioError
@@ -123,10 +123,10 @@ class Bounds:
                 )
 
     def _check_network(self) -> None:
-        if self.network is not None and self.network not in DISCIPLINES:
+        if self.network is not None and self.network not in NETWORK_MODELS:
             raise ScenarioError(
                 f"network={self.network!r} is not a network model. Use one of "
-                f"{', '.join(map(repr, DISCIPLINES))}."
+                f"{', '.join(map(repr, NETWORK_MODELS))}."
             )
         if self.network == "set" and _counts_message_faults(self):
             raise ScenarioError(

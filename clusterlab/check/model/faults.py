@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Any, get_args
 
-from clusterlab.check.properties import call
+from clusterlab.check.properties import call_user_code
 from clusterlab.check.search.tables import Restarts
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Kill, Link, LinkFault, Restart
@@ -132,7 +132,7 @@ class Faults:
     def is_recovering(self, node: Node) -> bool:
         """Whether a running server counts against `down_max`."""
         if self.recovering is not None:
-            return bool(call("`recovering`", self.recovering, node))
+            return bool(call_user_code("`recovering`", self.recovering, node))
         return RECOVERING in (Node.status(node).get("role"), node.status().get("role"))
 
 

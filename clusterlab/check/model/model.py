@@ -9,7 +9,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import named
 from clusterlab.check.model.bounds import Bounds, check_within
 from clusterlab.check.model.faults import Faults, check_crashable_count
-from clusterlab.check.properties import Answer, Property, always, check_properties
+from clusterlab.check.properties import PredicateResult, Property, always, validate_properties
 from clusterlab.core.cluster import check_nodes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
@@ -21,7 +21,7 @@ NodeFactory: TypeAlias = Callable[[], Iterable[Node]]
 Clients: TypeAlias = Callable[[tuple[NodeId, ...], int], Sequence[Node]] | Sequence[Node]
 """A list of clients, or a function that creates them from the server IDs and the seed."""
 Invocation: TypeAlias = tuple[NodeId, Message]
-PropertyLike: TypeAlias = Property | str | Callable[[GlobalState], Answer]
+PropertyLike: TypeAlias = Property | str | Callable[[GlobalState], PredicateResult]
 """A property, the name of a built-in invariant, or a predicate that must always hold."""
 
 
@@ -157,7 +157,7 @@ def resolve_properties(properties: PropertyLike | Iterable[PropertyLike]) -> tup
 
     if isinstance(properties, str | Property) or not isinstance(properties, Iterable):
         properties = (properties,)
-    return check_properties(map(resolve, properties))
+    return validate_properties(map(resolve, properties))
 
 
 def _check_type(name: str, value: object, expected: type, example: str) -> None:

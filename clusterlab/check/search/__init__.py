@@ -4,7 +4,7 @@
 |---|---|
 | The search loop and its report | `breadth_first`, `report`, `moves` |
 | Encoding states as integers | `tables`, `rows`, `node_steps`, `inboxes`, `budgets` |
-| Evaluating properties | `judge` |
+| Evaluating properties | `evaluator` |
 | Symmetry and partial-order reduction | `symmetry`, `partial_order`, `reductions` |
 | Counterexample traces and state graphs | `counterexample`, `graph`, `state_graph` |
 """

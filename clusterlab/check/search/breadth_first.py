@@ -11,21 +11,21 @@ from clusterlab.check.search.counterexample import ScriptedSimulation
 from clusterlab.check.search.evaluator import PropertyEvaluator
 from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.reductions import Reductions
-from clusterlab.check.search.report import Progress, ProgressTeller, Report, VerdictName
-from clusterlab.check.search.tables import Tables
+from clusterlab.check.search.report import Progress, ProgressReporter, Report, VerdictName
+from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.result import Violation
 
-CHUNK = 2_048
+CHUNK_SIZE = 2_048
 """The number of states to explore between checks of the limits."""
 NO_PARENT = -1
 
-Broken: TypeAlias = tuple[int, Move, Violation]
+ViolatingStep: TypeAlias = tuple[int, Move, Violation]
 """A step that violates a property, as (state, move, violation)."""
 
 
-class Limits(NamedTuple):
+class SearchLimits(NamedTuple):
     """The limits at which a search stops early."""
 
     states: int
@@ -33,12 +33,13 @@ class Limits(NamedTuple):
     seconds: float | None
 
 
-def _is_meant(wanted: Move | str, move: Move) -> bool:
-    """Return whether `wanted`, a `Move` or its printed form, refers to this move."""
-    if isinstance(wanted, str) and wanted != str(move):  # accept the wording of earlier releases
-        wanted = re.sub(r" dies(?=$| after \d+ of its effects$)", " crashes", wanted)
-        wanted = wanted.replace(") (a copy)", ") (a duplicate)")
-    return wanted in (move, str(move), move._replace(choices=()))
+def _matches_move(expected: Move | str, move: Move) -> bool:
+    """Return whether `expected`, a `Move` or its printed form, refers to this move."""
+    if isinstance(expected, str) and expected != str(move):
+        # Accept the wording of earlier releases.
+        expected = re.sub(r" dies(?=$| after \d+ of its effects$)", " crashes", expected)
+        expected = expected.replace(") (a copy)", ") (a duplicate)")
+    return expected in (move, str(move), move._replace(choices=()))
 
 
 # The search runs in one process. Splitting it across two processes halved the memory per process
@@ -49,89 +50,93 @@ class Search:
     def __init__(
         self,
         nodes: Sequence[Node],
-        tables: Tables,
-        judge: PropertyEvaluator,
-        limits: Limits,
-        progress: ProgressTeller,
+        tables: TransitionTables,
+        evaluator: PropertyEvaluator,
+        limits: SearchLimits,
+        progress: ProgressReporter,
         reductions: Reductions,
     ) -> None:
         self.nodes = nodes
         self.tables = tables
-        self.judge = judge
+        self.evaluator = evaluator
         self.limits = limits
         self.reductions = reductions
         self.orbits = reductions.orbits
         self.progress = progress
-        self.seen: dict[int, int] = {}
+        self.visited: dict[int, int] = {}
         """Maps each visited state to the state from which it was first reached."""
         self.transitions = 0
         self.depth = 0
         self.pruned = 0
         self._checked: set[tuple[int, ...]] = set()
-        self.first: dict[int, tuple[tuple[Move, ...], int]] = {}
+        self.initial_states: dict[int, tuple[tuple[Move, ...], int]] = {}
         """Maps each initial state to its start moves and its form before symmetry reduction."""
         self.prefix: tuple[Move, ...] = ()
-        self.chain: list[int] = []
+        self.path_states: list[int] = []
         """The states along the reported path."""
         self._frontier_bytes = 0
 
     def run(
-        self, wishes: Sequence[tuple[int, int]], after: Report | Iterable[Move | str]
+        self, requests: Sequence[tuple[int, int]], after: Report | Iterable[Move | str]
     ) -> Report:
         """Search until all states are visited, unless a violation, limit or interrupt occurs."""
-        collecting = gc.isenabled()
+        gc_was_enabled = gc.isenabled()
         gc.disable()  # the tables are large and contain no reference cycles
         try:
-            return self._search(wishes, after.path if isinstance(after, Report) else tuple(after))
+            return self._search(requests, after.path if isinstance(after, Report) else tuple(after))
         except KeyboardInterrupt:
             return self._report(
                 "not finished",
                 explanation=(
-                    f"the search was interrupted at depth {self.depth}, after {len(self.seen):,} "
-                    "states"
+                    f"the search was interrupted at depth {self.depth}, after "
+                    f"{len(self.visited):,} states"
                 ),
                 not_covered=["the states that remained when the search was interrupted"],
                 interrupted=True,
             )
         finally:
-            self.progress.end()
-            if collecting:
+            self.progress.finish()
+            if gc_was_enabled:
                 gc.enable()
 
     def _search(self, requests: Sequence[tuple[int, int]], prefix: Sequence[Move | str]) -> Report:
-        frontier = self._begin(requests, prefix)
+        frontier = self._initial_frontier(requests, prefix)
         if isinstance(frontier, Report):
             return frontier
         while frontier:
             if self.limits.depth is not None and self.depth >= self.limits.depth:
-                return self._judge_all(frontier)
-            later: list[int] = []
-            fresh = later if self.orbits is None else []
-            broken: Broken | None = None
-            for at in range(0, len(frontier), CHUNK):
-                found = self._expand(frontier[at : at + CHUNK], fresh)
+                return self._check_frontier(frontier)
+            next_frontier: list[int] = []
+            new_states = next_frontier if self.orbits is None else []
+            violating_step: ViolatingStep | None = None
+            for index in range(0, len(frontier), CHUNK_SIZE):
+                result = self._expand(frontier[index : index + CHUNK_SIZE], new_states)
                 if self.orbits is not None:
-                    later += self._representatives(fresh, self.orbits.canonical)
-                    fresh.clear()
-                self._frontier_bytes = sys.getsizeof(frontier) + sys.getsizeof(later)
-                if isinstance(found, Report):
-                    return found
+                    next_frontier += self._representatives(new_states, self.orbits.canonical)
+                    new_states.clear()
+                self._frontier_bytes = sys.getsizeof(frontier) + sys.getsizeof(next_frontier)
+                if isinstance(result, Report):
+                    return result
                 # The path through a violating step is one move longer than the path to a violating
                 # state at this depth, so finish checking these states first.
-                broken = broken or found
-                stop = self._limit_reached(max(0, len(frontier) - at - CHUNK) + len(later))
-                if stop is not None and broken is None:
-                    return stop
-            if broken is not None:
-                state, move, violation = broken
-                return self._violated(state, violation, move)
-            if not later:
+                violating_step = violating_step or result
+                limit_report = self._limit_reached(
+                    max(0, len(frontier) - index - CHUNK_SIZE) + len(next_frontier)
+                )
+                if limit_report is not None and violating_step is None:
+                    return limit_report
+            if violating_step is not None:
+                state, move, violation = violating_step
+                return self._violation_report(state, violation, move)
+            if not next_frontier:
                 break
-            frontier = later
+            frontier = next_frontier
             self.depth += 1
-        return self._report("holds" if self.judge.goal is None else "unreachable")
+        return self._report("holds" if self.evaluator.goal is None else "unreachable")
 
-    def _expand(self, chunk: Sequence[int], later: list[int]) -> Report | Broken | None:
+    def _expand(
+        self, chunk: Sequence[int], next_frontier: list[int]
+    ) -> Report | ViolatingStep | None:
         """Check these states and queue their successors.
 
         Return a report if the search should stop, or the violating step if there is one.
@@ -139,206 +144,224 @@ class Search:
         This is the hot loop, so it uses only local variables, and each move costs just an addition
         and a dict lookup.
         """
-        seen, checked, quick = self.seen, self._checked, self.judge.quick
-        heavy, light = self.tables.split_weights
-        rows_of, prune = self.tables.rows_by_budget, self.judge.prune
-        wrong = self.tables.broken
-        broken: Broken | None = None
-        found = later.append
+        visited, checked, projections = self.visited, self._checked, self.evaluator.projections
+        divisors, padding = self.tables.split_weights
+        rows_of, prune = self.tables.rows_by_budget, self.evaluator.prune
+        violating_steps = self.tables.violating_steps
+        violating_step: ViolatingStep | None = None
+        enqueue = next_frontier.append
         transitions = 0
         for state in chunk:
             rest = state
             fields: list[int] = []
-            put = fields.append
-            for weight in heavy:
+            append_field = fields.append
+            for weight in divisors:
                 field, rest = divmod(rest, weight)
-                put(field)
-            put(rest)
-            fields += light
-            key = tuple(map(getitem, quick, fields))
+                append_field(field)
+            append_field(rest)
+            fields += padding
+            key = tuple(map(getitem, projections, fields))
             if key not in checked:
                 self.transitions += transitions
                 transitions = 0
-                report = self._judge(state, fields, key)
+                report = self._check_state(state, fields, key)
                 if report is not None:
                     return report
-            if prune is not None and prune.ask(fields) is True:
+            if prune is not None and prune.evaluate(fields) is True:
                 self.pruned += 1
                 continue
             for table, cell in zip(rows_of[fields[-1]], fields):  # noqa: B905 - faster
-                none, one, more, count = table[cell]
+                plain_moves, single_field_moves, multi_field_moves, count = table[cell]
                 transitions += count
-                for delta in none:
+                for delta in plain_moves:
                     new = state + delta
-                    if new not in seen:
-                        seen[new] = state
-                        found(new)
-                for delta, position, add in one:
-                    new = state + delta + add[fields[position]]
-                    if new not in seen:
-                        seen[new] = state
-                        found(new)
-                for delta, adds in more:
+                    if new not in visited:
+                        visited[new] = state
+                        enqueue(new)
+                for delta, position, deltas in single_field_moves:
+                    new = state + delta + deltas[fields[position]]
+                    if new not in visited:
+                        visited[new] = state
+                        enqueue(new)
+                for delta, field_deltas in multi_field_moves:
                     new = state + delta
-                    for position, add in adds:
-                        new += add[fields[position]]
-                    if new not in seen:
-                        seen[new] = state
-                        found(new)
-            if wrong:
-                if broken is None:
-                    broken = (state, *wrong[0])
-                wrong.clear()
+                    for position, deltas in field_deltas:
+                        new += deltas[fields[position]]
+                    if new not in visited:
+                        visited[new] = state
+                        enqueue(new)
+            if violating_steps:
+                if violating_step is None:
+                    violating_step = (state, *violating_steps[0])
+                violating_steps.clear()
         self.transitions += transitions
-        return broken
+        return violating_step
 
-    def _representatives(self, fresh: Sequence[int], canonical: Callable[[int], int]) -> list[int]:
+    def _representatives(
+        self, new_states: Sequence[int], canonical: Callable[[int], int]
+    ) -> list[int]:
         """Return one representative for each new orbit among the states just found."""
-        seen = self.seen
-        later = []
-        for state in fresh:
-            parent = seen.pop(state)
+        visited = self.visited
+        next_frontier = []
+        for state in new_states:
+            parent = visited.pop(state)
             smallest = canonical(state)
-            if smallest not in seen:
-                seen[smallest] = parent
-                later.append(smallest)
-        return later
+            if smallest not in visited:
+                visited[smallest] = parent
+                next_frontier.append(smallest)
+        return next_frontier
 
-    def _judge_all(self, frontier: Sequence[int]) -> Report:
+    def _check_frontier(self, frontier: Sequence[int]) -> Report:
         """Check the states at the depth limit without expanding them."""
         for state in frontier:
             fields = self.tables.unpack(state)
-            key = tuple(map(getitem, self.judge.quick, fields))
-            report = None if key in self._checked else self._judge(state, fields, key)
+            key = tuple(map(getitem, self.evaluator.projections, fields))
+            report = None if key in self._checked else self._check_state(state, fields, key)
             if report is not None:
                 return report
-        what = "were checked, but their successors were not. Increase depth_max to search deeper"
-        return self._gave_up(f"depth_max={self.limits.depth} was reached", len(frontier), what)
+        advice = "were checked, but their successors were not. Increase depth_max to search deeper"
+        return self._unfinished_report(
+            f"depth_max={self.limits.depth} was reached", len(frontier), advice
+        )
 
-    def _judge(self, state: int, fields: Sequence[int], key: tuple[int, ...]) -> Report | None:
+    def _check_state(
+        self, state: int, fields: Sequence[int], key: tuple[int, ...]
+    ) -> Report | None:
         """Evaluate the properties on a combination of values that hasn't been seen before."""
         try:
             if self.orbits is not None:
-                self.judge.check_alike(fields, self.orbits.images(fields))
-            violation = self.judge.check(fields, self.depth)
-            goal = self.judge.goal is not None and self.judge.goal.ask(fields) is True
+                self.evaluator.check_symmetric(fields, self.orbits.images(fields))
+            violation = self.evaluator.check(fields, self.depth)
+            goal = self.evaluator.goal is not None and self.evaluator.goal.evaluate(fields) is True
         except ScenarioError as error:
-            error.add_note(self._whereabouts(state))
+            error.add_note(self._describe_location(state))
             raise
         if violation is not None:
-            return self._violated(state, violation)
+            return self._violation_report(state, violation)
         if goal:
             return self._report("reached", run=self._path(state)[:2])
-        blind = self.reductions.blind
-        if not self.judge.sees_messages:
+        option_needing_messages = self.reductions.option_needing_messages
+        if not self.evaluator.reads_undeclared_messages:
             self._checked.add(key)
-        elif blind:
+        elif option_needing_messages:
             raise ScenarioError(
-                f"A property inspects messages without declaring them, so {blind} could hide some "
-                "from it. Declare their classes, as in messages=('Accept', ...), or turn off "
-                f"{blind}."
+                "A property inspects messages without declaring them, so "
+                f"{option_needing_messages} could hide some from it. Declare their classes, as in "
+                f"messages=('Accept', ...), or turn off {option_needing_messages}."
             )
         return None
 
     # --- initial states ---
 
-    def _begin(
+    def _initial_frontier(
         self, requests: Sequence[tuple[int, int]], prefix: Sequence[Move | str]
     ) -> list[int] | Report:
         """Return the initial states, or a Report if a property is already violated."""
-        beginnings = self.tables.beginnings(requests)
-        if self.tables.broken:
-            move, wrong = self.tables.broken[0]
-            return self._report("violated", wrong, run=((move,), ()))
-        if not beginnings:
+        initial_states = self.tables.initial_states(requests)
+        if self.tables.violating_steps:
+            move, violation = self.tables.violating_steps[0]
+            return self._report("violated", violation, run=((move,), ()))
+        if not initial_states:
             raise ScenarioError(
                 "A node violates `constraint` as soon as it starts. Use a wider `constraint`."
             )
         if prefix:
-            followed = self._follow(*beginnings[0], prefix)
+            followed = self._follow_prefix(*initial_states[0], prefix)
             if isinstance(followed, Report):
                 return followed
-            beginnings = [followed]
-        for moves, state in beginnings:
-            first = self.representative(state)
-            if first not in self.seen:
-                self.seen[first] = NO_PARENT
-                self.first[first] = (moves, state)
-        return list(self.seen)
+            initial_states = [followed]
+        for moves, state in initial_states:
+            representative = self.representative(state)
+            if representative not in self.visited:
+                self.visited[representative] = NO_PARENT
+                self.initial_states[representative] = (moves, state)
+        return list(self.visited)
 
-    def _follow(
-        self, begin: tuple[Move, ...], state: int, prefix: Sequence[Move | str]
+    def _follow_prefix(
+        self, start_moves: tuple[Move, ...], state: int, prefix: Sequence[Move | str]
     ) -> tuple[tuple[Move, ...], int] | Report:
         """Run the `after` moves without using any budget. Return a Report on a violation."""
         tables = self.tables
         rules = tables.rules
-        everyone = frozenset(tables.locals.ids)
-        free = rules._replace(spare_crashes=True, restarts="either", crashing=everyone)
-        tables.rules, tables.budgets.free = free, True
-        for wanted in prefix:
-            tables.broken.clear()
-            possible = list(tables.all_possible(tables.unpack(state)))
-            taken = next((option for option in possible if _is_meant(wanted, option[0])), None)
-            if taken is None:
-                for move, wrong in tables.broken:
-                    if _is_meant(wanted, move):
-                        return self._report("violated", wrong, run=(begin, (*self.prefix, move)))
-                raise ImpossibleMoveError(wanted, self.prefix, tuple(move for move, _ in possible))
-            move, state = taken
+        all_nodes = frozenset(tables.step_table.ids)
+        unrestricted = rules._replace(allows_crashes=True, restarts="either", crashing=all_nodes)
+        tables.rules, tables.budgets.is_exempt = unrestricted, True
+        for expected in prefix:
+            tables.violating_steps.clear()
+            successors = list(tables.successors(tables.unpack(state)))
+            match = next(
+                (option for option in successors if _matches_move(expected, option[0])), None
+            )
+            if match is None:
+                for move, violation in tables.violating_steps:
+                    if _matches_move(expected, move):
+                        return self._report(
+                            "violated", violation, run=(start_moves, (*self.prefix, move))
+                        )
+                raise ImpossibleMoveError(
+                    expected, self.prefix, tuple(move for move, _ in successors)
+                )
+            move, state = match
             self.prefix += (move,)
-        tables.rules, tables.budgets.free = rules, False
-        tables.broken.clear()
-        return begin, state
+        tables.rules, tables.budgets.is_exempt = rules, False
+        tables.violating_steps.clear()
+        return start_moves, state
 
     # --- limits ---
 
-    def _limit_reached(self, waiting: int) -> Report | None:
+    def _limit_reached(self, queued: int) -> Report | None:
         """Report progress, and return a Report if the search has reached a limit."""
         seconds = self.progress.seconds
-        self.progress.tell(Progress(len(self.seen), self.transitions, self.depth, waiting, seconds))
-        if not waiting:
+        self.progress.update(
+            Progress(len(self.visited), self.transitions, self.depth, queued, seconds)
+        )
+        if not queued:
             return None  # the search is complete anyway
         if self.limits.seconds is not None and seconds > self.limits.seconds:
             limit = f"seconds_max={self.limits.seconds:g} was reached"
-        elif len(self.seen) > self.limits.states:
+        elif len(self.visited) > self.limits.states:
             limit = f"states_max={self.limits.states:,} was reached"
         else:
             return None
-        what = "are still unexplored. Raise the limit, or make the model smaller"
-        return self._gave_up(limit, waiting, f"{what} (fewer crashes, timers or nodes)")
+        advice = "are still unexplored. Raise the limit, or make the model smaller"
+        return self._unfinished_report(limit, queued, f"{advice} (fewer crashes, timers or nodes)")
 
-    def _gave_up(self, limit: str, waiting: int, what: str) -> Report:
+    def _unfinished_report(self, limit: str, queued: int, advice: str) -> Report:
         return self._report(
             "not finished",
-            explanation=f"{limit} at depth {self.depth}: {waiting:,} states {what}",
-            not_covered=[f"the successors of {waiting:,} states, because {limit}"],
+            explanation=f"{limit} at depth {self.depth}: {queued:,} states {advice}",
+            not_covered=[f"the successors of {queued:,} states, because {limit}"],
         )
 
     # --- results ---
 
-    def _whereabouts(self, state: int) -> str:
+    def _describe_location(self, state: int) -> str:
         """Describe how to reach the state in which a property raised an exception."""
         _, path, _ = self._path(state)
         run = "".join(f"\n{number:>4}. {move}" for number, move in enumerate(path, 1))
         return (
-            f"The search had found {len(self.seen):,} states. The error occurred in "
+            f"The search had found {len(self.visited):,} states. The error occurred in "
             f"{'the state after these moves:' + run if run else 'the initial state.'}"
         )
 
-    def _violated(self, state: int, violation: Violation, last: Move | None = None) -> Report:
+    def _violation_report(
+        self, state: int, violation: Violation, last: Move | None = None
+    ) -> Report:
         """Build the report for a violation in `state`, or in the step `last` taken from it."""
         start, path, end = self._path(state)
         if end != state:  # the run ends in a permutation of `state`, so report `end`
             fields = self.tables.unpack(end)
             if last is None:
-                violation = self.judge.check(fields, self.depth) or violation
+                violation = self.evaluator.check(fields, self.depth) or violation
             else:
-                self.tables.broken.clear()
-                list(self.tables.all_possible(fields))  # fills in tables.broken
-                wrong = (
-                    step for step in self.tables.broken if step[1].property == violation.property
+                self.tables.violating_steps.clear()
+                list(self.tables.successors(fields))  # fills in tables.violating_steps
+                matching = (
+                    step
+                    for step in self.tables.violating_steps
+                    if step[1].property == violation.property
                 )
-                last, violation = next(wrong)
+                last, violation = next(matching)
         run = (start, path if last is None else (*path, last))
         return self._report("violated", violation, run=run)
 
@@ -348,22 +371,22 @@ class Search:
         With symmetry reduction, the table stores one representative per orbit, and the actual run
         may pass through other members of those orbits.
         """
-        chain = [state]
-        while (parent := self.seen[chain[-1]]) != NO_PARENT:
-            chain.append(parent)
-        chain.reverse()
-        self.chain = chain
-        start, now = self.first[chain[0]]
+        path_states = [state]
+        while (parent := self.visited[path_states[-1]]) != NO_PARENT:
+            path_states.append(parent)
+        path_states.reverse()
+        self.path_states = path_states
+        start, current = self.initial_states[path_states[0]]
         moves = []
-        for successor in chain[1:]:
-            possible = self.tables.all_possible(self.tables.unpack(now))
-            move, now = next(
+        for successor in path_states[1:]:
+            successors = self.tables.successors(self.tables.unpack(current))
+            move, current = next(
                 (move, new)
-                for move, new in possible
+                for move, new in successors
                 if successor in (new, self.representative(new))
             )
             moves.append(move)
-        return start, (*self.prefix, *moves), now
+        return start, (*self.prefix, *moves), current
 
     def representative(self, state: int) -> int:
         """Return the canonical state among all permutations of the given state."""
@@ -372,7 +395,7 @@ class Search:
     def _report(
         self,
         verdict: VerdictName,
-        wrong: Violation | None = None,
+        violation: Violation | None = None,
         *,
         explanation: str = "",
         run: tuple[tuple[Move, ...], tuple[Move, ...]] | None = None,
@@ -380,9 +403,11 @@ class Search:
         interrupted: bool = False,
     ) -> Report:
         """Build the report. `run` holds the start moves and the moves that follow them."""
-        name, explanation = (None, explanation) if wrong is None else wrong[:2]
-        reached = {name: at for name, at in self.judge.reached.items() if at is not None}
-        clock = self.tables.locals.clock
+        name, explanation = (None, explanation) if violation is None else violation[:2]
+        reached = {
+            name: depth for name, depth in self.evaluator.reached.items() if depth is not None
+        }
+        clock = self.tables.step_table.clock
         return Report(
             verdict,
             name,
@@ -390,25 +415,25 @@ class Search:
             () if run is None else run[1],
             None
             if run is None
-            else ScriptedSimulation(self.nodes, clock, property=name).tell(*run),
-            states=len(self.seen),
+            else ScriptedSimulation(self.nodes, clock, property=name).run_moves(*run),
+            states=len(self.visited),
             transitions=self.transitions,
             depth=self.depth,
             seconds=self.progress.seconds,
-            local_states=self.tables.locals.count(),
-            handler_calls=self.tables.locals.handler_calls,
-            bytes_a_state=self._bytes(),
-            not_covered=(*not_covered, *self.tables.left_out(self.pruned)),
-            never=tuple(name for name in self.judge.reached if name not in reached),
+            local_states=self.tables.step_table.count(),
+            handler_calls=self.tables.step_table.handler_calls,
+            bytes_a_state=self._bytes_per_state(),
+            not_covered=(*not_covered, *self.tables.describe_exclusions(self.pruned)),
+            never=tuple(name for name in self.evaluator.reached if name not in reached),
             reached=reached,
-            reduced=tuple(self.reductions.said()),
+            reduced=tuple(self.reductions.describe()),
             nodes=tuple(self.nodes),
             interrupted=interrupted,
         )
 
-    def _bytes(self) -> float:
+    def _bytes_per_state(self) -> float:
         """Return the memory used per state, in bytes, including the frontier."""
-        if not self.seen:
+        if not self.visited:
             return 0.0
-        keys = sys.getsizeof(next(reversed(self.seen))) * len(self.seen)
-        return (sys.getsizeof(self.seen) + keys + self._frontier_bytes) / len(self.seen)
+        keys = sys.getsizeof(next(reversed(self.visited))) * len(self.visited)
+        return (sys.getsizeof(self.visited) + keys + self._frontier_bytes) / len(self.visited)

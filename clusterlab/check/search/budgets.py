@@ -10,33 +10,35 @@ from typing import TypeAlias
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Timer, message_classes
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.naming.aliases import aliases, class_names
 
 Timers: TypeAlias = "int | Mapping[str, int] | None"
 """One limit for all timers, a limit per timer class, or None for no limit."""
 
 
+@aliases(left="remaining", cut="partition", with_cut="with_partition")
 class Budgets:
     """Tracks the remaining budgets and the current partition. Unlisted kinds are unlimited.
 
     >>> budgets = Budgets({"crashes": 1, "losses": 2})
-    >>> [budgets.left(budgets.spend(budgets.start, (kind,))) for kind in ("crashes", "other")]
+    >>> [budgets.remaining(budgets.spend(budgets.start, (kind,))) for kind in ("crashes", "other")]
     [{'crashes': 0, 'losses': 2}, {'crashes': 1, 'losses': 2}]
     """
 
-    def __init__(self, limits: Mapping[str, int], cuts: int = 0) -> None:
+    @aliases(cuts="partitions")
+    def __init__(self, limits: Mapping[str, int], partitions: int = 0) -> None:
         self.limits = dict(limits)
-        self.cuts = cuts
+        self.partitions = partitions
         """The number of possible partitions. They are numbered from 1, and 0 means no partition."""
-        self.size = prod(limit + 1 for limit in limits.values()) * (cuts + 1)
-        self.used_up: set[str] = set()
+        self.size = prod(limit + 1 for limit in limits.values()) * (partitions + 1)
+        self.exhausted: set[str] = set()
         """The budgets that prevented at least one move because they had run out."""
-        self.free = False
+        self.is_exempt = False
         """Whether moves are currently exempt from the budgets."""
         ranges = [range(limit, -1, -1) for limit in limits.values()]
-        self._values = list(product(*ranges, range(cuts + 1)))
+        self._values = list(product(*ranges, range(partitions + 1)))
         self._ids = {values: number for number, values in enumerate(self._values)}
-        self._position = {kind: at for at, kind in enumerate(limits)}
+        self._position = {kind: index for index, kind in enumerate(limits)}
         self._spent: dict[tuple[int, tuple[str, ...]], int | None] = {}
         self.start = 0
         """The initial budget, with nothing spent."""
@@ -46,37 +48,38 @@ class Budgets:
 
         Return None if the budget for any of these kinds has run out.
         """
-        if self.free or not kinds:
+        if self.is_exempt or not kinds:
             return budget
         try:
             return self._spent[budget, kinds]
         except KeyError:
-            left = self._spent[budget, kinds] = self._spend(budget, kinds)
-            return left
+            remaining = self._spent[budget, kinds] = self._spend(budget, kinds)
+            return remaining
 
     def _spend(self, budget: int, kinds: tuple[str, ...]) -> int | None:
-        left = list(self._values[budget])
+        remaining = list(self._values[budget])
         for kind in kinds:
-            at = self._position.get(kind)
-            if at is None:
+            index = self._position.get(kind)
+            if index is None:
                 continue
-            if not left[at]:
-                self.used_up.add(kind)
+            if not remaining[index]:
+                self.exhausted.add(kind)
                 return None
-            left[at] -= 1
-        return self._ids[tuple(left)]
+            remaining[index] -= 1
+        return self._ids[tuple(remaining)]
 
-    def left(self, budget: int) -> dict[str, int]:
+    def remaining(self, budget: int) -> dict[str, int]:
         """Return the remaining budget for each kind."""
         return dict(zip(self.limits, self._values[budget][:-1], strict=True))
 
-    def cut(self, budget: int) -> int:
+    def partition(self, budget: int) -> int:
         """Return the number of the current partition, or 0 if there is none."""
         return self._values[budget][-1]
 
-    def with_cut(self, budget: int, cut: int) -> int:
+    @aliases(cut="partition")
+    def with_partition(self, budget: int, partition: int) -> int:
         """Return the same budget with a different partition."""
-        return self._ids[(*self._values[budget][:-1], cut)]
+        return self._ids[(*self._values[budget][:-1], partition)]
 
 
 def timer_budgets(timers: Timers) -> dict[str, int]:

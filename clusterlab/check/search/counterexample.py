@@ -10,7 +10,7 @@ from typing import Any
 
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import CheckerEnv, Clock
+from clusterlab.check.search.node_steps import BoundedClock, CheckerEnv
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart
 from clusterlab.core.history import Invoke
@@ -43,14 +43,14 @@ def apply_move(sim: Simulation, host: Host, move: Move) -> None:
 class ScriptedSimulation(Simulation):
     """A simulation that runs only the moves that it is given."""
 
-    def __init__(self, nodes: Iterable[Node], clock: Clock, **meta: Any) -> None:
+    def __init__(self, nodes: Iterable[Node], clock: BoundedClock, **meta: Any) -> None:
         self._clock = clock
         self._ticks = 0
-        self._begun = -1
+        self._step_seq = -1
         """The event that started the current step."""
         self._effects: int | None = None
         """If the node crashes during this step, the number of effects that it completes first."""
-        self._cut: tuple[tuple[NodeId, ...], ...] = ()
+        self._partition_groups: tuple[tuple[NodeId, ...], ...] = ()
         self._sent: dict[Envelope, list[int]] = {}  # sends that are still in flight
         self._last_sent: dict[Envelope, int] = {}
         super().__init__(nodes, network=Network(delay_ms=(0, 0)), start=False)
@@ -66,35 +66,35 @@ class ScriptedSimulation(Simulation):
             **meta,
         }
 
-    def tell(
-        self, begin: Sequence[Move], moves: Sequence[Move], clocks: Sequence[int] = ()
+    def run_moves(
+        self, start_moves: Sequence[Move], moves: Sequence[Move], clocks: Sequence[int] = ()
     ) -> Trace:
         """Start all nodes at time 0, run the moves in order, and return the trace.
 
         If the moves contain no ticks, you can use `clocks` to specify the clock's value (in ticks)
         for each node's start and for each move.
         """
-        for at, move in enumerate((*begin, *moves)):
-            self._now += 0.0 if at < len(begin) else MOVE_MS
-            self._ticks = clocks[at] if clocks else self._ticks
-            self.do(move)
-        return self.told()
+        for index, move in enumerate((*start_moves, *moves)):
+            self._now += 0.0 if index < len(start_moves) else MOVE_MS
+            self._ticks = clocks[index] if clocks else self._ticks
+            self.run_move(move)
+        return self.finished_trace()
 
-    def do(self, move: Move) -> None:
+    def run_move(self, move: Move) -> None:
         """Carry out one move."""
         if move.kind == "tick":
             self._ticks += 1
         elif move.kind in ("partition", "heal"):
-            self._cut = move.groups
-            how = {"groups": move.groups} if move.groups else {}
-            self.trace.append(self._now, None, move.kind, how)
+            self._partition_groups = move.groups
+            data = {"groups": move.groups} if move.groups else {}
+            self.trace.append(self._now, None, move.kind, data)
         else:
             host = self._hosts[move.node]
             host.env = CheckerEnv(host.id, self._clock, self._clock_ms, move.choices)
             with suppress(NodeError):  # the error is recorded in the trace
-                self._do(move, host)
+                self._run_node_move(move, host)
 
-    def _do(self, move: Move, host: Host) -> None:
+    def _run_node_move(self, move: Move, host: Host) -> None:
         msg, host.crash_after = move.msg, move.effects
         self._effects = move.effects
         if move.kind == "start":
@@ -102,19 +102,21 @@ class ScriptedSimulation(Simulation):
         elif move.kind not in ("deliver", "drop"):
             apply_move(self, host, move)
         elif msg is not None and move.src is not None:
-            cause = self._arrival(Envelope(move.src, host.id, msg), move)
+            cause = self._send_event(Envelope(move.src, host.id, msg), move)
             if move.kind == "drop":
-                cut = any((move.src in side) is not (host.id in side) for side in self._cut)
-                why = "partition" if cut else "lost" if host.alive else "dead"
-                self._log_drop(host.id, move.src, msg, why, cause)
+                is_partitioned = any(
+                    (move.src in side) is not (host.id in side) for side in self._partition_groups
+                )
+                reason = "partition" if is_partitioned else "lost" if host.alive else "dead"
+                self._log_drop(host.id, move.src, msg, reason, cause)
             else:
                 self._arrive(host, self._channel(move.src, host.id), msg, cause)
 
-    def _arrival(self, envelope: Envelope, move: Move) -> int | None:
+    def _send_event(self, envelope: Envelope, move: Move) -> int | None:
         """Return the event that sent this message, or a new `duplicate` event for a redelivery."""
-        waiting = self._sent.get(envelope)
-        if waiting and not move.copy:
-            return waiting.pop(0)
+        pending_sends = self._sent.get(envelope)
+        if pending_sends and not move.copy:
+            return pending_sends.pop(0)
         data = {"dst": envelope.dst, "msg": envelope.msg, "delay_ms": 0.0}
         return self._log(envelope.src, "duplicate", data, self._last_sent.get(envelope))
 
@@ -130,7 +132,7 @@ class ScriptedSimulation(Simulation):
 
     def _log(self, node: NodeId, kind: str, data: RecordData, cause: int | None) -> int:
         if kind in STEPS:
-            self._begun = len(self.trace)
+            self._step_seq = len(self.trace)
             if self._clock.ticks is not None and isinstance(data, Mapping):
                 data = {**data, "now_ms": self._clock_ms}
         return super()._log(node, kind, data, cause)
@@ -140,9 +142,11 @@ class ScriptedSimulation(Simulation):
     ) -> int:
         """Record a send or a new timer. A later move delivers the message or fires the timer."""
         if channel is None:
-            return self._log(host.id, "set_timer", {"timer": m, "after_ms": after_ms}, self._begun)
+            return self._log(
+                host.id, "set_timer", {"timer": m, "after_ms": after_ms}, self._step_seq
+            )
         data = {"dst": host.id, "msg": m, "delay_ms": None}
-        seq = self._log(channel.src, "send", data, self._begun)
+        seq = self._log(channel.src, "send", data, self._step_seq)
         envelope = Envelope(channel.src, host.id, m)
         self._sent.setdefault(envelope, []).append(seq)
         self._last_sent[envelope] = seq
@@ -150,12 +154,12 @@ class ScriptedSimulation(Simulation):
 
     # --- the trace ---
 
-    def told(self) -> Trace:
+    def finished_trace(self) -> Trace:
         """Return the trace, filling in the message and timer delays, which are now known."""
         trace = Trace(**self.trace.meta)
         trace.nodes = self.trace.nodes
         events = self.trace.events
-        ends = {
+        end_times_ms = {
             event.cause: event.at_ms
             for event in events
             if event.kind in ("deliver", "drop", "fire") and event.cause is not None
@@ -163,9 +167,9 @@ class ScriptedSimulation(Simulation):
         for seq, event in enumerate(events):
             data = event.data
             if event.kind == "send" and data["dst"] != WORLD:
-                arrives_ms = ends.get(seq, self._now + MOVE_MS)
+                arrives_ms = end_times_ms.get(seq, self._now + MOVE_MS)
                 data = {**data, "delay_ms": arrives_ms - event.at_ms}
-            elif event.kind == "set_timer" and seq in ends:
-                data = {**data, "after_ms": ends[seq] - event.at_ms}
+            elif event.kind == "set_timer" and seq in end_times_ms:
+                data = {**data, "after_ms": end_times_ms[seq] - event.at_ms}
             trace.events.append(event._replace(data=data))
         return trace

@@ -6,9 +6,9 @@ from operator import getitem
 from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-from clusterlab.check.properties import Property, call, said, why
+from clusterlab.check.properties import Property, call_user_code, explain_violation, is_satisfied
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
-from clusterlab.check.search.tables import Tables
+from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.result import Violation
 from clusterlab.core.values import freeze
@@ -16,7 +16,7 @@ from clusterlab.core.values import freeze
 ABSENT = "no such field"
 
 
-def _numbered(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
+def _id_table(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
     """Return a table that assigns the same small integer to all fields with equal keys."""
     numbers: dict[Hashable, int] = {}
     return LazyTable(lambda field: numbers.setdefault(key(field), len(numbers)))
@@ -32,33 +32,37 @@ class CachedPredicate:
     other inputs.
     """
 
-    def __init__(self, tables: Tables, about: Property, ghost: int | None) -> None:
-        self.about = about
-        self.reads = None if about.reads is None else frozenset(about.reads)
-        self.sees_messages = False
+    def __init__(self, tables: TransitionTables, prop: Property, ghost: int | None) -> None:
+        self.prop = prop
+        self.reads = None if prop.reads is None else frozenset(prop.reads)
+        self.reads_undeclared_messages = False
         self.ghost = ghost
         self._tables = tables
-        self._answers: dict[Hashable, Any] = {}
-        self._views: list[dict[int, NodeView]] = [{} for _ in tables.locals.ids]
-        self._keys = [LazyTable(partial(self._fields, i)) for i in range(tables.nodes)]
-        self.seen_of = [_numbered(partial(self._seen, i)) for i in range(tables.nodes)]
+        self._results: dict[Hashable, Any] = {}
+        self._views: list[dict[int, NodeView]] = [{} for _ in tables.step_table.ids]
+        self._node_keys = [LazyTable(partial(self._node_key, i)) for i in range(tables.nodes)]
+        self.projections = [_id_table(partial(self._cell_key, i)) for i in range(tables.nodes)]
         """For each node, a map from a cell to an ID for the part that the predicate can see."""
         if ghost is not None:
-            self.seen_of.append(_numbered(lambda gid: freeze(tables.ghost_values[gid][ghost])))
+            self.projections.append(
+                _id_table(lambda ghost_id: freeze(tables.ghost_values[ghost_id][ghost]))
+            )
 
-    def _seen(self, i: int, cid: int) -> Hashable:
+    def _cell_key(self, i: int, cell_id: int) -> Hashable:
         """Return a key for the part of a cell that is visible to the predicate."""
-        cell = self._tables.cells[i][cid]
-        key = self._keys[i][cell.local]
-        if self.about.messages is None:
+        cell = self._tables.cells[i][cell_id]
+        key = self._node_keys[i][cell.local]
+        if self.prop.messages is None:
             return key
-        return key, tuple(sorted(map(self._tables.locals.letter, self._visible_messages((cell,)))))
+        return key, tuple(
+            sorted(map(self._tables.step_table.intern_message, self._visible_messages((cell,))))
+        )
 
-    def _fields(self, i: int, lid: int) -> Hashable:
+    def _node_key(self, i: int, local_id: int) -> Hashable:
         """Return a key for the part of a node that is visible to the predicate."""
         if self.reads is None:
-            return lid
-        local = self._tables.locals.states[i][lid]
+            return local_id
+        local = self._tables.step_table.states[i][local_id]
         return (
             local.up,
             *(freeze(getattr(local.node, name, ABSENT)) for name in sorted(self.reads)),
@@ -66,25 +70,25 @@ class CachedPredicate:
 
     def _visible_messages(self, cells: Sequence[Cell]) -> tuple[Envelope, ...]:
         """Return the messages that the predicate can see in the given inboxes."""
-        in_flight = self._tables.mail(cells)
-        wanted = self.about.messages
-        if wanted is None:
+        in_flight = self._tables.messages_in_flight(cells)
+        declared = self.prop.messages
+        if declared is None:
             return in_flight
-        return tuple(envelope for envelope in in_flight if type(envelope.msg).__name__ in wanted)
+        return tuple(envelope for envelope in in_flight if type(envelope.msg).__name__ in declared)
 
-    def world(self, fields: Fields) -> GlobalState:
+    def global_state(self, fields: Fields) -> GlobalState:
         """Build the `GlobalState` to pass to the predicate."""
-        states = self._tables.locals.states
+        states = self._tables.step_table.states
         views, up = {}, []
-        for i, name in enumerate(self._tables.locals.ids):
-            lid = self._tables.cells[i][fields[i]].local
-            view = self._views[i].get(lid)
+        for i, name in enumerate(self._tables.step_table.ids):
+            local_id = self._tables.cells[i][fields[i]].local
+            view = self._views[i].get(local_id)
             if view is None:
-                whose = f"Property {self.about.name}"
-                view = NodeView(states[i][lid].node, self.reads, whose)
-                self._views[i][lid] = view
+                reader = f"Property {self.prop.name}"
+                view = NodeView(states[i][local_id].node, self.reads, reader)
+                self._views[i][local_id] = view
             views[name] = view
-            if states[i][lid].up:
+            if states[i][local_id].up:
                 up.append(name)
         nodes, cells = self._tables.nodes, self._tables.cells
         ghosts = () if self.ghost is None else self._tables.ghost_values[fields[nodes]]
@@ -95,74 +99,81 @@ class CachedPredicate:
             None if self.ghost is None else ghosts[self.ghost],
         )
 
-    def ask(self, fields: Fields) -> Any:
+    def evaluate(self, fields: Fields) -> Any:
         """Evaluate the predicate in this state, or return the cached result."""
-        key = tuple(map(getitem, self.seen_of, fields))
-        answer = self._answers.get(key)
-        if answer is not None:
-            return answer
-        world = self.world(fields)
-        answer = call(self.about.name, self.about.predicate, world)
-        said(self.about.name, answer)
-        if world.looked_at_messages and self.about.messages is None:
+        key = tuple(map(getitem, self.projections, fields))
+        result = self._results.get(key)
+        if result is not None:
+            return result
+        world = self.global_state(fields)
+        result = call_user_code(self.prop.name, self.prop.predicate, world)
+        is_satisfied(self.prop.name, result)
+        if world.messages_were_read and self.prop.messages is None:
             if self.reads is not None:
                 raise ScenarioError(
-                    f"Property {self.about.name} inspects messages, but declares only fields in "
+                    f"Property {self.prop.name} inspects messages, but declares only fields in "
                     "`reads`. Declare the message classes too, as in messages=('Accept', ...)."
                 )
-            self.sees_messages = True
+            self.reads_undeclared_messages = True
         else:
-            self._answers[key] = answer
-        return answer
+            self._results[key] = result
+        return result
 
-    def explanation(self, fields: Fields, answer: Any) -> str:
+    def explanation(self, fields: Fields, result: Any) -> str:
         """Explain why the predicate does not hold in this state."""
         tables = self._tables
         nodes = {
-            name: tables.locals.states[i][tables.cells[i][fields[i]].local].node
-            for i, name in enumerate(tables.locals.ids)
+            name: tables.step_table.states[i][tables.cells[i][fields[i]].local].node
+            for i, name in enumerate(tables.step_table.ids)
         }
-        return why(self.about, answer, self.world(fields), nodes)
+        return explain_violation(self.prop, result, self.global_state(fields), nodes)
 
 
 class PropertyEvaluator:
     """Evaluates all the predicates of a search.
 
-    `quick[k]` maps field k of a state to an ID for the part that any predicate can see. States with
-    the same IDs have the same results, so the search evaluates only new combinations.
+    `projections[k]` maps field k of a state to an ID for the part that any predicate can see.
+    States with the same IDs have the same results, so the search evaluates only new combinations.
     """
 
     def __init__(
         self,
-        tables: Tables,
+        tables: TransitionTables,
         properties: Sequence[Property],
         prune: Callable[[GlobalState], Any] | None,
         goal: Callable[[GlobalState], Any] | None,
     ) -> None:
         self._tables = tables
         ghosts = [prop for prop in properties if prop.ghost is not None]
-        place = {prop.name: at for at, prop in enumerate(ghosts)}
-        watches = [
-            CachedPredicate(tables, prop, place.get(prop.name))
+        ghost_index = {prop.name: index for index, prop in enumerate(ghosts)}
+        predicates = [
+            CachedPredicate(tables, prop, ghost_index.get(prop.name))
             for prop in properties
             if prop.kind in ("always", "sometimes")
         ]
-        self.always = [watch for watch in watches if watch.about.kind == "always"]
-        self.waiting = [watch for watch in watches if watch.about.kind == "sometimes"]
-        self.reached: dict[str, int | None] = {watch.about.name: None for watch in self.waiting}
-        self.prune = self._watch("`prune`", prune)
-        self.goal = self._watch("`goal`", goal)
-        all_watches = [*watches, *(w for w in (self.prune, self.goal) if w is not None)]
-        self._all_watches = all_watches
+        self.invariants = [predicate for predicate in predicates if predicate.prop.kind == "always"]
+        self.unreached = [
+            predicate for predicate in predicates if predicate.prop.kind == "sometimes"
+        ]
+        self.reached: dict[str, int | None] = {
+            predicate.prop.name: None for predicate in self.unreached
+        }
+        self.prune = self._cached_predicate("`prune`", prune)
+        self.goal = self._cached_predicate("`goal`", goal)
+        all_predicates = [
+            *predicates,
+            *(option for option in (self.prune, self.goal) if option is not None),
+        ]
+        self._all_predicates = all_predicates
 
-        def seen(i: int, cid: int) -> Hashable:
-            return tuple(watch.seen_of[i][cid] for watch in all_watches)
+        def projection(i: int, cell_id: int) -> Hashable:
+            return tuple(predicate.projections[i][cell_id] for predicate in all_predicates)
 
-        self.quick = [_numbered(partial(seen, i)) for i in range(tables.nodes)]
+        self.projections = [_id_table(partial(projection, i)) for i in range(tables.nodes)]
         if ghosts:
-            self.quick.append(LazyTable(lambda ghost: ghost))
+            self.projections.append(LazyTable(lambda ghost: ghost))
 
-    def _watch(
+    def _cached_predicate(
         self, name: str, predicate: Callable[[GlobalState], Any] | None
     ) -> CachedPredicate | None:
         if predicate is None:
@@ -170,30 +181,30 @@ class PropertyEvaluator:
         return CachedPredicate(self._tables, Property(name, "always", predicate), None)
 
     @property
-    def sees_messages(self) -> bool:
-        """Whether results can differ between states that have the same `quick` IDs."""
-        return any(watch.sees_messages for watch in self._all_watches)
+    def reads_undeclared_messages(self) -> bool:
+        """Whether results can differ between states that have the same `projections` IDs."""
+        return any(predicate.reads_undeclared_messages for predicate in self._all_predicates)
 
-    def check_alike(self, fields: Fields, images: Iterable[Fields]) -> None:
+    def check_symmetric(self, fields: Fields, images: Iterable[Fields]) -> None:
         """Check that each predicate gives the same result for a state and its permutations."""
-        answers = [watch.ask(fields) is True for watch in self._all_watches]
+        results = [predicate.evaluate(fields) is True for predicate in self._all_predicates]
         for image in images:
-            for watch, answer in zip(self._all_watches, answers, strict=True):
-                if (watch.ask(image) is True) is not answer:
+            for predicate, result in zip(self._all_predicates, results, strict=True):
+                if (predicate.evaluate(image) is True) is not result:
                     raise ScenarioError(
-                        f"Property {watch.about.name} is not symmetric: its result changes when "
+                        f"Property {predicate.prop.name} is not symmetric: its result changes when "
                         "the nodes in `symmetry` are swapped. Make it treat those nodes the same "
                         "way, or remove `symmetry`."
                     )
 
     def check(self, fields: Fields, depth: int) -> Violation | None:
         """The first property that does not hold in this state."""
-        for watch in self.always:
-            answer = watch.ask(fields)
-            if answer is not True:
-                return Violation(watch.about.name, watch.explanation(fields, answer))
-        for watch in tuple(self.waiting):
-            if watch.ask(fields) is True:
-                self.reached[watch.about.name] = depth
-                self.waiting.remove(watch)
+        for predicate in self.invariants:
+            result = predicate.evaluate(fields)
+            if result is not True:
+                return Violation(predicate.prop.name, predicate.explanation(fields, result))
+        for predicate in tuple(self.unreached):
+            if predicate.evaluate(fields) is True:
+                self.reached[predicate.prop.name] = depth
+                self.unreached.remove(predicate)
         return None

@@ -1,14 +1,13 @@
 """Network models, which track the messages in flight and decide which can arrive next.
 
-Each message is represented by an integer ID, called a letter in the code. A network model is a set
-of pure functions on inboxes. An inbox is hashable and canonical, so two inboxes with the same
-contents are equal.
+Each message is represented by an integer ID. A network model is a set of pure functions on
+inboxes. An inbox is hashable and canonical, so two inboxes with the same contents are equal.
 """
 
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, TypeAlias
 
-Renamed: TypeAlias = Callable[[int], int]
+MessageRenaming: TypeAlias = Callable[[int], int]
 
 Inbox: TypeAlias = Any
 """The messages in flight to a node, as a tuple whose layout depends on the network model."""
@@ -20,7 +19,7 @@ EMPTY: Inbox = ()
 # ruff: noqa: ARG002
 
 
-class Discipline:
+class NetworkModel:
     """A network model: the rules for delivering the messages in an inbox.
 
     The base class models the network as a set that only grows, as in Lamport's specifications of
@@ -29,71 +28,77 @@ class Discipline:
     """
 
     name = "set"
-    keeps = True
+    redelivers = True
     """Whether a delivered message stays in the inbox and may be delivered again."""
 
-    def put(self, inbox: Inbox, letters: tuple[int, ...], src: Hashable) -> Inbox:
+    def put(self, inbox: Inbox, message_ids: tuple[int, ...], src: Hashable) -> Inbox:
         """Return the inbox after `src` has sent these messages, in this order."""
-        new = set(letters).difference(inbox)
+        new = set(message_ids).difference(inbox)
         return tuple(sorted((*inbox, *new))) if new else inbox
 
-    def take(self, inbox: Inbox, letter: int) -> Inbox:
-        """Return the inbox after delivering `letter`, which must be among the inbox's `heads`."""
+    def take(self, inbox: Inbox, message_id: int) -> Inbox:
+        """Return the inbox after delivering a message, which must be `deliverable`."""
         return inbox
 
-    def heads(self, inbox: Inbox) -> tuple[int, ...]:
+    def deliverable(self, inbox: Inbox) -> tuple[int, ...]:
         """Return the distinct messages that may arrive next."""
         return tuple(inbox)
 
-    def letters(self, inbox: Inbox) -> tuple[int, ...]:
+    def message_ids(self, inbox: Inbox) -> tuple[int, ...]:
         """Return all messages in the inbox."""
         return tuple(inbox)
 
-    def renamed(self, inbox: Inbox, letter: Renamed, places: Sequence[int]) -> Inbox:
-        """Return a renamed inbox. `letter` maps the messages, and `places` maps the senders."""
-        return tuple(sorted(map(letter, inbox)))
+    def renamed(
+        self, inbox: Inbox, rename_message: MessageRenaming, new_indexes: Sequence[int]
+    ) -> Inbox:
+        """Return the inbox with its messages renamed, and its senders at their new indexes."""
+        return tuple(sorted(map(rename_message, inbox)))
 
 
-class _Multiset(Discipline):
+class _Multiset(NetworkModel):
     """Delivers each message at most once, in any order. Loss and duplication have budgets."""
 
     name = "multiset"
-    keeps = False
+    redelivers = False
 
-    def put(self, inbox: Inbox, letters: tuple[int, ...], src: Hashable) -> Inbox:
-        return tuple(sorted(inbox + letters))
+    def put(self, inbox: Inbox, message_ids: tuple[int, ...], src: Hashable) -> Inbox:
+        return tuple(sorted(inbox + message_ids))
 
-    def take(self, inbox: Inbox, letter: int) -> Inbox:
-        at = inbox.index(letter)
-        return inbox[:at] + inbox[at + 1 :]
+    def take(self, inbox: Inbox, message_id: int) -> Inbox:
+        index = inbox.index(message_id)
+        return inbox[:index] + inbox[index + 1 :]
 
-    def heads(self, inbox: Inbox) -> tuple[int, ...]:
+    def deliverable(self, inbox: Inbox) -> tuple[int, ...]:
         return tuple(dict.fromkeys(inbox))
 
 
-class _Fifo(Discipline):
+class _Fifo(NetworkModel):
     """Delivers in order on each link, like TCP. Loss and duplication have budgets."""
 
     name = "fifo"
-    keeps = False
+    redelivers = False
 
-    def put(self, inbox: Inbox, letters: tuple[int, ...], src: Hashable) -> Inbox:
+    def put(self, inbox: Inbox, message_ids: tuple[int, ...], src: Hashable) -> Inbox:
         queues = dict(inbox)
-        queues[src] = queues.get(src, ()) + letters
+        queues[src] = queues.get(src, ()) + message_ids
         return tuple(sorted(queues.items()))
 
-    def take(self, inbox: Inbox, letter: int) -> Inbox:
-        rest = ((src, queue[1:] if queue[0] == letter else queue) for src, queue in inbox)
+    def take(self, inbox: Inbox, message_id: int) -> Inbox:
+        rest = ((src, queue[1:] if queue[0] == message_id else queue) for src, queue in inbox)
         return tuple((src, queue) for src, queue in rest if queue)
 
-    def heads(self, inbox: Inbox) -> tuple[int, ...]:
+    def deliverable(self, inbox: Inbox) -> tuple[int, ...]:
         return tuple(queue[0] for _, queue in inbox)
 
-    def letters(self, inbox: Inbox) -> tuple[int, ...]:
-        return tuple(letter for _, queue in inbox for letter in queue)
+    def message_ids(self, inbox: Inbox) -> tuple[int, ...]:
+        return tuple(message_id for _, queue in inbox for message_id in queue)
 
-    def renamed(self, inbox: Inbox, letter: Renamed, places: Sequence[int]) -> Inbox:
-        return tuple(sorted((places[src], tuple(map(letter, queue))) for src, queue in inbox))
+    def renamed(
+        self, inbox: Inbox, rename_message: MessageRenaming, new_indexes: Sequence[int]
+    ) -> Inbox:
+        return tuple(
+            sorted((new_indexes[src], tuple(map(rename_message, queue))) for src, queue in inbox)
+        )
 
 
-DISCIPLINES = {one.name: one for one in (Discipline(), _Multiset(), _Fifo())}
+NETWORK_MODELS = {one.name: one for one in (NetworkModel(), _Multiset(), _Fifo())}

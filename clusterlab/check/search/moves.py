@@ -47,7 +47,7 @@ class Move(NamedTuple):
 
     def __str__(self) -> str:
         """Describe the move, for example `n1 -> n2 RequestVote(term=1)`."""
-        words = {
+        text = {
             "start": f"{self.node} starts",
             "deliver": f"{self.src} -> {self.node} {self.msg!r}",
             "invoke": f"world -> {self.node} {self.msg!r}",
@@ -62,12 +62,12 @@ class Move(NamedTuple):
             "corrupt": f"a bit flips in {' '.join(map(str, self.bit or ()))} on {self.node}'s disk",
         }[self.kind]
         if self.copy:
-            words += " (a duplicate)"
+            text += " (a duplicate)"
         if self.choices:
-            words += f" (choosing option {', '.join(str(i + 1) for i in self.choices)})"
+            text += f" (choosing option {', '.join(str(i + 1) for i in self.choices)})"
         if self.effects is not None:
-            words += f", and {self.node} crashes after {self.effects} of its effects"
-        return words
+            text += f", and {self.node} crashes after {self.effects} of its effects"
+        return text
 
 
 class ImpossibleMoveError(ScenarioError):

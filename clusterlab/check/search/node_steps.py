@@ -9,12 +9,13 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
-from clusterlab.check.global_state import Envelope, NodeView, NoteTaker
-from clusterlab.check.properties import Property, call, changed, said
-from clusterlab.check.replica_notes import has_replica_state, notes_between, replica_of
+from clusterlab.check.global_state import Envelope, NodeView, RecordingView
+from clusterlab.check.properties import Property, call_user_code, format_changes, is_satisfied
+from clusterlab.check.replica_notes import has_replica_state, notes_between, snapshot_replica
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError
 from clusterlab.core.history import RETURNING_NOTE, Invoke, Invoked, Returned
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import (
     WORLD,
     CancelTimer,
@@ -38,14 +39,14 @@ from clusterlab.core.values import freeze
 from clusterlab.replay.choices import ScriptEnv, each_choice_sequence
 
 
-class Clock(NamedTuple):
+class BoundedClock(NamedTuple):
     """A model's bounded clock: the maximum number of ticks, and the length of a tick in ms."""
 
     ticks: int | None = None
     tick_ms: int = 0
 
 
-class Local(NamedTuple):
+class LocalState(NamedTuple):
     """A node's local state, including its timers. A crashed node has only its durable state."""
 
     node: Node
@@ -61,39 +62,41 @@ class Local(NamedTuple):
 NoteKey: TypeAlias = "tuple[NodeId, str, Any]"
 
 
-class Outcome(NamedTuple):
+class StepOutcome(NamedTuple):
     """The result of an event: the node's new state, its outgoing messages and its notes."""
 
     local: int
-    """The ID of the node's new state, or -1 if the handler failed (see `wrong`)."""
+    """The ID of the node's new state, or -1 if the handler failed (see `violation`)."""
     sends: tuple[tuple[int, int], ...]
     """The messages sent, in order, as (receiver index, message ID)."""
     notes: tuple[NoteKey, ...]
     move: Move
-    wrong: Violation | None = None
+    violation: Violation | None = None
     """The violation that this step causes, if any."""
 
 
-HANDLERS = "every handler succeeds"
+HANDLERS_SUCCEED = "every handler succeeds"
 """The name of the implicit property that is violated when a handler raises an exception."""
 
 
 class CheckerEnv(ScriptEnv):
     """An environment that reads the time from the model's bounded clock, if there is a clock."""
 
-    __slots__ = ("clock", "who")
+    __slots__ = ("clock", "node_id")
 
-    def __init__(self, who: NodeId, clock: Clock, now_ms: int, script: Sequence[int]) -> None:
+    def __init__(
+        self, node_id: NodeId, clock: BoundedClock, now_ms: int, script: Sequence[int]
+    ) -> None:
         super().__init__(now_ms, script)
         self.clock = clock
-        self.who = who
+        self.node_id = node_id
 
     @property
     def now_ms(self) -> int:
         """The time on the bounded clock. Raises ScenarioError if the model has no clock."""
         if self.clock.ticks is None:
             raise ScenarioError(
-                f"{self.who} reads now_ms, but this model has no clock, because an unbounded "
+                f"{self.node_id} reads now_ms, but this model has no clock, because an unbounded "
                 "clock would create infinitely many states. Add a bounded clock, such as "
                 "ticks=4, tick_ms=50."
             )
@@ -104,6 +107,16 @@ Trigger: TypeAlias = "int | Timer | None"
 """The cause of a step: a message ID, a timer, or None for startup."""
 
 
+@aliases(
+    letter="intern_message",
+    unborn="initial_state",
+    killed="after_crash",
+    ticked="after_tick",
+    reborn="restart_outcomes",
+    deaths="crash_outcomes",
+    runs="run_with_all_choices",
+    died="crash_violation",
+)
 class StepTable:
     """Tables of every node's local states, all messages, and the cached outcomes of each step."""
 
@@ -111,112 +124,119 @@ class StepTable:
         self,
         nodes: Sequence[Node],
         *,
-        clock: Clock,
+        clock: BoundedClock,
         bound: Callable[[NodeView], bool] | None,
         properties: Sequence[Property] = (),
     ) -> None:
         self.ids: tuple[NodeId, ...] = tuple(node.id for node in nodes)
         self.index = {name: i for i, name in enumerate(self.ids)}
-        self.bare = tuple(nodes)
+        self.initial_nodes = tuple(nodes)
         self.clock = clock
         self.bound = bound
         self.step_properties = [prop for prop in properties if prop.kind == "step"]
-        self.hears_notes = any(prop.ghost is not None or prop.needs for prop in properties)
-        self.states: list[list[Local]] = [[] for _ in nodes]
+        self.keeps_notes = any(prop.ghost is not None or prop.preconditions for prop in properties)
+        self.states: list[list[LocalState]] = [[] for _ in nodes]
         self.ordered_timers: list[list[tuple[Timer, ...]]] = [[] for _ in nodes]
-        self.letters: list[Envelope] = []
+        self.messages: list[Envelope] = []
         self.handler_calls = 0
-        self.cut_by_bound = 0
+        self.steps_beyond_bound = 0
         self._ids: list[dict[Hashable, int]] = [{} for _ in nodes]
-        self._letter_ids: dict[Envelope, int] = {}
-        self._steps: list[dict[Any, tuple[Outcome, ...]]] = [{} for _ in nodes]
+        self._message_ids: dict[Envelope, int] = {}
+        self._steps: list[dict[Any, tuple[StepOutcome, ...]]] = [{} for _ in nodes]
 
     # --- interning ---
 
-    def intern(self, i: int, local: Local) -> int:
+    def intern(self, i: int, local: LocalState) -> int:
         """Return the ID of a local state of node `i`. A new state is assigned a new ID."""
         key = local.key()
-        known = self._ids[i].get(key)
-        if known is None:
-            known = self._ids[i][key] = len(self.states[i])
+        cached = self._ids[i].get(key)
+        if cached is None:
+            cached = self._ids[i][key] = len(self.states[i])
             self.states[i].append(local)
             ordered = sorted(local.timers, key=lambda t: (type(t).__name__, repr(t)))
             self.ordered_timers[i].append(tuple(ordered))
-        return known
+        return cached
 
-    def letter(self, envelope: Envelope) -> int:
+    def intern_message(self, envelope: Envelope) -> int:
         """Return the ID of a message. A new message is assigned a new ID."""
-        known = self._letter_ids.get(envelope)
-        if known is None:
-            known = self._letter_ids[envelope] = len(self.letters)
-            self.letters.append(envelope)
-        return known
+        cached = self._message_ids.get(envelope)
+        if cached is None:
+            cached = self._message_ids[envelope] = len(self.messages)
+            self.messages.append(envelope)
+        return cached
 
-    def unborn(self, i: int) -> int:
+    def initial_state(self, i: int) -> int:
         """The state of node `i` before it starts."""
-        return self.intern(i, Local(self.bare[i].copy(), frozenset(), False, 0))
+        return self.intern(i, LocalState(self.initial_nodes[i].copy(), frozenset(), False, 0))
 
-    def killed(self, i: int, lid: int) -> int:
+    @aliases(lid="local_id")
+    def after_crash(self, i: int, local_id: int) -> int:
         """Return the node's state after it crashes between two steps."""
-        local = self.states[i][lid]
-        return self.intern(i, _dead(restart(local.node), local))
+        local = self.states[i][local_id]
+        return self.intern(i, _crashed_state(restart(local.node), local))
 
-    def ticked(self, i: int, lid: int) -> int:
+    @aliases(lid="local_id")
+    def after_tick(self, i: int, local_id: int) -> int:
         """The state of a node after one tick of the clock."""
-        local = self.states[i][lid]
+        local = self.states[i][local_id]
         return self.intern(i, local._replace(clock=local.clock + 1))
 
     def count(self) -> int:
         """Return the total number of local states across all nodes."""
         return sum(map(len, self.states))
 
-    def taken(self) -> list[tuple[Node, Event]]:
+    def computed_steps(self) -> list[tuple[Node, Event]]:
         """Return every step that was computed, as (node before the step, event)."""
         return [
             (self.states[i][key[0]].node, self.event(key[1]))
-            for i, known in enumerate(self._steps)
-            for key in known
+            for i, cached in enumerate(self._steps)
+            for key in cached
             if len(key) == 2  # mid-step crashes repeat the same steps
         ]
 
     def notes(self) -> Iterator[NoteKey]:
         """Yield the notes of every computed step. Notes are kept only if a property uses them."""
-        for known in self._steps:
-            for outcomes in known.values():
+        for cached in self._steps:
+            for outcomes in cached.values():
                 for outcome in outcomes:
                     yield from outcome.notes
 
     # --- steps ---
 
-    def reborn(self, i: int, lid: int, disk: str) -> tuple[int, tuple[Outcome, ...]]:
+    @aliases(lid="local_id")
+    def restart_outcomes(
+        self, i: int, local_id: int, disk: str
+    ) -> tuple[int, tuple[StepOutcome, ...]]:
         """Restart a crashed node. Return its state before `on_start`, and the outcomes."""
-        local = self.states[i][lid]
+        local = self.states[i][local_id]
         if disk == "lose":
-            lid = self.intern(i, local._replace(node=restart(local.node, {})))
-        return lid, self.steps(i, lid, None)
+            local_id = self.intern(i, local._replace(node=restart(local.node, {})))
+        return local_id, self.steps(i, local_id, None)
 
-    def steps(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
+    @aliases(lid="local_id")
+    def steps(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
         """The outcomes of `trigger` in this state, one for each combination of choices."""
-        key = (lid, trigger)
-        known = self._steps[i].get(key)
-        if known is None:
-            known = self._steps[i][key] = self._compute(i, lid, trigger)
-        return known
+        key = (local_id, trigger)
+        cached = self._steps[i].get(key)
+        if cached is None:
+            cached = self._steps[i][key] = self._compute(i, local_id, trigger)
+        return cached
 
-    def deaths(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
+    @aliases(lid="local_id")
+    def crash_outcomes(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
         """Return the outcomes of crashing partway through the step, after each effect."""
-        key = (lid, trigger, "dies")
-        known = self._steps[i].get(key)
-        if known is None:
-            known = self._steps[i][key] = self._compute_deaths(i, lid, trigger)
-        return known
+        key = (local_id, trigger, "crashes")
+        cached = self._steps[i].get(key)
+        if cached is None:
+            cached = self._steps[i][key] = self._compute_crash_outcomes(i, local_id, trigger)
+        return cached
 
     def event(self, trigger: Trigger) -> Event:
         """Convert a trigger to an event."""
         if trigger is None:
             return Start()
         if isinstance(trigger, int):
-            src, _, msg = self.letters[trigger]
+            src, _, msg = self.messages[trigger]
             return Deliver(src, msg)
         return Fire(trigger)
 
@@ -226,19 +246,22 @@ class StepTable:
         if trigger is None:
             return Move("start", name)
         if isinstance(trigger, int):
-            src, _, msg = self.letters[trigger]
+            src, _, msg = self.messages[trigger]
             if src == WORLD:
                 operation = msg.operation if isinstance(msg, Invoke) else msg
                 return Move("invoke", name, src, operation)
             return Move("deliver", name, src, msg)
         return Move("fire", name, None, trigger)
 
-    def runs(self, i: int, lid: int, trigger: Trigger) -> Iterator[tuple[tuple[int, ...], Any]]:
+    @aliases(lid="local_id")
+    def run_with_all_choices(
+        self, i: int, local_id: int, trigger: Trigger
+    ) -> Iterator[tuple[tuple[int, ...], Any]]:
         """Run a step with every combination of choices.
 
         Each combination is paired with the resulting Step or NodeError.
         """
-        local = self.states[i][lid]
+        local = self.states[i][local_id]
         event = self.event(trigger)
         now = local.clock * self.clock.tick_ms
 
@@ -254,18 +277,20 @@ class StepTable:
 
         return each_choice_sequence(partial(CheckerEnv, self.ids[i], self.clock, now), run)
 
-    def _compute(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
-        local = self.states[i][lid]
+    def _compute(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
+        local = self.states[i][local_id]
         base = self.move(i, trigger)
         outcomes = []
-        for choices, result in self.runs(i, lid, trigger):
+        for choices, result in self.run_with_all_choices(i, local_id, trigger):
             move = base._replace(choices=choices)
             if isinstance(result, NodeError):
-                outcomes.append(Outcome(-1, (), (), move, Violation(HANDLERS, str(result))))
+                outcomes.append(
+                    StepOutcome(-1, (), (), move, Violation(HANDLERS_SUCCEED, str(result)))
+                )
                 continue
             node, effects = result
-            if self.bound is not None and not self._within(node):
-                self.cut_by_bound += 1
+            if self.bound is not None and not self._is_within_bound(node):
+                self.steps_beyond_bound += 1
                 continue
             timers = set(local.timers)
             if isinstance(trigger, Timer):
@@ -276,41 +301,47 @@ class StepTable:
                 elif isinstance(effect, CancelTimer):
                     timers.discard(effect.timer)
             try:
-                sends, notes = self._leaving(i, effects)
+                sends, notes = self._sends_and_notes(i, effects)
             except NodeError as error:
-                outcomes.append(Outcome(-1, (), (), move, Violation(HANDLERS, str(error))))
+                outcomes.append(
+                    StepOutcome(-1, (), (), move, Violation(HANDLERS_SUCCEED, str(error)))
+                )
                 continue
             if has_replica_state(node):
-                before = replica_of(local.node) if local.up else None
-                after = replica_of(node, before)
+                before = snapshot_replica(local.node) if local.up else None
+                after = snapshot_replica(node, before)
                 notes += tuple((node.id, *note) for note in notes_between(before, after))
-            new = self.intern(i, Local(node, frozenset(timers), True, local.clock))
-            wrong = self._judge(local.node, node, birth=trigger is None)
-            outcomes.append(Outcome(new, sends, notes, move, wrong))
+            new = self.intern(i, LocalState(node, frozenset(timers), True, local.clock))
+            violation = self._check_step_properties(local.node, node, is_start=trigger is None)
+            outcomes.append(StepOutcome(new, sends, notes, move, violation))
         return tuple(outcomes)
 
-    def _compute_deaths(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
-        local = self.states[i][lid]
+    def _compute_crash_outcomes(
+        self, i: int, local_id: int, trigger: Trigger
+    ) -> tuple[StepOutcome, ...]:
+        local = self.states[i][local_id]
         base = self.move(i, trigger)
-        outcomes: dict[Any, Outcome] = {}
-        for choices, result in self.runs(i, lid, trigger):
-            if isinstance(result, NodeError) or (self.bound and not self._within(result.node)):
+        outcomes: dict[Any, StepOutcome] = {}
+        for choices, result in self.run_with_all_choices(i, local_id, trigger):
+            if isinstance(result, NodeError) or (
+                self.bound and not self._is_within_bound(result.node)
+            ):
                 continue  # already handled by the same step without a crash
             for count in range(len(result.effects)):
                 effects = result.effects[:count]
                 saved = bool(effects) and isinstance(effects[0], Save)
-                dead = restart(local.node, result.node.saved() if saved else local.node.saved())
-                sends, notes = self._leaving(i, effects)
-                new = self.intern(i, _dead(dead, local))
+                crashed = restart(local.node, result.node.saved() if saved else local.node.saved())
+                sends, notes = self._sends_and_notes(i, effects)
+                new = self.intern(i, _crashed_state(crashed, local))
                 # A crash cancels all timers, so prefixes that differ only in timers are equivalent.
                 key = (new, sends, freeze(notes))
                 if key not in outcomes:
                     move = base._replace(choices=choices, effects=count)
-                    wrong = self._judge(local.node, dead, death=True)
-                    outcomes[key] = Outcome(new, sends, notes, move, wrong)
+                    violation = self._check_step_properties(local.node, crashed, is_crash=True)
+                    outcomes[key] = StepOutcome(new, sends, notes, move, violation)
         return tuple(outcomes.values())
 
-    def _leaving(
+    def _sends_and_notes(
         self, i: int, effects: Sequence[Effect]
     ) -> tuple[tuple[tuple[int, int], ...], tuple[NoteKey, ...]]:
         name = self.ids[i]
@@ -330,50 +361,53 @@ class StepTable:
             elif isinstance(effect, Send):
                 if effect.dst not in self.index:
                     raise NodeError(
-                        f"{self.bare[i]} sends {effect.msg!r} to {effect.dst!r}, but there is no "
-                        f"such node. Send to one of {', '.join(self.ids)}."
+                        f"{self.initial_nodes[i]} sends {effect.msg!r} to {effect.dst!r}, but "
+                        f"there is no such node. Send to one of {', '.join(self.ids)}."
                     )
-                letter = self.letter(Envelope(name, effect.dst, effect.msg))
-                sends.append((self.index[effect.dst], letter))
-        return tuple(sends), tuple(notes) if self.hears_notes else ()
+                message_id = self.intern_message(Envelope(name, effect.dst, effect.msg))
+                sends.append((self.index[effect.dst], message_id))
+        return tuple(sends), tuple(notes) if self.keeps_notes else ()
 
-    def died(self, i: int, lid: int) -> Violation | None:
+    @aliases(lid="local_id")
+    def crash_violation(self, i: int, local_id: int) -> Violation | None:
         """Return the step property violated by a crash between steps, with its explanation."""
-        node = self.states[i][lid].node
-        return self._judge(node, restart(node), death=True)
+        node = self.states[i][local_id].node
+        return self._check_step_properties(node, restart(node), is_crash=True)
 
-    def _judge(
-        self, before: Node, after: Node, *, birth: bool = False, death: bool = False
+    def _check_step_properties(
+        self, before: Node, after: Node, *, is_start: bool = False, is_crash: bool = False
     ) -> Violation | None:
         """Return the first step property that this change violates, with its explanation."""
         for prop in self.step_properties:
-            if (birth or death) and not prop.across_crashes:
+            if (is_start or is_crash) and not prop.across_crashes:
                 continue
             views = NodeView(before), NodeView(after)
-            answer = call(prop.name, prop.predicate, *views)
-            if not said(prop.name, answer):
-                if isinstance(answer, str):
-                    return Violation(prop.name, answer)
+            result = call_user_code(prop.name, prop.predicate, *views)
+            if not is_satisfied(prop.name, result):
+                if isinstance(result, str):
+                    return Violation(prop.name, result)
                 if prop.explain is not None:
                     return Violation(prop.name, prop.explain(*views))
-                return Violation(prop.name, _difference(before, after, prop))
+                return Violation(prop.name, _describe_changes(before, after, prop))
         return None
 
-    def _within(self, node: Node) -> bool:
+    def _is_within_bound(self, node: Node) -> bool:
         assert self.bound is not None
-        answer = call("`constraint`", self.bound, NodeView(node))
-        if not isinstance(answer, bool):
+        result = call_user_code("`constraint`", self.bound, NodeView(node))
+        if not isinstance(result, bool):
             raise ScenarioError(
-                f"`constraint` returned {answer!r} for {node}, but it must return True or False."
+                f"`constraint` returned {result!r} for {node}, but it must return True or False."
             )
-        return answer
+        return result
 
 
-def _dead(node: Node, before: Local) -> Local:
-    return Local(node, frozenset(), False, before.clock)
+def _crashed_state(node: Node, before: LocalState) -> LocalState:
+    return LocalState(node, frozenset(), False, before.clock)
 
 
-def _difference(before: Node, after: Node, broken: Property) -> str:
-    taken: dict[tuple[NodeId, str], Any] = {}
-    broken.predicate(NoteTaker(before, taken), NoteTaker(after, taken))
-    return changed(after.id, before.state(), after.state(), {name for _, name in taken})
+def _describe_changes(before: Node, after: Node, prop: Property) -> str:
+    values_read: dict[tuple[NodeId, str], Any] = {}
+    prop.predicate(RecordingView(before, values_read), RecordingView(after, values_read))
+    return format_changes(
+        after.id, before.state(), after.state(), {name for _, name in values_read}
+    )

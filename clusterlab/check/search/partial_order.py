@@ -31,113 +31,121 @@ partition can still start or heal, because those moves rarely commute with other
 """
 
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.rows import Possible
-from clusterlab.check.search.tables import Tables
+from clusterlab.check.search.rows import EnabledMove
+from clusterlab.check.search.tables import TransitionTables
 
 CELLS_MAX = 500
 """The maximum number of cells to visit when proving that a node is silent."""
 
 
-class Postponing:
+class PartialOrderReduction:
     """Decides which moves to explore now and which to postpone."""
 
-    def __init__(self, tables: Tables, judge: PropertyEvaluator) -> None:
+    def __init__(self, tables: TransitionTables, evaluator: PropertyEvaluator) -> None:
         self._tables = tables
-        self._quick = judge.quick
+        self._projections = evaluator.projections
         self._silent: dict[tuple[int, int, int], bool] = {}
-        self.put_off = 0
+        self.postponed_count = 0
 
-    def keep(self, i: int, cid: int, budget: int, moves: list[Possible]) -> list[Possible]:
+    def select_moves(
+        self, i: int, cell_id: int, budget: int, moves: list[EnabledMove]
+    ) -> list[EnabledMove]:
         """Return the moves of this cell that can't be postponed."""
-        left = self._tables.budgets.left(budget)
-        if left.get("ticks") or left.get("partitions") or self._tables.budgets.cut(budget):
+        remaining = self._tables.budgets.remaining(budget)
+        if (
+            remaining.get("ticks")
+            or remaining.get("partitions")
+            or self._tables.budgets.partition(budget)
+        ):
             return moves
-        if self._is_silent(i, cid, budget):
-            kept: list[Possible] = []
+        if self._is_silent(i, cell_id, budget):
+            selected: list[EnabledMove] = []
         else:
-            kept = self._without_ignored(i, cid, moves)
-        self.put_off += len(moves) - len(kept)
-        return kept
+            selected = self._without_ignored(i, cell_id, moves)
+        self.postponed_count += len(moves) - len(selected)
+        return selected
 
     # --- silent nodes ---
 
-    def _is_silent(self, i: int, cid: int, budget: int) -> bool:
+    def _is_silent(self, i: int, cell_id: int, budget: int) -> bool:
         """Return whether all moves that the node can make without new messages are invisible."""
-        known = self._silent.get((i, cid, budget))
-        if known is None:
-            reach = self._quiet_reach(i, cid, budget)
-            known = self._silent[i, cid, budget] = reach is not None
+        cached = self._silent.get((i, cell_id, budget))
+        if cached is None:
+            reachable = self._invisibly_reachable(i, cell_id, budget)
+            cached = self._silent[i, cell_id, budget] = reachable is not None
             # Every cell that a silent node can reach is also silent.
-            self._silent.update(dict.fromkeys(((i, c, budget) for c in reach or ()), True))
-        return known
+            self._silent.update(dict.fromkeys(((i, c, budget) for c in reachable or ()), True))
+        return cached
 
-    def _quiet_reach(self, i: int, cid: int, budget: int) -> set[int] | None:
+    def _invisibly_reachable(self, i: int, cell_id: int, budget: int) -> set[int] | None:
         """Return the cells that the node can reach on its own, or None if any move is visible."""
-        quick = self._quick[i]
-        reach, waiting = {cid}, [cid]
-        while waiting:
-            cell = waiting.pop()
-            known = self._silent.get((i, cell, budget))
-            if known is False:
+        projections = self._projections[i]
+        reachable, stack = {cell_id}, [cell_id]
+        while stack:
+            cell = stack.pop()
+            cached = self._silent.get((i, cell, budget))
+            if cached is False:
                 return None
-            after = set() if known else self._quiet_steps(i, cell, budget)
-            if after is None or len(reach) > CELLS_MAX:
+            after = set() if cached else self._invisible_successors(i, cell, budget)
+            if after is None or len(reachable) > CELLS_MAX:
                 return None
-            if any(quick[new] != quick[cid] for new in after):
+            if any(projections[new] != projections[cell_id] for new in after):
                 return None
-            waiting += after - reach
-            reach |= after
-        return reach
+            stack += after - reachable
+            reachable |= after
+        return reachable
 
-    def _quiet_steps(self, i: int, cid: int, budget: int) -> set[int] | None:
+    def _invisible_successors(self, i: int, cell_id: int, budget: int) -> set[int] | None:
         """Return the successor cells, or None if a move is a violation or has outside effects."""
-        broken = self._tables.broken
-        count_before = len(broken)
-        moves = list(self._tables.possible(i, cid, budget))
-        if len(broken) > count_before:
-            del broken[count_before:]  # these belong to a state that the search hasn't reached
+        violating_steps = self._tables.violating_steps
+        count_before = len(violating_steps)
+        moves = list(self._tables.enabled_moves(i, cell_id, budget))
+        if len(violating_steps) > count_before:
+            del violating_steps[
+                count_before:
+            ]  # these belong to a state that the search hasn't reached
             return None
         after = set()
-        for _, delta, adds in moves:
+        for _, delta, field_deltas in moves:
             change, spent = divmod(delta, self._tables.weights[i])
-            if adds or spent:
+            if field_deltas or spent:
                 return None
-            after.add(cid + change)
+            after.add(cell_id + change)
         return after
 
     # --- ignored messages ---
 
-    def _without_ignored(self, i: int, cid: int, moves: list[Possible]) -> list[Possible]:
+    def _without_ignored(self, i: int, cell_id: int, moves: list[EnabledMove]) -> list[EnabledMove]:
         """Remove deliveries that have no effect, either now or after any other move."""
         tables = self._tables
-        network = tables.rules.discipline
+        network = tables.rules.network
         if network.name != "multiset":
             return moves  # in a set the message stays, and in a queue it blocks the rest
-        cell = tables.cells[i][cid]
-        quick = self._quick[i]
+        cell = tables.cells[i][cell_id]
+        projections = self._projections[i]
         weight = tables.weights[i]
-        later = {tables.cells[i][cid + delta // weight].local for _, delta, _ in moves}
+        next_states = {tables.cells[i][cell_id + delta // weight].local for _, delta, _ in moves}
         ignored = set()
-        for letter in network.heads(cell.inbox):
-            without = tables.cell(i, cell._replace(inbox=network.take(cell.inbox, letter)))
-            if quick[without] == quick[cid] and all(
-                self._is_ignored(i, local, letter) for local in {cell.local, *later}
+        for message_id in network.deliverable(cell.inbox):
+            without = tables.cell(i, cell._replace(inbox=network.take(cell.inbox, message_id)))
+            if projections[without] == projections[cell_id] and all(
+                self._is_ignored(i, local, message_id) for local in {cell.local, *next_states}
             ):
-                ignored.add(without - cid)
+                ignored.add(without - cell_id)
         return [
             move
             for move in moves
-            if move.adds or move.delta % weight or move.delta // weight not in ignored
+            if move.field_deltas or move.delta % weight or move.delta // weight not in ignored
         ]
 
-    def _is_ignored(self, i: int, lid: int, letter: int) -> bool:
+    def _is_ignored(self, i: int, local_id: int, message_id: int) -> bool:
         """Return whether a message leaves the node unchanged and causes no reply or note."""
-        if not self._tables.locals.states[i][lid].up:
+        if not self._tables.step_table.states[i][local_id].up:
             return True  # messages to a crashed node are lost
-        outcomes = self._tables.locals.steps(i, lid, letter)
+        outcomes = self._tables.step_table.steps(i, local_id, message_id)
         return bool(outcomes) and all(
-            outcome.wrong is None
-            and outcome.local == lid
+            outcome.violation is None
+            and outcome.local == local_id
             and not outcome.sends
             and not outcome.notes
             for outcome in outcomes

@@ -8,12 +8,18 @@ from typing import Any, NamedTuple
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.properties import Ghost, Property
 from clusterlab.check.search.evaluator import PropertyEvaluator
-from clusterlab.check.search.node_steps import Clock, StepTable
-from clusterlab.check.search.partial_order import Postponing
-from clusterlab.check.search.rows import Cell, Differences, Fields, LazyTable
-from clusterlab.check.search.symmetry import AlikeLocals, Groups, Renaming, renamed
-from clusterlab.check.search.tables import Rules, Tables
+from clusterlab.check.search.node_steps import BoundedClock, StepTable
+from clusterlab.check.search.partial_order import PartialOrderReduction
+from clusterlab.check.search.rows import Cell, DeltaTable, Fields, LazyTable
+from clusterlab.check.search.symmetry import (
+    Groups,
+    NodePermutations,
+    SymmetricStepTable,
+    rename_nodes,
+)
+from clusterlab.check.search.tables import ModelRules, TransitionTables
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 
 
@@ -22,106 +28,127 @@ class Orbits:
 
     An orbit is a set of states that are permutations of each other.
 
-    Trying every permutation would be slow. Instead, each cell has a signature (`sign`) that
+    Trying every permutation would be slow. Instead, each cell has a signature that
     renaming doesn't change, and only the permutations that sort each group's signatures are tried.
     Usually there is only one such permutation.
     """
 
-    def __init__(self, tables: Tables, locals_: AlikeLocals) -> None:
+    def __init__(self, tables: TransitionTables, step_table: SymmetricStepTable) -> None:
         self._tables = tables
-        self._locals = locals_
-        self._renaming = locals_.renaming
-        ways = range(len(self._renaming.names))
+        self._step_table = step_table
+        self._permutations = step_table.permutations
+        candidates = range(len(self._permutations.names))
         self._cells = [
-            [LazyTable(partial(self._cell, way, i)) for i in range(tables.nodes)] for way in ways
+            [LazyTable(partial(self._rename_cell, permutation, i)) for i in range(tables.nodes)]
+            for permutation in candidates
         ]
         """Indexed by permutation, node and cell: the corresponding cell after renaming."""
-        self.parts: list[list[Differences]] = [self._way(way) for way in ways]
+        self.contributions: list[list[DeltaTable]] = [
+            self._field_contributions(permutation) for permutation in candidates
+        ]
         """Indexed by permutation and field: the field's contribution to the renamed state."""
-        self._numbers: dict[Hashable, int] = {}
-        moving = [i for members in self._renaming.members for i in members]
-        self._signs = [(i, LazyTable(self._sign_maker(i))) for i in moving]
-        self._sorting = LazyTable(self._ways_that_sort)
-        """Maps signatures to the entries of `parts` for the permutations that sort them."""
+        self._signature_ids: dict[Hashable, int] = {}
+        symmetric_nodes = [i for members in self._permutations.members for i in members]
+        self._signatures = [(i, LazyTable(self._signature_function(i))) for i in symmetric_nodes]
+        self._sorting_permutations = LazyTable(self._permutations_that_sort)
+        """Maps signatures to the entries of `contributions` for the permutations that sort them."""
 
     def canonical(self, state: int) -> int:
         """Return the smallest state produced by any permutation that sorts the signatures."""
         fields = self._tables.unpack(state)
-        ways = self._sorting[tuple([table[fields[i]] for i, table in self._signs])]
-        if len(ways) == 1:
-            return sum(map(getitem, ways[0], fields))
-        return min([sum(map(getitem, parts, fields)) for parts in ways])
+        candidates = self._sorting_permutations[
+            tuple([table[fields[i]] for i, table in self._signatures])
+        ]
+        if len(candidates) == 1:
+            return sum(map(getitem, candidates[0], fields))
+        return min([sum(map(getitem, contributions, fields)) for contributions in candidates])
 
     def images(self, fields: Fields) -> Iterator[list[int]]:
         """Yield the fields of this state under every permutation except the identity."""
-        for way, _, _ in self._renaming.ways():
-            yield self._tables.unpack(sum(map(getitem, self.parts[way], fields)))
+        for permutation, _, _ in self._permutations.non_identity():
+            yield self._tables.unpack(sum(map(getitem, self.contributions[permutation], fields)))
 
-    def _way(self, way: int) -> list[Differences]:
-        weights, places = self._tables.weights, self._renaming.places[way]
-        cells = self._cells[way]
+    def _field_contributions(self, permutation: int) -> list[DeltaTable]:
+        weights, new_indexes = self._tables.weights, self._permutations.new_indexes[permutation]
+        cells = self._cells[permutation]
 
         def part(i: int) -> Callable[[int], int]:
-            return lambda cid: cells[i][cid] * weights[places[i]]
+            return lambda cell_id: cells[i][cell_id] * weights[new_indexes[i]]
 
-        def ghost(gid: int) -> int:
+        def ghost(ghost_id: int) -> int:
             if not self._tables.ghosts:
                 return 0
-            values = self._tables.ghost_values[gid]
-            return self._tables.ghost(renamed(values, self._renaming.names[way])) * weights[-2]
+            values = self._tables.ghost_values[ghost_id]
+            return (
+                self._tables.ghost(rename_nodes(values, self._permutations.names[permutation]))
+                * weights[-2]
+            )
 
-        def budget_(budget: int) -> int:
-            cut = self._tables.budgets.cut(budget)
-            if not cut:
+        def budget_part(budget: int) -> int:
+            partition = self._tables.budgets.partition(budget)
+            if not partition:
                 return budget
-            cuts = self._tables.rules.cuts
-            apart = frozenset(places[i] for i in cuts[cut - 1])
-            if 0 in apart:  # a partition is named by the side without the first node
-                apart = frozenset(range(self._tables.nodes)) - apart
-            return self._tables.budgets.with_cut(budget, cuts.index(apart) + 1)
+            partitions = self._tables.rules.partitions
+            side = frozenset(new_indexes[i] for i in partitions[partition - 1])
+            if 0 in side:  # a partition is named by the side without the first node
+                side = frozenset(range(self._tables.nodes)) - side
+            return self._tables.budgets.with_partition(budget, partitions.index(side) + 1)
 
         return [
             *(LazyTable(part(i)) for i in range(self._tables.nodes)),
             LazyTable(ghost),
-            LazyTable(budget_),
+            LazyTable(budget_part),
         ]
 
-    def _cell(self, way: int, i: int, cid: int) -> int:
-        places, letters = self._renaming.places[way], self._locals.letter_at[way]
-        network = self._tables.rules.discipline
-        cell = self._tables.cells[i][cid]
-        local = self._locals.local_at[way][i][cell.local]
-        inbox = network.renamed(cell.inbox, letters.__getitem__, places)
-        wishes = tuple(sorted(letters[wish] for wish in cell.wishes))
-        return self._tables.cell(places[i], Cell(local, inbox, wishes))
+    def _rename_cell(self, permutation: int, i: int, cell_id: int) -> int:
+        new_indexes, renamed_message = (
+            self._permutations.new_indexes[permutation],
+            self._step_table.renamed_message[permutation],
+        )
+        network = self._tables.rules.network
+        cell = self._tables.cells[i][cell_id]
+        local = self._step_table.renamed_state[permutation][i][cell.local]
+        inbox = network.renamed(cell.inbox, renamed_message.__getitem__, new_indexes)
+        requests = tuple(sorted(renamed_message[request] for request in cell.requests))
+        return self._tables.cell(new_indexes[i], Cell(local, inbox, requests))
 
-    def _sign_maker(self, i: int) -> Callable[[int], int]:
-        places, locals_ = self._renaming.places, self._locals
-        ways = range(len(places))
+    def _signature_function(self, i: int) -> Callable[[int], int]:
+        new_indexes, step_table = self._permutations.new_indexes, self._step_table
+        candidates = range(len(new_indexes))
 
-        def orbit(letter: int) -> int:
-            return min(locals_.letter_at[way][letter] for way in ways)
-
-        def make(cid: int) -> int:
-            cell = self._tables.cells[i][cid]
-            messages = self._tables.rules.discipline.letters(cell.inbox)
-            sign: Any = (
-                min((places[way][i], locals_.local_at[way][i][cell.local]) for way in ways),
-                tuple(sorted(map(orbit, messages))),
-                tuple(sorted(map(orbit, cell.wishes))),
+        def orbit(message_id: int) -> int:
+            return min(
+                step_table.renamed_message[permutation][message_id] for permutation in candidates
             )
-            return self._numbers.setdefault(sign, len(self._numbers))
+
+        def make(cell_id: int) -> int:
+            cell = self._tables.cells[i][cell_id]
+            messages = self._tables.rules.network.message_ids(cell.inbox)
+            signature: Any = (
+                min(
+                    (
+                        new_indexes[permutation][i],
+                        step_table.renamed_state[permutation][i][cell.local],
+                    )
+                    for permutation in candidates
+                ),
+                tuple(sorted(map(orbit, messages))),
+                tuple(sorted(map(orbit, cell.requests))),
+            )
+            return self._signature_ids.setdefault(signature, len(self._signature_ids))
 
         return make
 
-    def _ways_that_sort(self, signs: tuple[int, ...]) -> list[list[Differences]]:
-        sign_of = {i: sign for (i, _), sign in zip(self._signs, signs, strict=True)}
+    def _permutations_that_sort(self, signatures: tuple[int, ...]) -> list[list[DeltaTable]]:
+        signature_of = {
+            i: signature for (i, _), signature in zip(self._signatures, signatures, strict=True)
+        }
         found = []
-        for way, places in enumerate(self._renaming.places):
-            after = {places[i]: sign for i, sign in sign_of.items()}
-            rows = ([after[i] for i in members] for members in self._renaming.members)
+        for permutation, new_indexes in enumerate(self._permutations.new_indexes):
+            after = {new_indexes[i]: signature for i, signature in signature_of.items()}
+            rows = ([after[i] for i in members] for members in self._permutations.members)
             if all(row == sorted(row) for row in rows):
-                found.append(self.parts[way])
+                found.append(self.contributions[permutation])
         return found
 
 
@@ -129,15 +156,15 @@ class Reductions(NamedTuple):
     """The reductions that a search uses."""
 
     orbits: Orbits | None
-    blind: str
+    option_needing_messages: str
     """If an enabled option requires predicates to declare their messages, that option's name."""
-    said: Callable[[], Sequence[str]]
+    describe: Callable[[], Sequence[str]]
 
 
-def local_tables(
+def build_step_table(
     nodes: list[Node],
-    rules: Rules,
-    clock: Clock,
+    rules: ModelRules,
+    clock: BoundedClock,
     bound: Callable[[NodeView], bool] | None,
     properties: tuple[Property, ...],
     symmetry: Groups,
@@ -148,56 +175,62 @@ def local_tables(
     """
     with_ghost = [(prop, prop.ghost) for prop in properties if prop.ghost is not None]
     if not symmetry:
-        found = StepTable(nodes, clock=clock, bound=bound, properties=properties)
-        return found, [ghost for _, ghost in with_ghost]
-    renaming = Renaming(nodes, symmetry)
-    for group in renaming.groups:
+        step_table = StepTable(nodes, clock=clock, bound=bound, properties=properties)
+        return step_table, [ghost for _, ghost in with_ghost]
+    permutations = NodePermutations(nodes, symmetry)
+    for group in permutations.groups:
         crashable = [name for name in group if name in rules.crashing]
-        if rules.spare_crashes and crashable and len(crashable) < len(group):
+        if rules.allows_crashes and crashable and len(crashable) < len(group):
             raise ScenarioError(
                 f"crashable={tuple(rules.crashing)!r} includes only some of {', '.join(group)}, "
                 "but `symmetry` declares them interchangeable. Include all of them or none."
             )
-    network = rules.discipline
-    alike = AlikeLocals(
+    network = rules.network
+    symmetric = SymmetricStepTable(
         nodes,
-        renaming=renaming,
+        permutations=permutations,
         in_order=network.name == "fifo",
-        last_deaths=network.keeps and not any(prop.messages is not None for prop in properties),
+        crashes_after_broadcast=network.redelivers
+        and not any(prop.messages is not None for prop in properties),
         clock=clock,
         bound=bound,
         properties=properties,
     )
-    return alike, [renaming.checked(ghost, prop.name) for prop, ghost in with_ghost]
+    return symmetric, [permutations.checked_ghost(ghost, prop.name) for prop, ghost in with_ghost]
 
 
-def reductions_of(tables: Tables, judge: PropertyEvaluator, partial_order: bool) -> Reductions:
+@aliases(judge="evaluator")
+def build_reductions(
+    tables: TransitionTables, evaluator: PropertyEvaluator, partial_order: bool
+) -> Reductions:
     """Set up the reductions for a search, along with their descriptions for the report."""
-    alike = tables.locals if isinstance(tables.locals, AlikeLocals) else None
-    orbits = None if alike is None else Orbits(tables, alike)
-    postponing = Postponing(tables, judge) if partial_order else None
-    tables.keep = None if postponing is None else postponing.keep
-    blind = "partial_order" if partial_order else ""
-    if alike is not None and alike.last_deaths and tables.rules.spare_crashes:
-        blind = blind or "symmetry (with crashes)"
+    symmetric = tables.step_table if isinstance(tables.step_table, SymmetricStepTable) else None
+    orbits = None if symmetric is None else Orbits(tables, symmetric)
+    partial_order_reduction = PartialOrderReduction(tables, evaluator) if partial_order else None
+    tables.move_filter = (
+        None if partial_order_reduction is None else partial_order_reduction.select_moves
+    )
+    option_needing_messages = "partial_order" if partial_order else ""
+    if symmetric is not None and symmetric.crashes_after_broadcast and tables.rules.allows_crashes:
+        option_needing_messages = option_needing_messages or "symmetry (with crashes)"
 
-    def said() -> list[str]:
-        sentences = []
-        if alike is not None:
-            sentences.append(
+    def describe() -> list[str]:
+        descriptions = []
+        if symmetric is not None:
+            descriptions.append(
                 "states that differ only by swapping symmetric nodes count as one "
-                f"({alike.renaming})"
+                f"({symmetric.permutations})"
             )
-            if alike.last_deaths and tables.rules.spare_crashes:
-                sentences.append(
+            if symmetric.crashes_after_broadcast and tables.rules.allows_crashes:
+                descriptions.append(
                     "a crash during a broadcast is modeled as a crash after it plus message "
                     "loss, so the counterexample may be one move longer per crash"
                 )
-        if postponing is not None:
-            sentences.append(
-                f"partial-order reduction postponed {postponing.put_off:,} kinds of moves that "
-                "can't affect any property"
+        if partial_order_reduction is not None:
+            descriptions.append(
+                f"partial-order reduction postponed {partial_order_reduction.postponed_count:,} "
+                "kinds of moves that can't affect any property"
             )
-        return sentences
+        return descriptions
 
-    return Reductions(orbits, blind, said)
+    return Reductions(orbits, option_needing_messages, describe)

@@ -18,16 +18,17 @@ from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_trace, summary_of
 from clusterlab.replay.story import Story, explain_run
 
-PROGRESS_S = 1.0
-UNASKED_S = 5.0
+PROGRESS_INTERVAL_S = 1.0
+DEFAULT_PROGRESS_INTERVAL_S = 5.0
 """The progress interval, in seconds, if the caller didn't set `progress`."""
-LINE_S = 10.0
+LOG_INTERVAL_S = 10.0
 """The number of seconds between progress lines when stderr is not a terminal."""
 _UNREACHABLE = "no state of this bounded model satisfies the goal"
 
 VerdictName: TypeAlias = Literal["holds", "violated", "not finished", "reached", "unreachable"]
 
 
+@aliases(waiting="queued")
 class Progress(NamedTuple):
     """A snapshot of a search's progress."""
 
@@ -35,14 +36,14 @@ class Progress(NamedTuple):
     transitions: int
     depth: int
     """The number of moves from an initial state to the states being explored now."""
-    waiting: int
+    queued: int
     """The number of states that have been found but not yet explored."""
     seconds: float
 
     def __str__(self) -> str:
         return (
             f"{self.states:,} states, {self.transitions:,} transitions, depth {self.depth}, "
-            f"{self.waiting:,} queued, {self.seconds:.0f} s"
+            f"{self.queued:,} queued, {self.seconds:.0f} s"
         )
 
 
@@ -53,25 +54,25 @@ This is a callback, True (always print), False (never print) or None (print for 
 """
 
 
-class ProgressTeller:
+class ProgressReporter:
     """Reports progress at regular intervals and tracks the elapsed time."""
 
     def __init__(self, hook: Callable[[Any], None] | bool | None) -> None:
         self._hook = self._write if hook is None or hook is True else hook
-        self._pause_s = UNASKED_S if hook is None else PROGRESS_S
-        self._begun = self._reported = time.perf_counter()
+        self._interval_s = DEFAULT_PROGRESS_INTERVAL_S if hook is None else PROGRESS_INTERVAL_S
+        self._started_s = self._reported_s = time.perf_counter()
         self._next_s = 0.0
 
     @property
     def seconds(self) -> float:
         """The time since the search began."""
-        return time.perf_counter() - self._begun
+        return time.perf_counter() - self._started_s
 
-    def tell(self, progress: object) -> None:
+    def update(self, progress: object) -> None:
         """Report progress if enough time has passed since the last report."""
         now = time.perf_counter()
-        if self._hook and now - self._reported >= self._pause_s:
-            self._reported = now
+        if self._hook and now - self._reported_s >= self._interval_s:
+            self._reported_s = now
             self._hook(progress)
 
     def _write(self, progress: object) -> None:
@@ -79,12 +80,12 @@ class ProgressTeller:
             sys.stderr.write(f"\r\x1b[K{progress}\r")
             sys.stderr.flush()
         elif self.seconds >= self._next_s:
-            self._next_s = self.seconds + LINE_S
+            self._next_s = self.seconds + LOG_INTERVAL_S
             sys.stderr.write(f"{progress}\n")
 
-    def end(self) -> None:
+    def finish(self) -> None:
         """If a progress line was written to a terminal, clear it."""
-        if self._hook == self._write and self._reported > self._begun and sys.stderr.isatty():
+        if self._hook == self._write and self._reported_s > self._started_s and sys.stderr.isatty():
             sys.stderr.write("\x1b[K")
             sys.stderr.flush()
 
@@ -170,9 +171,7 @@ class Report(Result):
         """Raise AssertionError with the whole report unless the check passed. Use this in tests."""
         __tracebackhide__ = True  # pytest then points to the caller
         if self.verdict == "violated" and self.trace is not None:
-            problems = (
-                f"Determinism problem: {sentence}" for sentence in self.determinism_problems
-            )
+            problems = (f"Determinism problem: {line}" for line in self.determinism_problems)
             raise AssertionError("\n".join([str(self.diagnose()), *problems]))
         if not self.ok:
             raise AssertionError(str(self))
@@ -180,8 +179,8 @@ class Report(Result):
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:
         """Whether the search finished and found nothing wrong, or reached its goal."""
-        wrong = self.never or self.unchecked or self.determinism_problems
-        return (self.verdict == "holds" and not wrong) or self.verdict == "reached"
+        violation = self.never or self.unchecked or self.determinism_problems
+        return (self.verdict == "holds" and not violation) or self.verdict == "reached"
 
     @builtins.property
     def violation(self) -> Violation | None:
@@ -221,7 +220,7 @@ class Report(Result):
     def explain(self) -> str:
         """Return the verdict, any counterexample, and the statistics of the search."""
         lines = [self._headline()]
-        lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
+        lines += [f"Determinism problem: {line}" for line in self.determinism_problems]
         if self.path:
             title = "path to the goal" if self.verdict == "reached" else "counterexample"
             lines.append(f"Shortest {title} ({pluralize(len(self.path), 'move')}):")
@@ -234,12 +233,14 @@ class Report(Result):
             "calls)."
         )
         if self.reached:
-            happened = ", ".join(f"{name} (depth {at})" for name, at in self.reached.items())
-            lines.append(f"Conditions reached: {happened}.")
+            conditions = ", ".join(
+                f"{name} (depth {index})" for name, index in self.reached.items()
+            )
+            lines.append(f"Conditions reached: {conditions}.")
         if self.never:
             lines.append(f"Conditions never reached: {', '.join(self.never)}.")
-        lines += [f"Reduction: {sentence}." for sentence in self.reduced]
-        lines += [f"Not covered: {sentence}." for sentence in self.not_covered]
+        lines += [f"Reduction: {line}." for line in self.reduced]
+        lines += [f"Not covered: {line}." for line in self.not_covered]
         if self.was_to_be_shared:
             lines.append(
                 "The search ran in one process, because a parallel search would be slower."

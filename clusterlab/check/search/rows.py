@@ -27,10 +27,10 @@ class LazyTable(dict[K, V]):
         return value
 
 
-Differences: TypeAlias = LazyTable[int, int]
+DeltaTable: TypeAlias = LazyTable[int, int]
 """Maps a field's value to the delta to add to the packed state."""
 
-Add: TypeAlias = tuple[int, Differences]
+FieldDelta: TypeAlias = tuple[int, DeltaTable]
 """A (position, table) pair, for a delta that depends on the field at that position."""
 
 
@@ -39,24 +39,24 @@ class Cell(NamedTuple):
 
     local: int
     inbox: Inbox
-    wishes: tuple[int, ...]
+    requests: tuple[int, ...]
 
 
-class Possible(NamedTuple):
+class EnabledMove(NamedTuple):
     """An enabled move, with the deltas that it adds to the packed state."""
 
     move: Move
     delta: int
-    adds: tuple[Add, ...]
+    field_deltas: tuple[FieldDelta, ...]
 
 
-One: TypeAlias = tuple[int, int, Differences]
-More: TypeAlias = tuple[int, tuple[Add, ...]]
-Row: TypeAlias = tuple[list[int], list[One], list[More], int]
+SingleFieldMove: TypeAlias = tuple[int, int, DeltaTable]
+MultiFieldMove: TypeAlias = tuple[int, tuple[FieldDelta, ...]]
+Row: TypeAlias = tuple[list[int], list[SingleFieldMove], list[MultiFieldMove], int]
 """The enabled moves for one cell and budget.
 
-The first three items group the moves by how many `Add` entries they have: zero, exactly one, or
-several. The last item is the total number of moves, including those that don't change the state.
+The first three items group the moves by how many `FieldDelta` entries they have: zero, exactly one,
+or several. The last item is the total number of moves, including those that don't change the state.
 """
 
 
@@ -68,11 +68,11 @@ def weights_for(capacities: Sequence[int]) -> list[int]:
     correct, but the state table would be slow.
     """
     weights: list[int] = []
-    reach = 0  # the maximum sum of all fields with smaller weights
+    max_sum = 0  # the maximum sum of all fields with smaller weights
     golden = 0x9E3779B97F4A7C15
     for number, capacity in enumerate(reversed(capacities), 1):
-        irregular = reach * (golden * number % (1 << 64)) >> 64
-        weight = (reach + irregular + 1) | 1 if reach else 1
+        irregular = max_sum * (golden * number % (1 << 64)) >> 64
+        weight = (max_sum + irregular + 1) | 1 if max_sum else 1
         weights.append(weight)
-        reach += (capacity - 1) * weight
+        max_sum += (capacity - 1) * weight
     return weights[::-1]

@@ -30,27 +30,28 @@ from typing import Any, NoReturn, TypeAlias
 
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost, Property
-from clusterlab.check.search.node_steps import Local, Outcome, StepTable, Trigger
+from clusterlab.check.search.node_steps import LocalState, StepOutcome, StepTable, Trigger
 from clusterlab.check.search.rows import LazyTable
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId, restart, snake_case
 from clusterlab.core.result import Violation
 from clusterlab.core.values import ATOMIC_TYPES, freeze, rebuild
 from clusterlab.core.values.shapes import SHAPES, constant_name
 
-WAYS_MAX = 720
+PERMUTATIONS_MAX = 720
 """The maximum number of permutations. A group of six nodes has 720."""
 
 Groups: TypeAlias = "Sequence[NodeId] | Sequence[Sequence[NodeId]]"
 
-LEAVE_IT = "or remove `symmetry`"
+REMOVE_SYMMETRY_HINT = "or remove `symmetry`"
 
 
-def renamed(value: Any, names: Mapping[str, str]) -> Any:
+def rename_nodes(value: Any, names: Mapping[str, str]) -> Any:
     """Return a copy of the value with node names replaced according to `names`.
 
-    >>> renamed({"n1": ("n2", "x")}, {"n1": "n2", "n2": "n1"})
+    >>> rename_nodes({"n1": ("n2", "x")}, {"n1": "n2", "n2": "n1"})
     {'n2': ('n1', 'x')}
     """
     kind = type(value)
@@ -59,10 +60,11 @@ def renamed(value: Any, names: Mapping[str, str]) -> Any:
     is_constant = SHAPES[kind].name == "record" and constant_name(value)
     if kind in ATOMIC_TYPES or SHAPES[kind].name in ("function", "node") or is_constant:
         return value
-    return rebuild(value, lambda part: renamed(part, names))
+    return rebuild(value, lambda part: rename_nodes(part, names))
 
 
-class Renaming:
+@aliases(ways="non_identity", checked="checked_ghost")
+class NodePermutations:
     """All permutations of the nodes within each group; the first is the identity."""
 
     def __init__(self, nodes: Sequence[Node], groups: Groups) -> None:
@@ -78,30 +80,34 @@ class Renaming:
             }
             for orders in product(*(permutations(group) for group in self.groups))
         ]
-        self.places = [
+        self.new_indexes = [
             tuple(self.index[names.get(node.id, node.id)] for node in nodes) for names in self.names
         ]
         """For each permutation, the new index of every node."""
 
-    def ways(self) -> Iterator[tuple[int, dict[NodeId, NodeId], tuple[int, ...]]]:
+    def non_identity(self) -> Iterator[tuple[int, dict[NodeId, NodeId], tuple[int, ...]]]:
         """Yield (number, new names, new indexes) for each permutation except the identity."""
-        everything = zip(range(len(self.names)), self.names, self.places, strict=True)
-        return (way for way in everything if way[0])
+        numbered = zip(range(len(self.names)), self.names, self.new_indexes, strict=True)
+        return (permutation for permutation in numbered if permutation[0])
 
-    def checked(self, ghost: Ghost, owner: str) -> Ghost:
+    def checked_ghost(self, ghost: Ghost, owner: str) -> Ghost:
         """Wrap a ghost variable so that an asymmetric update raises ScenarioError."""
 
         def fold(value: Any, node: NodeId, name: str, data: Any) -> Any:
             after = ghost.fold(value, node, name, data)
-            for _, names, _ in self.ways():
+            for _, names, _ in self.non_identity():
                 other = ghost.fold(
-                    renamed(value, names), names.get(node, node), name, renamed(data, names)
+                    rename_nodes(value, names),
+                    names.get(node, node),
+                    name,
+                    rename_nodes(data, names),
                 )
-                if freeze(other) != freeze(renamed(after, names)):
+                if freeze(other) != freeze(rename_nodes(after, names)):
                     raise ScenarioError(
-                        f"The ghost variable of {owner} distinguishes {_pair(names)}. After "
-                        f"{node} notes {name}, its value is {after!r}, but with the nodes swapped "
-                        f"it is {other!r}. Make it treat them the same way, {LEAVE_IT}."
+                        f"The ghost variable of {owner} distinguishes {_describe_swap(names)}. "
+                        f"After {node} notes {name}, its value is {after!r}, but with the nodes "
+                        f"swapped it is {other!r}. Make it treat them the same way, "
+                        f"{REMOVE_SYMMETRY_HINT}."
                     )
             return after
 
@@ -115,219 +121,245 @@ def _check_groups(by_name: Mapping[NodeId, Node], groups: Groups) -> list[tuple[
     """Normalize `symmetry` to a list of groups, and raise ScenarioError if it is invalid."""
     if isinstance(groups, str):
         raise ScenarioError(f"symmetry={groups!r} is a string. Pass a tuple of node names instead.")
-    found: list[tuple[NodeId, ...]] = [tuple(g) for g in groups if not isinstance(g, str)]
-    if not found:
-        found = [tuple(str(name) for name in groups)]
-    everyone = [name for group in found for name in group]
-    for name in everyone:
+    normalized: list[tuple[NodeId, ...]] = [tuple(g) for g in groups if not isinstance(g, str)]
+    if not normalized:
+        normalized = [tuple(str(name) for name in groups)]
+    all_names = [name for group in normalized for name in group]
+    for name in all_names:
         check_name(name, by_name)
-        if everyone.count(name) > 1:
+        if all_names.count(name) > 1:
             raise ScenarioError(
                 f"`symmetry` lists {name} twice. List each node in at most one group."
             )
-    for group in found:
+    for group in normalized:
         for name in group:
-            one, other = by_name[group[0]], by_name[name]
-            if type(one) is not type(other):
+            first, other = by_name[group[0]], by_name[name]
+            if type(first) is not type(other):
                 raise ScenarioError(
-                    f"{one} and {other} are not interchangeable, because they have different "
+                    f"{first} and {other} are not interchangeable, because they have different "
                     "classes. Put only nodes of the same class in a `symmetry` group."
                 )
-    if prod(factorial(len(group)) for group in found) > WAYS_MAX:
+    if prod(factorial(len(group)) for group in normalized) > PERMUTATIONS_MAX:
         raise ScenarioError(
-            f"symmetry={groups!r} has more than {WAYS_MAX} permutations. List fewer nodes."
+            f"symmetry={groups!r} has more than {PERMUTATIONS_MAX} permutations. List fewer nodes."
         )
-    return found
+    return normalized
 
 
-def _pair(names: Mapping[NodeId, NodeId]) -> str:
+def _describe_swap(names: Mapping[NodeId, NodeId]) -> str:
     moved = sorted(name for name in names if names[name] != name)
     return " from ".join(moved[:2]) if len(moved) == 2 else " and ".join(moved)
 
 
-class AlikeLocals(StepTable):
+class SymmetricStepTable(StepTable):
     """A StepTable that verifies each step under every permutation of the nodes."""
 
+    @aliases(renaming="permutations", last_deaths="crashes_after_broadcast")
     def __init__(
         self,
         nodes: Sequence[Node],
         *,
-        renaming: Renaming,
+        permutations: NodePermutations,
         in_order: bool,
-        last_deaths: bool,
+        crashes_after_broadcast: bool,
         properties: Sequence[Property] = (),
         **options: Any,
     ) -> None:
         super().__init__(nodes, properties=properties, **options)
-        self.renaming = renaming
+        self.permutations = permutations
         self._in_order = in_order
         """Whether the network keeps the order of messages."""
-        self.last_deaths = last_deaths
+        self.crashes_after_broadcast = crashes_after_broadcast
         """Whether to explore only the crash at the end of a broadcast (see the module docs)."""
-        self.letter_at = [LazyTable(partial(self._letter, names)) for names in renaming.names]
+        self.renamed_message = [
+            LazyTable(partial(self._rename_message, names)) for names in permutations.names
+        ]
         """Indexed by permutation and message ID: the ID of the renamed message."""
-        self.local_at = [
-            [LazyTable(partial(self._local, i, names, at[i])) for i in range(len(nodes))]
-            for names, at in zip(renaming.names, renaming.places, strict=True)
+        self.renamed_state = [
+            [LazyTable(partial(self._rename_state, i, names, index[i])) for i in range(len(nodes))]
+            for names, index in zip(permutations.names, permutations.new_indexes, strict=True)
         ]
         """Indexed by permutation, node and local state: the ID of the renamed state."""
-        self._tried: set[Any] = set()
+        self._verified: set[Any] = set()
 
-    def _letter(self, names: Mapping[str, str], letter: int) -> int:
-        src, dst, msg = self.letters[letter]
-        return self.letter(Envelope(names.get(src, src), names.get(dst, dst), renamed(msg, names)))
+    def _rename_message(self, names: Mapping[str, str], message_id: int) -> int:
+        src, dst, msg = self.messages[message_id]
+        return self.intern_message(
+            Envelope(names.get(src, src), names.get(dst, dst), rename_nodes(msg, names))
+        )
 
-    def _local(self, i: int, names: Mapping[str, str], j: int, lid: int) -> int:
-        old = self.states[i][lid]
-        saved = {name: renamed(value, names) for name, value in old.node.state().items()}
-        timers = frozenset(renamed(timer, names) for timer in old.timers)
-        return self.intern(j, Local(restart(self.bare[j], saved), timers, old.up, old.clock))
+    def _rename_state(self, i: int, names: Mapping[str, str], j: int, local_id: int) -> int:
+        old = self.states[i][local_id]
+        saved = {name: rename_nodes(value, names) for name, value in old.node.state().items()}
+        timers = frozenset(rename_nodes(timer, names) for timer in old.timers)
+        return self.intern(
+            j, LocalState(restart(self.initial_nodes[j], saved), timers, old.up, old.clock)
+        )
 
     # --- methods called by the search ---
 
-    def steps(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
+    @aliases(lid="local_id")
+    def steps(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
         """The outcomes of a step, checked with the nodes renamed."""
-        outcomes = super().steps(i, lid, trigger)
-        self._try(i, lid, trigger, outcomes, super().steps, dies=False)
+        outcomes = super().steps(i, local_id, trigger)
+        self._verify_step(i, local_id, trigger, outcomes, super().steps, is_crash=False)
         return outcomes
 
-    def deaths(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
+    @aliases(lid="local_id")
+    def crash_outcomes(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
         """The outcomes of crashes during a step, checked with the nodes renamed."""
-        outcomes = self._deaths(i, lid, trigger)
-        self._try(i, lid, trigger, outcomes, self._deaths, dies=True)
+        outcomes = self._crash_outcomes(i, local_id, trigger)
+        self._verify_step(i, local_id, trigger, outcomes, self._crash_outcomes, is_crash=True)
         return outcomes
 
-    def killed(self, i: int, lid: int) -> int:
+    @aliases(lid="local_id")
+    def after_crash(self, i: int, local_id: int) -> int:
         """The state after a crash, checked with the nodes renamed."""
-        dead = super().killed(i, lid)
-        if self._is_tried(i, lid, "kill"):
-            return dead
-        wrong = self.died(i, lid)
-        for way, names, places in self.renaming.ways():
-            j, other = places[i], self.local_at[way][i][lid]
-            if self.local_at[way][i][dead] != super().killed(j, other):
-                self._differ(i, j, names, "A crash", "the state on disk")
-            if _name(wrong) != _name(self.died(j, other)):
-                self._differ(
-                    i, j, names, "A crash", f"the result of {_name(wrong or self.died(j, other))}"
+        crashed = super().after_crash(i, local_id)
+        if self._mark_verified(i, local_id, "kill"):
+            return crashed
+        violation = self.crash_violation(i, local_id)
+        for permutation, names, new_indexes in self.permutations.non_identity():
+            j, other = new_indexes[i], self.renamed_state[permutation][i][local_id]
+            if self.renamed_state[permutation][i][crashed] != super().after_crash(j, other):
+                self._raise_asymmetry(i, j, names, "A crash", "the state on disk")
+            if _property_name(violation) != _property_name(self.crash_violation(j, other)):
+                self._raise_asymmetry(
+                    i,
+                    j,
+                    names,
+                    "A crash",
+                    f"the result of {_property_name(violation or self.crash_violation(j, other))}",
                 )
-        return dead
+        return crashed
 
-    def reborn(self, i: int, lid: int, disk: str) -> tuple[int, tuple[Outcome, ...]]:
+    @aliases(lid="local_id")
+    def restart_outcomes(
+        self, i: int, local_id: int, disk: str
+    ) -> tuple[int, tuple[StepOutcome, ...]]:
         """The state and outcomes of a restart, checked with the nodes renamed."""
-        empty, outcomes = super().reborn(i, lid, disk)
-        if self._is_tried(i, lid, disk):
-            return empty, outcomes
-        for way, names, places in self.renaming.ways():
-            j, other = places[i], self.local_at[way][i][lid]
-            if self.local_at[way][i][empty] != super().reborn(j, other, disk)[0]:
-                self._differ(i, j, names, "A restart", "the state after losing the disk")
-        return empty, outcomes
+        before_start, outcomes = super().restart_outcomes(i, local_id, disk)
+        if self._mark_verified(i, local_id, disk):
+            return before_start, outcomes
+        for permutation, names, new_indexes in self.permutations.non_identity():
+            j, other = new_indexes[i], self.renamed_state[permutation][i][local_id]
+            if (
+                self.renamed_state[permutation][i][before_start]
+                != super().restart_outcomes(j, other, disk)[0]
+            ):
+                self._raise_asymmetry(i, j, names, "A restart", "the state after losing the disk")
+        return before_start, outcomes
 
     # --- verification ---
 
-    def _deaths(self, i: int, lid: int, trigger: Trigger) -> tuple[Outcome, ...]:
-        outcomes = super().deaths(i, lid, trigger)
-        if not self.last_deaths:
+    def _crash_outcomes(self, i: int, local_id: int, trigger: Trigger) -> tuple[StepOutcome, ...]:
+        outcomes = super().crash_outcomes(i, local_id, trigger)
+        if not self.crashes_after_broadcast:
             return outcomes
-        whole = [
-            outcome._replace(local=super(AlikeLocals, self).killed(i, outcome.local))
-            for outcome in super().steps(i, lid, trigger)
-            if outcome.wrong is None
+        after_full_step = [
+            outcome._replace(local=super(SymmetricStepTable, self).after_crash(i, outcome.local))
+            for outcome in super().steps(i, local_id, trigger)
+            if outcome.violation is None
         ]
-        kept: list[Outcome] = []
+        kept: list[StepOutcome] = []
         for outcome in reversed(outcomes):  # a longer prefix has sent more
-            if not any(_covers(other, outcome) for other in (*whole, *kept)):
+            if not any(_subsumes(other, outcome) for other in (*after_full_step, *kept)):
                 kept.append(outcome)
         return tuple(reversed(kept))
 
-    def _try(
+    def _verify_step(
         self,
         i: int,
-        lid: int,
+        local_id: int,
         trigger: Trigger,
-        outcomes: Collection[Outcome],
-        steps: Callable[[int, int, Trigger], Iterable[Outcome]],
+        outcomes: Collection[StepOutcome],
+        steps: Callable[[int, int, Trigger], Iterable[StepOutcome]],
         *,
-        dies: bool,
+        is_crash: bool,
     ) -> None:
         """Check that renaming the nodes before a step is equivalent to renaming its outcomes."""
-        if self._is_tried(i, lid, (trigger, dies)):
+        if self._mark_verified(i, local_id, (trigger, is_crash)):
             return
-        for way, names, places in self.renaming.ways():
-            j = places[i]
-            again: Trigger
+        for permutation, names, new_indexes in self.permutations.non_identity():
+            j = new_indexes[i]
+            renamed_trigger: Trigger
             if isinstance(trigger, int):
-                again = self.letter_at[way][trigger]
+                renamed_trigger = self.renamed_message[permutation][trigger]
             else:
-                again = renamed(trigger, names)
-            expected = {self._shape(i, outcome, way) for outcome in outcomes}
-            found = {
-                self._shape(j, outcome, 0)
-                for outcome in steps(j, self.local_at[way][i][lid], again)
+                renamed_trigger = rename_nodes(trigger, names)
+            expected = {self._outcome_key(i, outcome, permutation) for outcome in outcomes}
+            actual = {
+                self._outcome_key(j, outcome, 0)
+                for outcome in steps(
+                    j, self.renamed_state[permutation][i][local_id], renamed_trigger
+                )
             }
-            if expected != found:
-                what = "the effect of a mid-step crash" if dies else "the result"
-                self._differ(i, j, names, self._handler(trigger), what)
+            if expected != actual:
+                subject = "the effect of a mid-step crash" if is_crash else "the result"
+                self._raise_asymmetry(i, j, names, self._handler_name(trigger), subject)
 
-    def _is_tried(self, i: int, lid: int, what: Any) -> bool:
+    def _mark_verified(self, i: int, local_id: int, case: Any) -> bool:
         """Mark this case as verified, and return whether it had been verified before."""
-        before = len(self._tried)
-        self._tried.add((i, lid, what))
-        return len(self._tried) == before
+        before = len(self._verified)
+        self._verified.add((i, local_id, case))
+        return len(self._verified) == before
 
-    def _shape(self, i: int, outcome: Outcome, way: int) -> Any:
+    def _outcome_key(self, i: int, outcome: StepOutcome, permutation: int) -> Any:
         """Return a comparable form of an outcome of node `i` under a permutation."""
-        if outcome.wrong is not None:
-            return _name(outcome.wrong)
-        names, places = self.renaming.names[way], self.renaming.places[way]
-        letters = self.letter_at[way]
+        if outcome.violation is not None:
+            return _property_name(outcome.violation)
+        names, new_indexes = (
+            self.permutations.names[permutation],
+            self.permutations.new_indexes[permutation],
+        )
+        renamed_message = self.renamed_message[permutation]
         sends: dict[int, list[int]] = {}
-        for j, letter in outcome.sends:
-            sends.setdefault(places[j], []).append(letters[letter])
+        for j, message_id in outcome.sends:
+            sends.setdefault(new_indexes[j], []).append(renamed_message[message_id])
         if not self._in_order:
             for sent in sends.values():
                 sent.sort()
         return (
-            self.local_at[way][i][outcome.local],
+            self.renamed_state[permutation][i][outcome.local],
             frozenset((j, tuple(sent)) for j, sent in sends.items()),
-            freeze(tuple(renamed(note, names) for note in outcome.notes)),
+            freeze(tuple(rename_nodes(note, names) for note in outcome.notes)),
         )
 
-    def _handler(self, trigger: Trigger) -> str:
+    def _handler_name(self, trigger: Trigger) -> str:
         if trigger is None:
             return "on_start"
-        kind = type(self.letters[trigger].msg if isinstance(trigger, int) else trigger).__name__
+        kind = type(self.messages[trigger].msg if isinstance(trigger, int) else trigger).__name__
         return f"on_{snake_case(kind)}"
 
-    def _differ(
-        self, i: int, j: int, names: Mapping[NodeId, NodeId], handler: str, what: str
+    def _raise_asymmetry(
+        self, i: int, j: int, names: Mapping[NodeId, NodeId], handler: str, subject: str
     ) -> NoReturn:
-        kind = type(self.bare[i]).__name__
+        kind = type(self.initial_nodes[i]).__name__
         advice = (
             "A crash during a broadcast reaches one node but not the other. Use network='set', "
             "which covers that case, or restrict `crashable` to other nodes"
-            if what == "the effect of a mid-step crash"
+            if subject == "the effect of a mid-step crash"
             else (
                 "The code may compare or sort node names, or the nodes may be configured "
                 "differently. Treat them the same way"
             )
         )
         raise ScenarioError(
-            f"{handler} of {kind} distinguishes {_pair(names)}: when they are swapped, {what} on "
-            f"{self.ids[i]} differs from that on {self.ids[j]}. {advice}, {LEAVE_IT}."
+            f"{handler} of {kind} distinguishes {_describe_swap(names)}: when they are swapped, "
+            f"{subject} on {self.ids[i]} differs from that on {self.ids[j]}. {advice}, "
+            f"{REMOVE_SYMMETRY_HINT}."
         )
 
 
-def _name(wrong: Violation | None) -> str | None:
-    return None if wrong is None else wrong.property
+def _property_name(violation: Violation | None) -> str | None:
+    return None if violation is None else violation.property
 
 
-def _covers(one: Outcome, other: Outcome) -> bool:
-    """Return whether, in a set network, `one` allows every behavior that `other` allows."""
+def _subsumes(outcome: StepOutcome, other: StepOutcome) -> bool:
+    """Return whether, in a set network, `outcome` allows every behavior that `other` allows."""
     return (
-        one.local == other.local
-        and one.wrong == other.wrong
-        and set(one.sends) >= set(other.sends)
-        and freeze(one.notes) == freeze(other.notes)
+        outcome.local == other.local
+        and outcome.violation == other.violation
+        and set(outcome.sends) >= set(other.sends)
+        and freeze(outcome.notes) == freeze(other.notes)
     )

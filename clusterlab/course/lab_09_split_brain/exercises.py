@@ -10,8 +10,7 @@ from clusterlab.check.invariants.primary_backup import (
     ONE_WRITER_PER_EPOCH,
     TERMS_OF_OFFICE,
 )
-from clusterlab.check.properties import Answer as PropertyResult
-from clusterlab.check.properties import always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
@@ -116,7 +115,7 @@ def _servers(world: GlobalState) -> list[NodeView]:
     return [node for node in world.nodes if hasattr(node, "vouched")]
 
 
-def _complete(world: GlobalState) -> PropertyResult:
+def _complete(world: GlobalState) -> PredicateResult:
     for later in _servers(world):
         for earlier in _servers(world):
             if later.role != PRIMARY or later.epoch <= earlier.epoch:

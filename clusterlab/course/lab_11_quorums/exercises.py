@@ -6,8 +6,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, HISTORY, history, linearizable
-from clusterlab.check.properties import Answer as PropertyResult
-from clusterlab.check.properties import always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -362,7 +361,7 @@ def _carts(world: GlobalState) -> tuple[Version, ...]:
     return versions
 
 
-def _kept(world: GlobalState) -> PropertyResult:
+def _kept(world: GlobalState) -> PredicateResult:
     items = merge_carts(version.value for version in _carts(world))
     for op in history(world.ghost).ok():
         if isinstance(op.call, Put) and op.call.value not in items:
@@ -373,7 +372,7 @@ def _kept(world: GlobalState) -> PropertyResult:
     return True
 
 
-def _replaced(world: GlobalState) -> PropertyResult:
+def _replaced(world: GlobalState) -> PredicateResult:
     for old, new in product(_carts(world), repeat=2):
         if old.vector != new.vector and _supersedes(new, old):
             carts = [f"the cart with {' and '.join(one.value)}" for one in (old, new)]

@@ -7,8 +7,7 @@ from itertools import combinations, product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer as PropertyResult
-from clusterlab.check.properties import always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
@@ -96,7 +95,7 @@ def _stores(world: GlobalState) -> tuple[NodeView, ...]:
     return world.having("payload", "written")
 
 
-def _converged(world: GlobalState) -> PropertyResult:
+def _converged(world: GlobalState) -> PredicateResult:
     if world.messages:
         return True
     one, other = _stores(world)
@@ -110,7 +109,7 @@ CONVERGED = always("ReplicasConverge", _converged)
 """The replicas are equal once all messages have been delivered."""
 
 
-def _kept(world: GlobalState) -> PropertyResult:
+def _kept(world: GlobalState) -> PredicateResult:
     for store in _stores(world):
         seen: dict[NodeId, int] = {}
         for _, versions in store.payload:
@@ -131,7 +130,7 @@ KEPT = always("NoWriteIsLost", _kept)
 """A replica keeps each write that it acknowledged until a later write supersedes it."""
 
 
-def _overwritten(world: GlobalState) -> PropertyResult:
+def _overwritten(world: GlobalState) -> PredicateResult:
     for store in _stores(world):
         for key, versions in store.payload:
             for old in versions:

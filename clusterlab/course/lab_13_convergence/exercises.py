@@ -6,8 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer as PropertyResult
-from clusterlab.check.properties import Ghost, Property, always, sometimes
+from clusterlab.check.properties import Ghost, PredicateResult, Property, always, sometimes
 from clusterlab.core.effects import Deliver, Event, Start
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
@@ -88,7 +87,7 @@ def _in_words(value: Any) -> str:
 def _shows_what_it_saw(right: Right) -> Property:
     """Return the invariant that each replica's value matches the updates it has received."""
 
-    def check(world: GlobalState) -> PropertyResult:
+    def check(world: GlobalState) -> PredicateResult:
         for replica in world.nodes:
             seen = _seen_by(world, replica)
             if replica.shown != (wanted := right(seen)):

@@ -13,7 +13,7 @@ from clusterlab.check.invariants.raft import (
     LEADER_COMPLETENESS,
     MORE_THAN_ONE_LEADER,
 )
-from clusterlab.check.properties import Answer, always, always_step
+from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.quorum import majority
@@ -146,7 +146,7 @@ class Runs(dict[str, Run]):
 # --- writing properties --------------------------------------------------------------------------
 
 
-def _is_on_a_majority(world: GlobalState) -> Answer:
+def _is_on_a_majority(world: GlobalState) -> PredicateResult:
     servers = world.having("log", "commit_index")
     for server in servers:
         committed = server.log[: server.commit_index]
@@ -184,7 +184,7 @@ COMMITTED = PropertyHunt(
 )
 
 
-def _takes_nothing_back(before: NodeView, after: NodeView) -> Answer:
+def _takes_nothing_back(before: NodeView, after: NodeView) -> PredicateResult:
     for name in ("current_term", "commit_index"):
         old, new = getattr(before, name, 0), getattr(after, name, 0)
         if new < old:

@@ -15,7 +15,14 @@ from typing import Any, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.properties import Answer, Property, always, always_step, call, said
+from clusterlab.check.properties import (
+    PredicateResult,
+    Property,
+    always,
+    always_step,
+    call_user_code,
+    is_satisfied,
+)
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
@@ -26,7 +33,7 @@ from clusterlab.experiments.small_world import Nodes
 from clusterlab.protocols.raft import Raft
 from clusterlab.runner.output import FirstLines
 
-Holds: TypeAlias = Callable[..., Answer]
+Holds: TypeAlias = Callable[..., PredicateResult]
 Moment: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
 """A property's arguments: either a global state, or one server before and after a step."""
 
@@ -76,7 +83,7 @@ class Bug:
 def _of_worlds(holds: Holds) -> Property:
     """Wrap a learner's function as an invariant that sees the servers but not the clients."""
 
-    def ask(world: GlobalState) -> Answer:
+    def ask(world: GlobalState) -> PredicateResult:
         servers = {name: node for name, node in world.items() if not hasattr(node, "workload")}
         return holds(GlobalState(servers, world.up, lambda: world.messages))
 
@@ -84,7 +91,7 @@ def _of_worlds(holds: Holds) -> Property:
 
 
 def _of_steps(holds: Holds) -> Property:
-    def ask(before: NodeView, after: NodeView) -> Answer:
+    def ask(before: NodeView, after: NodeView) -> PredicateResult:
         return hasattr(before, "workload") or holds(before, after)
 
     return always_step(_name(holds), ask)
@@ -201,14 +208,14 @@ class PropertyHunt:
         """Return whether the property holds throughout this model with this server class."""
         name = _name(holds)
         for moment in _moments(self._made, place, server):
-            answer = call(name, holds, *moment)
+            answer = call_user_code(name, holds, *moment)
             seen = moment[0]
-            if isinstance(seen, GlobalState) and seen.looked_at_messages:
+            if isinstance(seen, GlobalState) and seen.messages_were_read:
                 # The recording merges states that differ only in their messages, so a property that
                 # reads messages needs a search of its own.
-                seen.looked_at_messages = False
+                seen.messages_were_read = False
                 return place.search(self._made(holds), server).property != name
-            if not said(name, answer):
+            if not is_satisfied(name, answer):
                 return False
         return True
 

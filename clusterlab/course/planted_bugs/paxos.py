@@ -26,7 +26,7 @@ from typing import Any, cast
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.paxos import AGREEMENT
-from clusterlab.check.properties import Answer, Property, always
+from clusterlab.check.properties import PredicateResult, Property, always
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Deliver, Node, NodeId, Note, step, volatile
 from clusterlab.course.planted_bugs.hunts import Caught, Hunt, Progress, Wrong, bug, teller, told
@@ -88,7 +88,7 @@ def would_agree(learner: Learner) -> Property:
     passes them to a learner.
     """
 
-    def one_value(world: GlobalState) -> Answer:
+    def one_value(world: GlobalState) -> PredicateResult:
         informed: Node = learner
         values: list[Any] = []
         for envelope in world.messages:

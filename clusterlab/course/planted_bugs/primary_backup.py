@@ -12,7 +12,7 @@ from clusterlab.check.invariants.primary_backup import (
     LEASES_DISJOINT,
     ONE_PRIMARY,
 )
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
 from clusterlab.course.planted_bugs.hunts import bug, by_world, searched
@@ -129,7 +129,7 @@ class PicksTheFirst(Controller):
         return next(node for node in self.members if node in self.ends)
 
 
-def _items_stay(world: GlobalState) -> Answer:
+def _items_stay(world: GlobalState) -> PredicateResult:
     stored = {item for node in world.having("items") for item in node.items}
     for client, operation in sorted(world.ghost.acked, key=repr):
         if operation.item not in stored:

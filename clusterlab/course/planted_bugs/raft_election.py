@@ -18,7 +18,7 @@ from clusterlab.check.invariants.raft import (
     MORE_THAN_ONE_LEADER,
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
-from clusterlab.check.properties import Answer, Ghost, always, always_step
+from clusterlab.check.properties import Ghost, PredicateResult, always, always_step
 from clusterlab.check.search.moves import arrives, asked, fires
 from clusterlab.core.faults import Link
 from clusterlab.core.node import Node, NodeId, volatile
@@ -55,7 +55,7 @@ from clusterlab.protocols.raft.prevote import PreVote
 from clusterlab.protocols.raft.production import ProductionRaft
 
 
-def _vote_is_repeated(world: GlobalState) -> Answer:
+def _vote_is_repeated(world: GlobalState) -> PredicateResult:
     messages = world.messages
     asked = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
     for candidate, voter_id, term in sorted(asked):
@@ -249,7 +249,7 @@ def one_client(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
     return [Client("c1", servers=servers, workload=counting_writes(), every_ms=20, **timeouts)]
 
 
-def _terms_stand_still(world: GlobalState) -> Answer:
+def _terms_stand_still(world: GlobalState) -> PredicateResult:
     for server in servers_of(world):
         if server.current_term > TERM_MAX:
             return f"{server.id} has reached term {server.current_term}, so leadership isn't stable"
@@ -264,7 +264,7 @@ def _remember_info(ghost: int, _node: NodeId, name: str, data: Any) -> int:
     return ghost + (name == "return" and data[0] == "info")
 
 
-def _nobody_gave_up(world: GlobalState) -> Answer:
+def _nobody_gave_up(world: GlobalState) -> PredicateResult:
     if not world.ghost:
         return True
     leaders = [server.id for server in servers_of(world) if server.role == LEADER]
@@ -280,7 +280,7 @@ NOBODY_GIVES_UP = always(
 """The client is served in time as long as a connected majority is reachable."""
 
 
-def _leaders_do_not_vote(before: NodeView, after: NodeView) -> Answer:
+def _leaders_do_not_vote(before: NodeView, after: NodeView) -> PredicateResult:
     if not hasattr(before, "role") or before.role != LEADER:
         return True
     if after.current_term == before.current_term or after.voted_for is None:

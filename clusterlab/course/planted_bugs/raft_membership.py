@@ -12,7 +12,7 @@ from clusterlab.check.global_state import Envelope, GlobalState
 from clusterlab.check.invariants.raft import ELECTION_SAFETY, LEADER_COMPLETENESS, LEADER_ELECTED
 from clusterlab.check.invariants.raft_logs import LOG, last_index, last_term
 from clusterlab.check.invariants.raft_membership import COMMITTED_HELD_BY_QUORUM
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
@@ -40,7 +40,7 @@ from clusterlab.protocols.raft.configuration import Configuration
 from clusterlab.protocols.raft.membership import AddServer, Membership, RemoveServer
 
 
-def _refuses_without_reason(world: GlobalState) -> Answer:
+def _refuses_without_reason(world: GlobalState) -> PredicateResult:
     messages = world.messages
     for src, dst, m in messages:
         if not isinstance(m, RequestVote):

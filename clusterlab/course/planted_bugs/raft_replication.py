@@ -13,7 +13,7 @@ from clusterlab.check.invariants.raft import (
     QUORUM_LOG_INV,
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import (
@@ -35,7 +35,7 @@ from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
 
 
-def _what_counts_is_committed(world: GlobalState) -> Answer:
+def _what_counts_is_committed(world: GlobalState) -> PredicateResult:
     everyone = servers_of(world)
     for leader in everyone:
         if leader.role != LEADER:

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import arrives, asked
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
@@ -93,7 +93,7 @@ def reads_late(world: GlobalState) -> bool:
     return reader.reserved > 0 and (writer.reserved == 0 or writer.operation is not None)
 
 
-def _settled(world: GlobalState) -> Answer:
+def _settled(world: GlobalState) -> PredicateResult:
     stores = world.having("versions", "jobs")
     if any(len(store.versions.get("x", ())) == 0 or store.jobs for store in stores):
         return True

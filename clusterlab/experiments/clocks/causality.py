@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, Ghost, Property, always
+from clusterlab.check.properties import Ghost, PredicateResult, Property, always
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.clocks import Written
 from clusterlab.protocols.clocks.vector import format_vector
@@ -91,7 +91,7 @@ def _causes(world: GlobalState) -> Iterator[tuple[Happened, Happened]]:
         yield from ((events[at], effect) for at in sorted(causes))
 
 
-def _numbers_rise(world: GlobalState) -> Answer:
+def _numbers_rise(world: GlobalState) -> PredicateResult:
     for cause, effect in _causes(world):
         if not cause.time < effect.time:
             detail = f"“{cause}” happened before “{effect}”"
@@ -99,7 +99,7 @@ def _numbers_rise(world: GlobalState) -> Answer:
     return True
 
 
-def _counts_tell(world: GlobalState) -> Answer:
+def _counts_tell(world: GlobalState) -> PredicateResult:
     events, before = order_of(world.ghost)
     for at, one in enumerate(events):
         for place, other in enumerate(events):
@@ -111,7 +111,7 @@ def _counts_tell(world: GlobalState) -> Answer:
     return True
 
 
-def _effects_have_more(world: GlobalState) -> Answer:
+def _effects_have_more(world: GlobalState) -> PredicateResult:
     """Check that every effect has a higher vector clock than its cause.
 
     The converse isn't checked, because it may not hold after a crash.
@@ -127,7 +127,7 @@ def _is_below(one: Vector, other: Vector) -> bool:
     return descends(other, one) and not descends(one, other)
 
 
-def _keeps_what_nobody_replaced(world: GlobalState) -> Answer:
+def _keeps_what_nobody_replaced(world: GlobalState) -> PredicateResult:
     events, before = order_of(world.ghost)
     writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
     for node in world.nodes:
@@ -151,7 +151,9 @@ def _keeps_what_nobody_replaced(world: GlobalState) -> Answer:
     return True
 
 
-def _property(name: str, predicate: Callable[[GlobalState], Answer], *reads: str) -> Property:
+def _property(
+    name: str, predicate: Callable[[GlobalState], PredicateResult], *reads: str
+) -> Property:
     return always(name, predicate, ghost=Ghost((), _remember), reads=reads)
 
 

@@ -3,11 +3,11 @@
 from itertools import combinations
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.cluster import BaseCluster
 
 
-def _equal(world: GlobalState) -> Answer:
+def _equal(world: GlobalState) -> PredicateResult:
     for one, other in combinations(world.nodes, 2):
         if one.seen == other.seen and one.payload != other.payload:
             for name, mine, theirs in zip(one.shares, one.payload, other.payload, strict=True):

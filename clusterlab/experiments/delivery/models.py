@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, Ghost, always, sometimes
+from clusterlab.check.properties import Ghost, PredicateResult, always, sometimes
 from clusterlab.core.node import Node, NodeId
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.delivery import Bank, Shop
@@ -35,14 +35,14 @@ def _made(world: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
                     yield shop, 10**place, int(digit)
 
 
-def _once(world: GlobalState) -> Answer:
+def _once(world: GlobalState) -> PredicateResult:
     for shop, amount, times in _made(world):
         if times > 1:
             return f"a customer of {shop} was charged {times} times for one payment of {amount}"
     return True
 
 
-def _as_told(world: GlobalState) -> Answer:
+def _as_told(world: GlobalState) -> PredicateResult:
     made = {(shop, amount) for shop, amount, _ in _made(world)}
     for shop, outcome, amount in sorted(world.ghost):
         if outcome == "ok" and (shop, amount) not in made:

@@ -1,7 +1,7 @@
 """A bounded model of SWIM's gossip: a healthy member is suspected, and updates are reordered."""
 
 from clusterlab.check.global_state import NodeView
-from clusterlab.check.properties import Answer, always_step, sometimes
+from clusterlab.check.properties import PredicateResult, always_step, sometimes
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.membership.swim import ALIVE, SUSPECT, MemberUpdate, SuspicionOver, Swim
@@ -55,7 +55,7 @@ def three(member: type[Swim]) -> list[Node]:
     return [*rumours(member).group(3)]
 
 
-def _never_back(before: NodeView, after: NodeView) -> Answer:
+def _never_back(before: NodeView, after: NodeView) -> PredicateResult:
     """Check that a step never replaces a membership record with an older record."""
     for member, old in before.known.items():
         new = after.known[member]

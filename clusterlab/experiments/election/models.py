@@ -4,7 +4,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY, TERMS_OF_OFFICE
-from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
@@ -34,7 +34,7 @@ def too_early(world: GlobalState) -> bool:
     return False
 
 
-def _highest_leads(world: GlobalState) -> Answer:
+def _highest_leads(world: GlobalState) -> PredicateResult:
     up = [node for node in world.nodes if node.id in world.up]
     for node in up[:-1]:
         if node.role == "leader" and not too_early(world):

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import ACKED_IS_KEPT, ONE_PRIMARY
-from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.experiments.split_brain import models as pairs
@@ -16,7 +16,7 @@ from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replication import Asynchronous, Store
 
 
-def _one_store_serves(world: GlobalState) -> Answer:
+def _one_store_serves(world: GlobalState) -> PredicateResult:
     serving = [node.id for node in world.having("role", "standbys") if node.role == PRIMARY]
     return len(serving) <= 1 or f"{' and '.join(serving)} are both acting as primary"
 
@@ -69,7 +69,7 @@ def death_of_the_leader(
     )
 
 
-def _copies_agree(world: GlobalState) -> Answer:
+def _copies_agree(world: GlobalState) -> PredicateResult:
     for leader in world.having("copied", "log"):
         for name, length in leader.copied.items():
             copy = world[name]

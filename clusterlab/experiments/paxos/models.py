@@ -6,7 +6,7 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import multi_paxos
 from clusterlab.check.invariants.paxos import CHOSEN_AGREEMENT, VALUE_CHOSEN
-from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.quorum import Flexible
 from clusterlab.core.spec import Put
@@ -84,7 +84,7 @@ ACCEPTED = sometimes(
 )
 
 
-def _somebody_succeeds(world: GlobalState) -> Answer:
+def _somebody_succeeds(world: GlobalState) -> PredicateResult:
     (acceptor,) = world.having("promised", "accepted")
     proposed = [
         node.proposed

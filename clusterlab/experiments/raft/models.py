@@ -13,7 +13,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
 from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
-from clusterlab.check.properties import Answer, always, always_step
+from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Node, NodeId, restart
@@ -118,7 +118,7 @@ def failover(node: type[raft.Raft]) -> SmallWorld:
     )
 
 
-def _somebody_can_win(world: GlobalState) -> Answer:
+def _somebody_can_win(world: GlobalState) -> PredicateResult:
     everyone = world.having("current_term", "voted_for")
     term = max(server.current_term for server in everyone)
     votes = [server.voted_for for server in everyone if server.current_term == term]
@@ -151,7 +151,7 @@ def split_vote(node: type[raft.Raft]) -> SmallWorld:
     )
 
 
-def _leads_on(before: NodeView, after: NodeView) -> Answer:
+def _leads_on(before: NodeView, after: NodeView) -> PredicateResult:
     if (
         not hasattr(before, "role")
         or before.role != invariants.LEADER
@@ -304,7 +304,7 @@ def deaths(disk: str, breaks: str | None = None) -> SmallWorld:
 ACKNOWLEDGED = raft.Entry(1)
 
 
-def _leaders_have_it(world: GlobalState) -> Answer:
+def _leaders_have_it(world: GlobalState) -> PredicateResult:
     for server in world.having("role", "log"):
         if server.role == invariants.LEADER and server.log[:1] != (ACKNOWLEDGED,):
             return (

@@ -8,7 +8,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
-from clusterlab.check.properties import Answer, always
+from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get
 from clusterlab.experiments.cap.models import reads_late
@@ -37,7 +37,7 @@ def one_slot(server: Any, *plan: Move) -> list[Node]:
     ]
 
 
-def _is_served(world: GlobalState) -> Answer:
+def _is_served(world: GlobalState) -> PredicateResult:
     """Return an explanation if the mover is stuck or done but no server is serving the slot.
 
     Otherwise return True.

@@ -4,7 +4,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import primary_backup as invariants
-from clusterlab.check.properties import Answer, always, sometimes
+from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Put
 from clusterlab.experiments.small_world import SmallWorld
@@ -48,7 +48,7 @@ TWO_GRANTS = sometimes(
 )
 
 
-def _readable(world: GlobalState) -> Answer:
+def _readable(world: GlobalState) -> PredicateResult:
     for disk in world.having("blocks"):
         if broken := corrupted_positions(disk.blocks):
             return f"the two halves of record {broken[0]} on {disk.id} come from different writes"

@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.model.model import Model
-from clusterlab.check.properties import Answer, always, always_step, eventually
+from clusterlab.check.properties import PredicateResult, always, always_step, eventually
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.fuzz.builtin_models import Models, target
 from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
@@ -24,7 +24,7 @@ ROUNDS = 20
 
 
 @always("RightSums", reads=("sums", "round"))
-def SUMS_ARE_CORRECT(world: GlobalState) -> Answer:
+def SUMS_ARE_CORRECT(world: GlobalState) -> PredicateResult:
     members = world.having("sums", "numbers")
     for member in members:
         times = member.round - 1  # each round adds every member's numbers once more
@@ -40,7 +40,7 @@ def SUMS_ARE_CORRECT(world: GlobalState) -> Answer:
 
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGES_MS)
-def ALL_ROUNDS_FINISH(world: GlobalState) -> Answer:
+def ALL_ROUNDS_FINISH(world: GlobalState) -> PredicateResult:
     rounds = {member.id: member.round for member in world.having("sums", "numbers")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
@@ -74,7 +74,7 @@ CHECKPOINTS_ARE_KEPT = always_step(
 
 
 @eventually("JobsGetOn", within_ms=CONVERGES_MS)
-def JOBS_MAKE_PROGRESS(world: GlobalState) -> Answer:
+def JOBS_MAKE_PROGRESS(world: GlobalState) -> PredicateResult:
     return all(job.saved_ms >= CONVERGES_MS / 5 for job in world.having("saved_ms"))
 
 
@@ -100,7 +100,7 @@ JOBS = (
 
 
 @eventually("EveryJobEnds", within_ms=2 * CONVERGES_MS)
-def ALL_JOBS_FINISH(world: GlobalState) -> Answer:
+def ALL_JOBS_FINISH(world: GlobalState) -> PredicateResult:
     for scheduler in world.having("ended", "runs"):
         left = {job.number for job in JOBS} - scheduler.ended.keys()
         if left:
@@ -109,7 +109,7 @@ def ALL_JOBS_FINISH(world: GlobalState) -> Answer:
 
 
 @always("NoJobAfterItsEnd", reads=("ended", "runs"))
-def NO_JOB_RUNS_AGAIN(world: GlobalState) -> Answer:
+def NO_JOB_RUNS_AGAIN(world: GlobalState) -> PredicateResult:
     for scheduler in world.having("ended", "runs"):
         again = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
         if again:

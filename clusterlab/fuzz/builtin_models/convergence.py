@@ -11,8 +11,8 @@ from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.quorums import in_read_quorums
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, always, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import PredicateResult, always, eventually
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Put, Read
@@ -89,7 +89,7 @@ def _add_item(draw: int) -> Message:
     return AddItem(f"{ITEMS[draw % len(ITEMS)]} {draw // 10 % 7}")
 
 
-def _items_are_kept(world: GlobalState, *, again: bool) -> Answer:
+def _items_are_kept(world: GlobalState, *, again: bool) -> PredicateResult:
     operations = history(world.ghost)
     removes = [op for op in operations if isinstance(op.call, RemoveItem)]
     for add in operations.ok():
@@ -117,7 +117,7 @@ ADDED_ITEMS_ARE_KEPT = eventually(
     partial(_items_are_kept, again=False),
     within_ms=CONVERGES_MS,
     ghost=HISTORY,
-    needs=(AN_OPERATION,),
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 """Every acknowledged item that no client tried to remove eventually reaches all replicas."""
 READDED_ITEMS_ARE_KEPT = eventually(
@@ -125,7 +125,7 @@ READDED_ITEMS_ARE_KEPT = eventually(
     partial(_items_are_kept, again=True),
     within_ms=CONVERGES_MS,
     ghost=HISTORY,
-    needs=(AN_OPERATION,),
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 """Like ADDED_ITEMS_ARE_KEPT, but also for items that were added again after a removal."""
 
@@ -166,8 +166,13 @@ def _decrement(draw: int) -> Message:
     return Add(-1 - draw % 2)
 
 
-@eventually("EverythingCountsOnce", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def COUNTED_ONCE(world: GlobalState) -> Answer:
+@eventually(
+    "EverythingCountsOnce",
+    within_ms=CONVERGES_MS,
+    ghost=HISTORY,
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
+)
+def COUNTED_ONCE(world: GlobalState) -> PredicateResult:
     """Eventually, each replica counts every acknowledged increment exactly once."""
     adds = [op for op in history(world.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
     least = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
@@ -215,7 +220,7 @@ def stock_model(node: type[Any], size: int) -> Model:
 
 
 @always("ClockCondition")
-def CLOCK_CONDITION(world: GlobalState) -> Answer:
+def CLOCK_CONDITION(world: GlobalState) -> PredicateResult:
     """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
     for replica in world.having("kept", "current_timestamp", "is_superseded"):
         for written in (version for versions in replica.kept.values() for version in versions):
@@ -229,7 +234,7 @@ def CLOCK_CONDITION(world: GlobalState) -> Answer:
 
 
 @eventually("KeepsTheSame", within_ms=CONVERGES_MS)
-def REPLICAS_CONVERGE(world: GlobalState) -> Answer:
+def REPLICAS_CONVERGE(world: GlobalState) -> PredicateResult:
     kept = [replica.kept for replica in world.having("kept")]
     return all(state == kept[0] for state in kept)
 
@@ -249,8 +254,8 @@ def clock_model(node: type[Any], size: int) -> Model:
     )
 
 
-@always("TrueOrder", ghost=HISTORY, reads=("kept",), needs=(AN_OPERATION,))
-def REAL_TIME_ORDER(world: GlobalState) -> Answer:
+@always("TrueOrder", ghost=HISTORY, reads=("kept",), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def REAL_TIME_ORDER(world: GlobalState) -> PredicateResult:
     """Timestamps respect the real-time order of non-overlapping writes (Corbett et al. 2012)."""
     puts = history(world.ghost).operations
     by_value = {put.call.value: put for put in puts}  # type: ignore[attr-defined]
@@ -283,8 +288,10 @@ def _put_in_cart(draw: int) -> Message:
     return Put("cart", f"item {draw}")
 
 
-@eventually("CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def CART_ITEMS_ARE_KEPT(world: GlobalState) -> Answer:
+@eventually(
+    "CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, preconditions=(HAS_SUCCESSFUL_OPERATION,)
+)
+def CART_ITEMS_ARE_KEPT(world: GlobalState) -> PredicateResult:
     for place in in_read_quorums(world):
         held = {item for cart in place.get("cart", ()) for item in cart}
         for put in history(world.ghost).ok():

@@ -7,7 +7,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import membership
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.properties import Answer, always, eventually
+from clusterlab.check.properties import PredicateResult, always, eventually
 from clusterlab.core.faults import Pause
 from clusterlab.fuzz.builtin_models import target
 from clusterlab.fuzz.builtin_models.workloads import CONVERGES_MS
@@ -33,7 +33,7 @@ def failure_detector_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("TheHighestLeads", within_ms=CONVERGES_MS)
-def HIGHEST_LEADS(world: GlobalState) -> Answer:
+def HIGHEST_LEADS(world: GlobalState) -> PredicateResult:
     """Eventually, all healthy nodes follow the healthy node with the highest ID."""
     servers = [node for node in world.having("role", "leader") if node.id in world.up]
     highest = servers[-1]
@@ -62,7 +62,7 @@ def _leaders(world: GlobalState) -> list[str]:
 
 
 @always("OneLeads", reads=("role",))
-def AT_MOST_ONE_LEADER(world: GlobalState) -> Answer:
+def AT_MOST_ONE_LEADER(world: GlobalState) -> PredicateResult:
     """No two nodes consider themselves leader at the same time, each by its own clock."""
     leading = [name for name in _leaders(world) if name in world.up]
     return len(leading) <= 1 or f"{' and '.join(leading)} are leader at the same time"

@@ -8,7 +8,7 @@ from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import primary_backup as invariants
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model, NodeFactory
-from clusterlab.check.properties import Answer, Property, always, sometimes
+from clusterlab.check.properties import PredicateResult, Property, always, sometimes
 from clusterlab.core.faults import Kill, LinkFault, MessageFault, Pause, Restart
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import KeyValue, Spec
@@ -96,7 +96,7 @@ def witness_models(node: type[Any], _: None) -> Models:
     )
 
 
-def _has_one_primary(field: str, world: GlobalState) -> Answer:
+def _has_one_primary(field: str, world: GlobalState) -> PredicateResult:
     serving = [node.id for node in world.having("role", field) if node.role == invariants.SERVING]
     serving = [name for name in serving if name in world.up]
     return len(serving) <= 1 or f"{' and '.join(serving)} are primary at the same time"
@@ -200,7 +200,7 @@ def discovery_model(node: type[Any], size: int) -> Model:
 
 
 @always("OneHolder", reads=("token", "session"))
-def ONE_HOLDER(world: GlobalState) -> Answer:
+def ONE_HOLDER(world: GlobalState) -> PredicateResult:
     """No two nodes consider themselves the lease holder at once, each by its own clock."""
     holding = [n.id for n in world.having("token", "session") if n.token and n.id in world.up]
     return len(holding) <= 1 or f"{' and '.join(holding)} hold the lock at the same time"

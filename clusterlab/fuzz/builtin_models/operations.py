@@ -7,8 +7,8 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, always, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import PredicateResult, always, eventually
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable
 from clusterlab.fuzz.builtin_models import target
@@ -42,8 +42,8 @@ def _balanced_servers(node: type[Any], count: int, **options: Any) -> list[Node]
 # --- sessions ------------------------------------------------------------------------------------
 
 
-@always("SessionsLast", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SESSIONS_SURVIVE(world: GlobalState) -> Answer:
+@always("SessionsLast", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def SESSIONS_SURVIVE(world: GlobalState) -> PredicateResult:
     """A visit's count is higher than that of every earlier completed visit by the same user."""
     visits = history(world.ghost).ok()
     for later in visits:
@@ -79,7 +79,7 @@ def web_session_model(node: type[Any], size: int) -> Model:
 
 
 @always("EverybodyReadsTheNewFormat", reads=("runs", "errors"))
-def SESSIONS_ARE_READABLE(world: GlobalState) -> Answer:
+def SESSIONS_ARE_READABLE(world: GlobalState) -> PredicateResult:
     for server in world.having("runs", "errors"):
         if server.errors:
             return f"{server.id} runs {server.runs}, and received a session that it can't read"
@@ -153,7 +153,7 @@ class Machine(Node):
 
 
 @always("RespectsCauses", reads=("merged",))
-def CAUSAL_ORDER(world: GlobalState) -> Answer:
+def CAUSAL_ORDER(world: GlobalState) -> PredicateResult:
     for collector in world.having("merged"):
         lines: dict[NodeId, int] = {}
         sent: set[int | None] = {None}
@@ -166,7 +166,7 @@ def CAUSAL_ORDER(world: GlobalState) -> Answer:
 
 
 @eventually("EveryLineIsMerged", within_ms=CONVERGES_MS)
-def ALL_MERGED(world: GlobalState) -> Answer:
+def ALL_MERGED(world: GlobalState) -> PredicateResult:
     merged = sum(len(collector.merged) for collector in world.having("merged"))
     written = sum(machine.lines for machine in world.having("lines", "members"))
     return merged == written >= LINES or f"only {merged} of {written} lines have been merged"
@@ -188,7 +188,7 @@ def log_collector_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("PodsAsWanted", within_ms=CONVERGES_MS, stays=True)
-def PODS_CONVERGE(world: GlobalState) -> Answer:
+def PODS_CONVERGE(world: GlobalState) -> PredicateResult:
     (api,) = world.having("pods", "wanted")
     names = tuple(f"web-{number}" for number in range(api.wanted))
     return api.pods == names or f"the pods are {api.pods}, but should be {names}"

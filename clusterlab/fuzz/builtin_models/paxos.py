@@ -8,7 +8,7 @@ from clusterlab.check.invariants import multi_paxos as slot_invariants
 from clusterlab.check.invariants import paxos as invariants
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import Answer, eventually
+from clusterlab.check.properties import PredicateResult, eventually
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Counter, KeyValue, Register, Spec
@@ -37,7 +37,7 @@ class Decision(Register):
 
 
 @eventually("Decides", within_ms=CONVERGES_MS)
-def DECIDES(world: GlobalState) -> Answer:
+def DECIDES(world: GlobalState) -> PredicateResult:
     """Every proposer eventually learns the chosen value.
 
     A server with nothing to propose is exempt. If it misses the decision during a partition, no
@@ -76,7 +76,7 @@ def paxos_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("CaughtUp", within_ms=CONVERGES_MS)
-def CAUGHT_UP(world: GlobalState) -> Answer:
+def CAUGHT_UP(world: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have executed the leader's whole log."""
     replicas = [node for node in slot_invariants.replicas(world) if node.id in world.up]
     leader = only_leader(replicas)

@@ -20,8 +20,8 @@ from clusterlab.check.invariants.quorums import (
 )
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import PredicateResult, eventually
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -83,8 +83,8 @@ def quorum_model(node: type[Any], size: int) -> Model:
     )
 
 
-@eventually("Regularity", ghost=HISTORY, stays=True, needs=(AN_OPERATION,))
-def REGULARITY_AT_END(world: GlobalState) -> Answer:
+@eventually("Regularity", ghost=HISTORY, stays=True, preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def REGULARITY_AT_END(world: GlobalState) -> PredicateResult:
     """The same as REGULARITY, but checked only at the end because it reads the whole history."""
     return REGULARITY.predicate(world)
 
@@ -109,7 +109,7 @@ GRACE_MS = 2_500
 
 
 @eventually("TombstonesGo", within_ms=6 * GRACE_MS)
-def TOMBSTONES_ARE_COLLECTED(world: GlobalState) -> Answer:
+def TOMBSTONES_ARE_COLLECTED(world: GlobalState) -> PredicateResult:
     """All tombstones are eventually garbage-collected."""
     for server in world.having("versions", "grace_ms"):
         for key, versions in server.versions.items():

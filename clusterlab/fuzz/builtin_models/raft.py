@@ -11,7 +11,7 @@ from clusterlab.check.invariants import raft_membership, raft_snapshots
 from clusterlab.check.invariants.raft_logs import differ_at, last_index
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
-from clusterlab.check.properties import Answer, eventually, sometimes
+from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.faults import Pause
 from clusterlab.core.history import AdminOperation
 from clusterlab.core.naming.aliases import aliases
@@ -49,7 +49,7 @@ def only_leader(servers: Iterable[NodeView]) -> NodeView | str:
     )
 
 
-def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> Answer:
+def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResult:
     last = last_index(leader)
     for server in servers:
         if server.leader_id != leader.id:
@@ -65,7 +65,7 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> Answer:
 
 
 @eventually("Converges", within_ms=CONVERGES_MS)
-def CONVERGES(world: GlobalState) -> Answer:
+def CONVERGES(world: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have committed the leader's whole log."""
     servers = [node for node in world.having("current_term", "log") if node.id in world.up]
     leader = only_leader(servers)
@@ -215,7 +215,7 @@ def lease_read_model(node: type[Any], size: int | None) -> Model:
 
 
 @eventually("MembersConverge", within_ms=2 * CONVERGES_MS)
-def MEMBERS_CONVERGE(world: GlobalState) -> Answer:
+def MEMBERS_CONVERGE(world: GlobalState) -> PredicateResult:
     """The current members agree on a leader and have committed the leader's whole log."""
     leader = only_leader(world.having("current_term", "config"))
     if isinstance(leader, str):

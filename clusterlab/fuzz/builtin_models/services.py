@@ -13,8 +13,8 @@ from clusterlab.check.invariants.clients import HISTORY, history
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.preconditions import AN_OPERATION
-from clusterlab.check.properties import Answer, Ghost, Property, always, eventually
+from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
+from clusterlab.check.properties import Ghost, PredicateResult, Property, always, eventually
 from clusterlab.core.faults import Link, MessageFault
 from clusterlab.core.history import Apply
 from clusterlab.core.naming.aliases import aliases
@@ -58,7 +58,7 @@ def _slot_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
 
 
 @always("OneServesASlot", reads=("serving",))
-def ONE_OWNER_PER_SLOT(world: GlobalState) -> Answer:
+def ONE_OWNER_PER_SLOT(world: GlobalState) -> PredicateResult:
     served: dict[int, NodeId] = {}
     for server in world.having("serving"):
         for slot in server.serving:
@@ -69,7 +69,7 @@ def ONE_OWNER_PER_SLOT(world: GlobalState) -> Answer:
 
 
 @eventually("AllSlotsMoved", within_ms=CONVERGES_MS)
-def ALL_MOVED(world: GlobalState) -> Answer:
+def ALL_MOVED(world: GlobalState) -> PredicateResult:
     return any(mover.done == len(mover.plan) for mover in world.having("plan", "done"))
 
 
@@ -92,8 +92,13 @@ def slot_migration_model(node: type[Any], size: int) -> Model:
 # --- jobs ----------------------------------------------------------------------------------------
 
 
-@eventually("WorksAgain", within_ms=4 * CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def SERVICE_RECOVERS(world: GlobalState) -> Answer:
+@eventually(
+    "WorksAgain",
+    within_ms=4 * CONVERGES_MS,
+    ghost=HISTORY,
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
+)
+def SERVICE_RECOVERS(world: GlobalState) -> PredicateResult:
     """Requests that are submitted after the faults stop succeed."""
     for user in world.having("by_hand"):
         if user.by_hand:
@@ -107,8 +112,8 @@ def SERVICE_RECOVERS(world: GlobalState) -> Answer:
 TEXTS = ("to be or not to be", "a rose is a rose is a rose", "no news is good news")
 
 
-@always("RightCounts", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def COUNTS_ARE_CORRECT(world: GlobalState) -> Answer:
+@always("RightCounts", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def COUNTS_ARE_CORRECT(world: GlobalState) -> PredicateResult:
     """Every word count that a client receives is correct."""
     for op in history(world.ghost).ok():
         if op.value != count_words(op.call.key):  # type: ignore[attr-defined]
@@ -149,7 +154,7 @@ def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max:
 
 
 @eventually("WhoIsWellGetsWork", within_ms=CONVERGES_MS)
-def ALL_SERVERS_IN_SERVICE(world: GlobalState) -> Answer:
+def ALL_SERVERS_IN_SERVICE(world: GlobalState) -> PredicateResult:
     for balancer in world.having("up", "in_flight"):
         if set(balancer.up) != set(balancer.servers):
             return (
@@ -182,8 +187,8 @@ def balancer_models(node: type[Any], size: int) -> Models:
     return model(), model(eject_after=2, eject_ms=200, error_penalty_ms=50, deep=True, panic=0.5)
 
 
-@always("AnswersAreWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def REPLIES_ARE_COMPLETE(world: GlobalState) -> Answer:
+@always("AnswersAreWhole", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def REPLIES_ARE_COMPLETE(world: GlobalState) -> PredicateResult:
     """Without a deadline, every reply includes the results from all servers."""
     for op in history(world.ghost).ok():
         came, count = op.value
@@ -217,13 +222,13 @@ def _record_charge(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> t
 
 
 @always("MadeOnce", ghost=Ghost((), _record_charge), reads=())
-def CHARGED_ONCE(world: GlobalState) -> Answer:
+def CHARGED_ONCE(world: GlobalState) -> PredicateResult:
     made = world.ghost
     return len(set(made)) == len(made) or f"{made[-1][0]}'s payment {made[-1][1]} was charged twice"
 
 
 @eventually("AllPaid", within_ms=CONVERGES_MS)
-def ALL_PAID(world: GlobalState) -> Answer:
+def ALL_PAID(world: GlobalState) -> PredicateResult:
     for shop in world.having("waiting", "customers"):
         if shop.waiting or shop.customers < shop.sales:
             return f"{shop.id} is still waiting for payments {sorted(shop.waiting)}"
@@ -244,8 +249,8 @@ def payment_model(node: type[Any], size: int) -> Model:
     return Model(partial(_with_shops, node, size), properties=(CHARGED_ONCE, ALL_PAID))
 
 
-@always("SnapshotIsWhole", ghost=HISTORY, reads=(), needs=(AN_OPERATION,))
-def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> Answer:
+@always("SnapshotIsWhole", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
+def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> PredicateResult:
     accounts = sum("members" in dir(node) for node in world.nodes)
     for operation in history(world.ghost).ok():
         if operation.value != 100 * accounts:
@@ -253,8 +258,13 @@ def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> Answer:
     return True
 
 
-@eventually("SnapshotIsThere", within_ms=CONVERGES_MS, ghost=HISTORY, needs=(AN_OPERATION,))
-def SNAPSHOT_COMPLETES(world: GlobalState) -> Answer:
+@eventually(
+    "SnapshotIsThere",
+    within_ms=CONVERGES_MS,
+    ghost=HISTORY,
+    preconditions=(HAS_SUCCESSFUL_OPERATION,),
+)
+def SNAPSHOT_COMPLETES(world: GlobalState) -> PredicateResult:
     return history(world.ghost).operations[-1].outcome == "ok"
 
 
@@ -273,7 +283,7 @@ def global_snapshot_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("NobodyIsInDoubt", within_ms=CONVERGES_MS)
-def NOBODY_IS_IN_DOUBT(world: GlobalState) -> Answer:
+def NOBODY_IS_IN_DOUBT(world: GlobalState) -> PredicateResult:
     for participant in world.having("kept"):
         if participant.kept:
             return f"{participant.id} is in doubt about {', '.join(sorted(participant.kept))}"
@@ -294,7 +304,7 @@ def two_phase_commit_model(node: type[Any], size: int) -> Model:
 
 
 @always("OneOfAName", reads=("running",))
-def ONE_POD_PER_NAME(world: GlobalState) -> Answer:
+def ONE_POD_PER_NAME(world: GlobalState) -> PredicateResult:
     """A StatefulSet runs at most one pod of each name at a time."""
     runs: dict[str, NodeId] = {}
     for host in world.having("running"):
@@ -307,7 +317,7 @@ def ONE_POD_PER_NAME(world: GlobalState) -> Answer:
 
 def _is_in_desired_state(
     desired: Callable[[NodeView], dict[str, tuple[int, int]]], world: GlobalState
-) -> Answer:
+) -> PredicateResult:
     (manager,) = world.having("units", "hosts")
     for name, (count, version) in desired(manager).items():
         ready = sum(

@@ -8,7 +8,7 @@ from clusterlab.check.invariants.clients import isolated
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.check.properties import Answer, eventually
+from clusterlab.check.properties import PredicateResult, eventually
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Txn
 from clusterlab.fuzz.builtin_models import Models, target
@@ -74,7 +74,7 @@ def optimistic_models(node: type[Any], _: None) -> Models:
 
 
 @eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
-def LOCKS_ARE_RELEASED(world: GlobalState) -> Answer:
+def LOCKS_ARE_RELEASED(world: GlobalState) -> PredicateResult:
     """After the faults stop and the clients finish, no shard holds any locks."""
     for node in world.having("operation", "begun"):
         if node.operation or node.begun < TRANSACTIONS:
@@ -121,7 +121,7 @@ def replicated_shard_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("SagasEnd", within_ms=CONVERGES_MS)
-def SAGAS_END(world: GlobalState) -> Answer:
+def SAGAS_END(world: GlobalState) -> PredicateResult:
     """Every saga is eventually completed or compensated."""
     for orchestrator in world.having("sagas"):
         for trip, state in orchestrator.sagas.items():

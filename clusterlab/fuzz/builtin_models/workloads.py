@@ -4,7 +4,7 @@ from functools import partial
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, eventually
+from clusterlab.check.properties import PredicateResult, eventually
 from clusterlab.core.node import Delay, Message, Node, NodeId
 from clusterlab.core.spec import Add, Read
 from clusterlab.protocols.client import Client, Workload, mixed_workload, scramble
@@ -15,7 +15,7 @@ CONVERGES_MS = 5_000
 
 
 @eventually("EveryClientIsAnswered", within_ms=CONVERGES_MS)
-def ANSWERED(world: GlobalState) -> Answer:
+def ANSWERED(world: GlobalState) -> PredicateResult:
     """At some point after the faults stop, no client is waiting for a reply."""
     waiting = [node.id for node in world.having("operation", "workload") if node.operation]
     return f"these clients are still waiting for a reply: {', '.join(waiting)}" if waiting else True

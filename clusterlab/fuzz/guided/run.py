@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable, Sized
 from random import Random
 from typing import Any
 
-from clusterlab.check.replica_notes import replica_of
+from clusterlab.check.replica_notes import snapshot_replica
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
@@ -80,11 +80,11 @@ class GuidedRun:
         return step.is_elected, frozenset(others)
 
     def _measures(self, node: Node) -> list[int]:
-        replica = replica_of(node)
+        replica = snapshot_replica(node)
         if replica is None:
             return list(_sizes(getattr(node, name) for name in node._durable))
         last = split_entry(replica.entries[-1])[0] if replica.entries else None
-        end = replica.start + len(replica.entries)
+        end = replica.snapshot_index + len(replica.entries)
         epochs = (epoch_number(epoch) or 0 for epoch in (replica.epoch, last))
         return [*epochs, end, replica.commit_index]
 

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import HANDLERS
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Violation
@@ -326,7 +326,7 @@ class Reduction:
 
 def _fault(violation: Violation) -> tuple[str, str]:
     """Return a key for comparing violations, which ignores terms, indexes and node numbers."""
-    if violation.property != HANDLERS:
+    if violation.property != HANDLERS_SUCCEED:
         return violation.property, ""
     return violation.property, re.sub(r"\d+", "#", violation.explanation.split(" while ")[0])
 

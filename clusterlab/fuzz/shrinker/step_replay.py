@@ -23,7 +23,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar
 from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import ScriptedSimulation, apply_move
 from clusterlab.check.search.moves import Move
-from clusterlab.check.search.node_steps import HANDLERS, Clock
+from clusterlab.check.search.node_steps import HANDLERS_SUCCEED, BoundedClock
 from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
@@ -357,7 +357,7 @@ def guarded(
     except ViolationError as broken:
         return broken.violations[0]
     except NodeError as error:
-        return Violation(HANDLERS, str(error), sim.now_ms)
+        return Violation(HANDLERS_SUCCEED, str(error), sim.now_ms)
     return None
 
 
@@ -372,5 +372,5 @@ def retold(
     names = [node.id for node in nodes]
     starts = [Move("start", name, choices=begin.choices.get(name, ())) for name in names]
     showed = [*(begin.clock_ms.get(name, 0) for name in names), *(step.clock_ms for step in steps)]
-    teller = ScriptedSimulation(nodes, Clock(1, 1) if clock else Clock())
-    return teller.tell(starts, [step.move for step in steps], showed)
+    sim = ScriptedSimulation(nodes, BoundedClock(1, 1) if clock else BoundedClock())
+    return sim.run_moves(starts, [step.move for step in steps], showed)

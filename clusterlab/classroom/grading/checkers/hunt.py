@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.properties import Answer, said
+from clusterlab.check.properties import PredicateResult, is_satisfied
 from clusterlab.check.search.report import Report
 from clusterlab.classroom.grading.checkers.exercise import ENGINES
 from clusterlab.classroom.grading.checkers.pool import Request, Verdict
@@ -120,7 +120,7 @@ class _Grader:
                 if report.verdict != "holds":
                     raise _WrongError("It is too strict: a correct server violates it.", report)
                 states += report.states
-            self._require_catches_bug(lambda world: said("invariant", holds(world)))
+            self._require_catches_bug(lambda world: is_satisfied("invariant", holds(world)))
             if problem := process.again():
                 raise _WrongError(problem)
         return f"catches the bug, and holds in {states:,} states of the correct protocol"
@@ -165,7 +165,7 @@ class _Grader:
         """Check the guarantee in a model, and return the progress made in all of its runs."""
         seen: set[str] = set()
 
-        def holds(world: GlobalState) -> Answer:
+        def holds(world: GlobalState) -> PredicateResult:
             for name, kind in self._correct.observed.items():
                 if any(type(getattr(node, name, None)) is not kind for node in world.nodes):
                     return f"`{name}` must stay a field of type {kind.__name__}."

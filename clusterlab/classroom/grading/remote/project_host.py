@@ -19,7 +19,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, NoReturn, TypeVar
 
-from clusterlab.check.replica_notes import Replica, has_replica_state, replica_of
+from clusterlab.check.replica_notes import ReplicaSnapshot, has_replica_state, snapshot_replica
 from clusterlab.classroom.grading.cage import (
     announce_ready,
     forbid,
@@ -58,7 +58,7 @@ class Apply:
 
 
 def _probed(replica: Any) -> Any:
-    """Return a subclass of a `Replica` that connects `propose` and `apply` to the judge."""
+    """Return a subclass of a `ReplicaSnapshot` that connects `propose` and `apply` to the judge."""
 
     def on_message(self: Any, src: NodeId, m: Message) -> None:
         if isinstance(m, ProposeCall):
@@ -99,7 +99,7 @@ class _Running:
         self.values = [self._copy(vars(node)[name]) for name in self._names]
         self._shows = status_reader(type(node), record=True)
         self._status: Mapping[str, Any] | None = None
-        self._replica: Replica | None = None
+        self._replica: ReplicaSnapshot | None = None
 
     def _copy(self, value: Any) -> Any:
         return copy_graph(value, {id(self.node): (self.node, self.node)})
@@ -120,7 +120,7 @@ class _Running:
     def replica(self) -> list[Any] | None:
         """Return the node's replica state, [] if it has none, or None if it hasn't changed."""
         before = self._replica
-        after = self._replica = replica_of(self.node, before)
+        after = self._replica = snapshot_replica(self.node, before)
         if after is None:
             return []
         if after == before:
