@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from clusterlab.cli.diagnosis import BROWSERS, first_on_path
+from clusterlab.cli.system_checks import BROWSERS, first_on_path
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Playwright

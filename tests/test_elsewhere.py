@@ -43,7 +43,7 @@ def printed(program: str, **environment: str) -> str:
             ("clusterlab.views",),
         ),
         (
-            "from clusterlab.cli.diagnosis import diagnose; diagnose()",
+            "from clusterlab.cli.system_checks import diagnose; diagnose()",
             ("ray", "jupyterlab", "ipykernel", "plotly", "anywidget"),
         ),
     ],

@@ -12,6 +12,14 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "cli.diagnosis": "cli.system_checks",
+    "views.last_picture": "views.fallback",
+    "views.picture": "views.cluster_svg",
+    "interviews.asked": "interviews.questions",
+    "interviews.measured": "interviews.estimate_checks",
+    "interviews.incidents.seen": "interviews.incidents.dashboards",
+    "interviews.incidents.buttons": "interviews.incidents.widgets",
+    "interviews.incidents.parts": "interviews.incidents.building_blocks",
     "fuzz.builtin_models.computing:batch": "_compat.trials:batch_model",
     "fuzz.builtin_models.computing:checkpoints": "_compat.trials:checkpoint_model",
     "fuzz.builtin_models.computing:collective": "_compat.trials:all_reduce_models",

@@ -35,7 +35,7 @@ _NAMES = (
     "check",
     "project",
     "debug",
-    "judge",
+    "check_history",
     "maelstrom",
     "interview",
     "incident",
@@ -49,7 +49,7 @@ _NAMES = (
     "doctor",
 )
 # The current name comes first, followed by any old ones.
-_SPELLINGS = {"judge": ("check-history", "judge"), "cheat_sheet": ("cheat-sheet",)}
+_SPELLINGS = {"check_history": ("check-history", "judge"), "cheat_sheet": ("cheat-sheet",)}
 _MODULES = {name: import_module(f"{__name__}.{name}") for name in _NAMES}
 
 COMMANDS: dict[str, Callable[[argparse.Namespace], int]] = {
@@ -109,7 +109,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except ClusterlabError as error:
         errors.print(f"[bold red]{type(error).__name__}[/]: {escape(str(error))}")
         # For `check-history`, exit code 1 is a verdict, so errors must use another code.
-        is_usage = options.command == "judge" or isinstance(error, ScenarioError)
+        is_usage = options.command == "check_history" or isinstance(error, ScenarioError)
         return USAGE if is_usage else FAILED
     except MemoryError:
         sys.stderr.write("Out of memory. Try a smaller input, or a machine with more memory.\n")

@@ -17,14 +17,16 @@ def add_arguments(_parser: argparse.ArgumentParser) -> None:
 
 def run(_options: argparse.Namespace) -> int:
     """Run the checks and print the findings."""
-    from clusterlab.cli import diagnosis
+    from clusterlab.cli import system_checks
 
-    findings = diagnosis.diagnose()
-    can_run_live = diagnosis.worst(findings) != "fail" and diagnosis.installed_version("ray")
+    findings = system_checks.diagnose()
+    can_run_live = system_checks.worst(findings) != "fail" and system_checks.installed_version(
+        "ray"
+    )
     with Console(stderr=True).status("Checking a correct answer to an exercise ..."):
-        findings.append(diagnosis.try_exercise())
+        findings.append(system_checks.try_exercise())
     if can_run_live:
         with Console(stderr=True).status("Starting a live cluster with one node ..."):
-            findings.append(diagnosis.try_live())
-    Console(highlight=False).print(diagnosis.render(findings))
-    return FAILED if diagnosis.worst(findings) == "fail" else 0
+            findings.append(system_checks.try_live())
+    Console(highlight=False).print(system_checks.render(findings))
+    return FAILED if system_checks.worst(findings) == "fail" else 0

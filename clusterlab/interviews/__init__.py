@@ -2,9 +2,9 @@
 
 | Module | Contents |
 |---|---|
-| `asked` | The questions, loaded from the TOML files in `course/interview_topics` |
+| `questions` | The questions, loaded from the TOML files in `course/interview_topics` |
 | `walkthrough`, `diagram` | Full answers to the design questions, and their diagrams |
-| `measured`, `crash_tests` | Simulations that check the estimates in those answers |
+| `estimate_checks`, `crash_tests` | Simulations that check the estimates in those answers |
 | `mock` | Question order, scoring and spaced repetition |
 | `studio`, `terminal` | The mock interview in a notebook and in a terminal |
 | `deck`, `cheat_sheets` | The Anki deck and the printable cheat sheets |

@@ -15,8 +15,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import load
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.exercises.catalog import COURSE
-from clusterlab.interviews.asked import in_topic, topics
 from clusterlab.interviews.diagram import DiagramEntry, read_diagram
+from clusterlab.interviews.questions import in_topic, topics
 
 FILE = COURSE / "cheat_sheets.toml"
 FOLLOW_UP_CHARACTERS, TERM_CHARACTERS = 1_500, 330

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.interviews import measured
+from clusterlab.interviews import estimate_checks
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation
 
@@ -45,7 +45,7 @@ def _database_load(percent_of_keys_lost: float) -> float:
 
 
 def _write_latency(crashed: int) -> Metric:
-    store = measured.three_data_centers()
+    store = estimate_checks.three_data_centers()
     store.run_until_leader()
     store.run(2_000)
     leader = store.leader()
@@ -74,7 +74,7 @@ CRASH_TESTS = {
         "The test places 20,000 equally popular keys on a hash ring and counts the keys on the "
         "crashed nodes. Reads of those keys go to the database until the cache refills.",
         lambda crashed: _database_load(100 * crashed / 10),
-        lambda crashed: _database_load(measured.cache_dies(crashed)),
+        lambda crashed: _database_load(estimate_checks.cache_dies(crashed)),
     ),
     "design-store": CrashTest(
         "data centers to crash",
@@ -92,7 +92,7 @@ CRASH_TESTS = {
         "The simulated job saves a checkpoint every two hours and restarts instantly. The "
         "estimate assumes that crashes are rare, so it drifts as they become more frequent.",
         lambda per_day: min(100.0, 100 * (10 / 60 / 2 + 2 / 2 / (24 / per_day))),
-        lambda per_day: measured.training(24 / per_day),
+        lambda per_day: estimate_checks.training(24 / per_day),
     ),
 }
 """The crash test of each design question that has one."""

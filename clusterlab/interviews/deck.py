@@ -14,8 +14,8 @@ from pathlib import Path
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import run_experiment
-from clusterlab.interviews.asked import Asked, chosen, topics
-from clusterlab.views.picture import picture
+from clusterlab.interviews.questions import Asked, chosen, topics
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.state import State
 
 DECK, MODEL = 1_734_902_201, 1_734_902_202

@@ -11,9 +11,9 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.display.tables import Table
-from clusterlab.interviews.asked import Asked, chosen, topics
 from clusterlab.interviews.cheat_sheets import CheatSheets
 from clusterlab.interviews.mock import STRONG
+from clusterlab.interviews.questions import Asked, chosen, topics
 
 if TYPE_CHECKING:
     from ipywidgets import VBox
@@ -33,7 +33,7 @@ def incident(name: str) -> VBox:
 
     Raises ScenarioError if there is no such incident. `incidents()` lists the names.
     """
-    from clusterlab.interviews.incidents.buttons import Desk  # noqa: PLC0415 - slow to import
+    from clusterlab.interviews.incidents.widgets import Desk  # noqa: PLC0415 - slow to import
 
     return Desk(name).box
 
@@ -48,9 +48,9 @@ def incidents() -> Table:
 
 def estimates() -> Table:
     """Compare the design questions' estimates with simulations. This takes a few seconds."""
-    from clusterlab.interviews import measured  # noqa: PLC0415 - slow to import
+    from clusterlab.interviews import estimate_checks  # noqa: PLC0415 - slow to import
 
-    return measured.estimates()
+    return estimate_checks.estimates()
 
 
 def crash(design: str, count: int = 1) -> Table:

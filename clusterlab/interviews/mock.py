@@ -18,7 +18,7 @@ from fsrs import Card, Rating, Scheduler
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.interviews.asked import LEVELS, Asked, questions, topics
+from clusterlab.interviews.questions import LEVELS, Asked, questions, topics
 from clusterlab.workspace import progress
 
 GOOD = 2 / 3

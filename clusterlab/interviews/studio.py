@@ -15,9 +15,9 @@ import traitlets
 from clusterlab.core.display.tables import Table
 from clusterlab.experiments import known, run_experiment
 from clusterlab.histories.verdict import pluralize
-from clusterlab.interviews.asked import LEVELS, questions, topics
 from clusterlab.interviews.crash_tests import CRASH_TESTS, CrashTest, crash
 from clusterlab.interviews.mock import Answer, Interview, clock_face, due
+from clusterlab.interviews.questions import LEVELS, questions, topics
 from clusterlab.views import show
 from clusterlab.views.cluster_view import Heard
 from clusterlab.views.page import script

@@ -7,9 +7,9 @@ from rich.markup import escape
 
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.histories.verdict import pluralize
-from clusterlab.interviews.asked import Asked, questions
 from clusterlab.interviews.crash_tests import CRASH_TESTS, crash
 from clusterlab.interviews.mock import Interview, clock_face, due
+from clusterlab.interviews.questions import Asked, questions
 
 
 def run(minutes: float, about: list[str], level: str) -> None:

@@ -25,7 +25,7 @@ from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
 from clusterlab.views.cluster_view import Heard
-from clusterlab.views.last_picture import LastPicture
+from clusterlab.views.fallback import LastPicture
 from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import retired_options

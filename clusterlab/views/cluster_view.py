@@ -20,11 +20,11 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter
+from clusterlab.views.cluster_svg import picture
+from clusterlab.views.fallback import LastPicture, after_each_cell, when_run_again
 from clusterlab.views.feed import Feed
 from clusterlab.views.finding import Finding
-from clusterlab.views.last_picture import LastPicture, after_each_cell, when_run_again
 from clusterlab.views.page import recorded, run_of, save, script, style
-from clusterlab.views.picture import picture
 from clusterlab.views.state import State, sentence
 from clusterlab.views.values import Values
 

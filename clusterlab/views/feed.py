@@ -16,8 +16,8 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.node import NodeId
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, arrangements
+from clusterlab.views.command_queues import Lanes
 from clusterlab.views.commands import COMMANDS, Deeds
-from clusterlab.views.lanes import Lanes
 from clusterlab.views.page import PAST_LIMIT, past, run_of
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State

@@ -7,8 +7,8 @@ from html import escape
 from typing import Any
 
 from clusterlab.views.cluster_view import ClusterView
+from clusterlab.views.fallback import when_run_again
 from clusterlab.views.game_feed import Game, make_move, position_message
-from clusterlab.views.last_picture import when_run_again
 
 
 class GameView(ClusterView):

@@ -19,9 +19,9 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrangements
 from clusterlab.views.chapters import Chapter, automatic_chapters, find_chapters
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.finding import Finding
 from clusterlab.views.palette import for_browser
-from clusterlab.views.picture import picture
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State, sentence
 from clusterlab.views.svg import FONT

@@ -16,7 +16,7 @@ import traitlets
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.views.cluster_view import Heard
-from clusterlab.views.last_picture import LastPicture
+from clusterlab.views.fallback import LastPicture
 from clusterlab.views.page import script, style
 from clusterlab.views.plot_drawing import plot_html
 

@@ -21,7 +21,7 @@ from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.classroom.grading.tasks.settings import Settings
 from clusterlab.classroom.grading.wire import vocabulary
 from clusterlab.cli import main
-from clusterlab.cli.diagnosis import ANSWER, EXERCISE
+from clusterlab.cli.system_checks import ANSWER, EXERCISE
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Message, Node, durable, restart, step, volatile
 from clusterlab.exercises.catalog import answers, exercises

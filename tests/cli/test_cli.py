@@ -7,7 +7,7 @@ import pytest
 
 import clusterlab
 from clusterlab import Trace, cli
-from clusterlab.cli import diagnosis as doctor
+from clusterlab.cli import system_checks as doctor
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.experiments import CATALOGUE
 from clusterlab.experiments.base import Check

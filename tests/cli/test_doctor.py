@@ -9,8 +9,8 @@ import sys
 import pytest
 from rich.console import Console
 
-from clusterlab.cli import diagnosis as doctor
-from clusterlab.cli.diagnosis import Finding, Machine, Process
+from clusterlab.cli import system_checks as doctor
+from clusterlab.cli.system_checks import Finding, Machine, Process
 
 SOUND = Machine(
     python=(3, 12, 4),

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from clusterlab import cli
-from clusterlab.cli import diagnosis as doctor
+from clusterlab.cli import system_checks as doctor
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 

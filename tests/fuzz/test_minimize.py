@@ -31,8 +31,8 @@ from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import explain_run
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.page import save as save_page
-from clusterlab.views.picture import picture
 from clusterlab.views.state import State
 
 FAILOVER_SEED = 7

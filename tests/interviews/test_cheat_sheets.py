@@ -7,7 +7,7 @@ import pytest
 
 from clusterlab import interview
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.interviews.asked import in_topic
+from clusterlab.interviews.questions import in_topic
 from tests.labs.jupyter import browser_page
 
 

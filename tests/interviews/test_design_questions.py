@@ -10,9 +10,9 @@ from clusterlab import interview
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.core.files.content import ContentError
 from clusterlab.interviews import mock
-from clusterlab.interviews.asked import in_topic, questions
 from clusterlab.interviews.crash_tests import CRASH_TESTS, NO_WRITES
 from clusterlab.interviews.diagram import read_diagram
+from clusterlab.interviews.questions import in_topic, questions
 from clusterlab.interviews.studio import Studio
 
 UNIT_CONVERSIONS = "1 2 12 24 30 60 365 3600 86400"

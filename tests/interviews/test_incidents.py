@@ -8,9 +8,9 @@ import pytest
 from clusterlab import interview
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import FAULT_KINDS
-from clusterlab.interviews.asked import questions
-from clusterlab.interviews.incidents.buttons import Desk
 from clusterlab.interviews.incidents.play import Play, begun, incidents
+from clusterlab.interviews.incidents.widgets import Desk
+from clusterlab.interviews.questions import questions
 from clusterlab.workspace import progress
 
 SEEDS = range(5 if os.environ.get("CLUSTERLAB_THOROUGH") else 1)

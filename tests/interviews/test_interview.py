@@ -16,9 +16,9 @@ from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.experiments import CATALOGUE, known
 from clusterlab.experiments.real.recorded import RUNS
 from clusterlab.interviews import mock
-from clusterlab.interviews.asked import LEVELS, questions, topics
 from clusterlab.interviews.deck import write_deck
 from clusterlab.interviews.mock import Interview, due, memories
+from clusterlab.interviews.questions import LEVELS, questions, topics
 from clusterlab.interviews.studio import Studio
 from clusterlab.workspace import progress
 

@@ -3,7 +3,7 @@
 import pytest
 
 from clusterlab.interviews import mock, studio
-from clusterlab.interviews.asked import questions
+from clusterlab.interviews.questions import questions
 
 QUESTION = questions()["fencing"]._replace(
     level="mid-level",

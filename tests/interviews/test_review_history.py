@@ -8,9 +8,9 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from clusterlab.interviews.asked import questions
 from clusterlab.interviews.deck import LONG_AGO, write_deck
 from clusterlab.interviews.mock import memories
+from clusterlab.interviews.questions import questions
 from clusterlab.workspace import progress
 
 NAME = "design-short-links"

@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab.core.files.content import ContentError, load
 from clusterlab.exercises.catalog import COURSE
-from clusterlab.interviews.asked import TopicFile, questions_in
+from clusterlab.interviews.questions import TopicFile, questions_in
 
 
 def test_two_topics_cannot_use_the_same_question_name():

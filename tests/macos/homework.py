@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from clusterlab.cli.diagnosis import ANSWER, EXERCISE
+from clusterlab.cli.system_checks import ANSWER, EXERCISE
 from clusterlab.project.stages import find_tests
 
 RELEASE = Path(__file__).parents[1] / "releases" / "61f692c7"

@@ -36,7 +36,7 @@ print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimi
 
 
 def test_the_doctor_passes_an_exercise_in_a_notebook_and_in_the_grader(mac):
-    program = "from clusterlab.cli.diagnosis import *; diagnose(); print(try_exercise())"
+    program = "from clusterlab.cli.system_checks import *; diagnose(); print(try_exercise())"
     assert "status='ok', found='passes in a notebook and in the grader" in mac.run("-c", program)
 
 

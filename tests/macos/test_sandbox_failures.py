@@ -12,7 +12,7 @@ from clusterlab.classroom.grading.conversation import Learner, LeftError
 from clusterlab.classroom.grading.platforms.gradescope import grade_submission
 from clusterlab.classroom.grading.remote.spot_check import Sandbox
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
-from clusterlab.cli.diagnosis import ANSWER, EXERCISE, try_exercise
+from clusterlab.cli.system_checks import ANSWER, EXERCISE, try_exercise
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.exercises import subprocess_check
 from clusterlab.exercises.answer_code import Source
@@ -155,7 +155,7 @@ def test_grading_continues_once_the_sandboxes_work(tmp_path):
     assert points == ["", "not graded", "not graded", "not graded"]
     assert printed.count("RuntimeError: no limits today") == 3
     assert "Your code" not in printed
-    program = "from clusterlab.cli.diagnosis import try_exercise; print(try_exercise())"
+    program = "from clusterlab.cli.system_checks import try_exercise; print(try_exercise())"
     printed = python.run("-c", program)
     assert "fails in the grader" in printed
     assert "RuntimeError: no limits today" in printed

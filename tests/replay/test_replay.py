@@ -20,7 +20,7 @@ from clusterlab.protocols.paxos import Acceptor, Propose
 from clusterlab.protocols.raft import Raft, RequestVote
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from clusterlab.views.picture import picture
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.state import State
 from tests.check.toys import Reader, duel, relays
 

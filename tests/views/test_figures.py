@@ -6,8 +6,8 @@ import pytest
 
 from clusterlab import Node, Raft, draw
 from clusterlab.sim import Simulation
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.feed import Feed
-from clusterlab.views.picture import picture
 from clusterlab.views.state import State
 from tests.views import scenes
 from tests.views.test_accessibility import in_both_themes

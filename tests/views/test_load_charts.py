@@ -9,7 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.server import FailsFast
 from clusterlab.sim import Simulation
-from clusterlab.views.picture import picture
+from clusterlab.views.cluster_svg import picture
 from clusterlab.views.records import record
 from clusterlab.views.state import State
 

@@ -1,9 +1,9 @@
 import xml.etree.ElementTree as ET
 
 from clusterlab import Link, Trace
+from clusterlab.views.cluster_svg import HEIGHT, WIDTH, picture
 from clusterlab.views.layout import lay_out
 from clusterlab.views.palette import message_look, role_look
-from clusterlab.views.picture import HEIGHT, WIDTH, picture
 from clusterlab.views.state import State
 from tests.views.conftest import FIVE, Alarm, Hello, Story
 

@@ -3,8 +3,8 @@
 from collections import Counter
 from itertools import takewhile
 
+from clusterlab.interviews.incidents.building_blocks import both, change, door, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, door, restart, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.balancer import Drain
 from clusterlab.protocols.load_balancing.policies import BoundedLoads, ConsistentHashing, HashModulo

@@ -4,8 +4,8 @@ from functools import partial
 
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.network import Network
+from clusterlab.interviews.incidents.building_blocks import change, customers, restart, switched
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import change, customers, restart, switched
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.raft import Raft
 

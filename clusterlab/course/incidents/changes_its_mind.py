@@ -2,8 +2,8 @@
 
 from clusterlab.core.faults import Pause, Resume
 from clusterlab.core.network import Network
+from clusterlab.interviews.incidents.building_blocks import change, customers, restart
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import change, customers, restart
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.failover.cold_cache import Busy
 

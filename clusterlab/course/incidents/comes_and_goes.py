@@ -4,8 +4,8 @@ from functools import partial
 
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import NodeId
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, switched, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, switched, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.deployments import Install, Version, Versioned
 

@@ -1,8 +1,8 @@
 """No draining: a rolling deployment stops servers that are still receiving requests."""
 
 from clusterlab.core.faults import Kill, Restart
+from clusterlab.interviews.incidents.building_blocks import both, change, switched, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, switched, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.balancer import Admit, Drain
 

@@ -3,8 +3,8 @@
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.network import Network
 from clusterlab.core.node import volatile
+from clusterlab.interviews.incidents.building_blocks import both, change, customers, restart
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, customers, restart
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.raft import ElectionTimeout, HeartbeatDue
 from clusterlab.protocols.raft.async_disk import AsyncDisk, DiskDone

@@ -1,7 +1,7 @@
 """Sinkholing: a server that fails instantly looks idle and attracts extra traffic."""
 
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.balancer import Admit, Drain
 from clusterlab.protocols.load_balancing.policies import LeastConnections

@@ -7,8 +7,8 @@ from clusterlab.core.history import Operation
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import Get, Put
+from clusterlab.interviews.incidents.building_blocks import both, change, customers, restart
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, customers, restart
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.client import Workload
 from clusterlab.protocols.replication.reads import ReadReplicas, ReadsAnywhere, WithToken

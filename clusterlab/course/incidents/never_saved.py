@@ -6,8 +6,8 @@ from clusterlab.core.faults import Skew
 from clusterlab.core.history import Operation
 from clusterlab.core.network import Network
 from clusterlab.core.spec import Get, Put
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, switched
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, switched
 from clusterlab.interviews.incidents.scene import Plan, Scene
 from clusterlab.protocols.clocks.store import WallClockStore, Written
 

@@ -6,8 +6,8 @@ from clusterlab.core.history import Operation
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message
 from clusterlab.core.spec import CompareAndSet, Get, Put
+from clusterlab.interviews.incidents.building_blocks import customers, restart
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import customers, restart
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.client import Client, Workload
 from clusterlab.protocols.raft import Raft

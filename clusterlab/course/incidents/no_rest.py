@@ -2,8 +2,8 @@
 
 from clusterlab.core.faults import Heal, Kill, Link, Restart
 from clusterlab.core.network import Network
+from clusterlab.interviews.incidents.building_blocks import both, change, customers, restart
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, customers, restart
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.check_quorum import CheckQuorum

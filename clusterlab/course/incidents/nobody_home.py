@@ -1,8 +1,8 @@
 """Deep health checks: a shared dependency fails and takes every server out of rotation."""
 
 from clusterlab.core.faults import Pause, Resume
+from clusterlab.interviews.incidents.building_blocks import change, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing import Server
 

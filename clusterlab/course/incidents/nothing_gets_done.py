@@ -1,8 +1,8 @@
 """Congestive collapse: the worker only processes requests that have already timed out."""
 
 from clusterlab.core.faults import Pause, Resume
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Plan, Scene
 
 STOOD: Plan = (

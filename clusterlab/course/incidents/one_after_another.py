@@ -1,8 +1,8 @@
 """Poison request: one customer's requests crash every server that receives them."""
 
 from clusterlab.core.node import NodeId
+from clusterlab.interviews.incidents.building_blocks import both, change, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.messages import Work
 from clusterlab.protocols.load_balancing.policies import RandomChoice

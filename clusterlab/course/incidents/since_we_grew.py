@@ -3,8 +3,8 @@
 from typing import Any
 
 from clusterlab.core.node import NodeId
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.balancer import Admit, Drain
 from clusterlab.protocols.load_balancing.messages import Rejected, Work

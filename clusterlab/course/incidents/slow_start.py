@@ -3,8 +3,8 @@
 from collections.abc import Hashable
 
 from clusterlab.core.node import NodeId, durable, volatile
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, switched, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, switched, web
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.messages import Work
 from clusterlab.protocols.load_balancing.policies import ConsistentHashing

@@ -2,8 +2,8 @@
 
 from clusterlab.core.faults import Heal, Kill, Partition, Restart
 from clusterlab.core.network import Network
+from clusterlab.interviews.incidents.building_blocks import customers, lost
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import customers, lost
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.failover.raft_managers import behind_managers
 from clusterlab.protocols.replication import Asynchronous, Synchronous

@@ -2,8 +2,8 @@
 
 from clusterlab.core.delays import Exponential
 from clusterlab.core.faults import Kill, Restart
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.parts import both, change, restart, web
 from clusterlab.interviews.incidents.scene import Scene
 
 OPEN = change("lb", admits=1.0)

@@ -8,10 +8,10 @@ simulation then runs with that fix to test whether it prevents a recurrence.
 | `content` | The schema of the TOML files in course/incidents |
 | `incident` | An incident's definition, and the test of whether a fix works |
 | `scene` | A running cluster that can be inspected and changed |
-| `parts` | Building blocks that several incidents share |
+| `building_blocks` | Building blocks that several incidents share |
 | `play` | One attempt at an incident: checks, choices and user impact |
-| `seen` | Dashboards and logs as text |
-| `terminal`, `buttons` | The terminal and notebook interfaces |
+| `dashboards` | Dashboards and logs as text |
+| `terminal`, `widgets` | The terminal and notebook interfaces |
 """
 
 from typing import TYPE_CHECKING
@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from clusterlab.interviews.incidents.building_blocks import both, change, restart, web
     from clusterlab.interviews.incidents.incident import Incident
-    from clusterlab.interviews.incidents.parts import both, change, restart, web
     from clusterlab.interviews.incidents.scene import Scene
 else:
-    __getattr__ = lazy_exports(__name__, "scene", "incident", "parts")
+    __getattr__ = lazy_exports(__name__, "scene", "incident", "building_blocks")
 
 __all__ = ["Incident", "Scene", "both", "change", "restart", "web"]

@@ -11,10 +11,10 @@ from typing import Literal, NamedTuple, TypeAlias
 from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import COURSE, find
-from clusterlab.interviews.asked import questions
+from clusterlab.interviews.incidents.dashboards import LATELY_MS
 from clusterlab.interviews.incidents.incident import Incident, Served
 from clusterlab.interviews.incidents.scene import Scene
-from clusterlab.interviews.incidents.seen import LATELY_MS
+from clusterlab.interviews.questions import questions
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import named_step
 

@@ -8,7 +8,7 @@ from rich.text import Text
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import TraceError
 from clusterlab.core.trace import Trace
-from clusterlab.interviews.incidents import seen
+from clusterlab.interviews.incidents import dashboards
 from clusterlab.interviews.incidents.play import (
     ASKS,
     LOOK_MS,
@@ -99,7 +99,7 @@ def _show(console: Console, attempt: Play, at: str) -> None:
     if isinstance(found, Table):
         console.print(repr(found), markup=False, soft_wrap=True)
     elif isinstance(found, list):
-        console.print(seen.log(found), markup=False)
+        console.print(dashboards.log(found), markup=False)
     elif at == USERS:
         _show_users(console, attempt, found)
         console.print(attempt.complaints(), markup=False)
@@ -109,14 +109,14 @@ def _show(console: Console, attempt: Play, at: str) -> None:
 
 def _show_users(console: Console, attempt: Play, trace: Trace) -> None:
     width = max(10, console.width - 10)
-    bars = seen.BARS if console.encoding.startswith("utf") else seen.PLAIN_BARS
-    result = seen.users(trace, attempt.incident.within_ms, width, bars)
+    bars = dashboards.BARS if console.encoding.startswith("utf") else dashboards.PLAIN_BARS
+    result = dashboards.users(trace, attempt.incident.within_ms, width, bars)
     console.print(result, markup=False)
 
 
 def _show_messages(console: Console, film: Trace) -> None:
     console.print(
-        f"Messages in the last {LOOK_MS / 1000:g} s:", repr(seen.messages(film)), sep="\n"
+        f"Messages in the last {LOOK_MS / 1000:g} s:", repr(dashboards.messages(film)), sep="\n"
     )
     page = progress.file().with_name("incident.html")
     try:

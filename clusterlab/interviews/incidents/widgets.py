@@ -10,7 +10,7 @@ import ipywidgets as widgets
 
 from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
-from clusterlab.interviews.incidents import seen
+from clusterlab.interviews.incidents import dashboards
 from clusterlab.interviews.incidents.play import ASKS, LOOK_MS, SOURCE, USERS, Play, begun
 from clusterlab.views import charts, show
 from clusterlab.views.cluster_view import KeyGuard
@@ -79,16 +79,16 @@ class Desk:
         if isinstance(found, Table):
             self.seen.children = [_html(found)]
         elif isinstance(found, list):
-            self.seen.children = [_text(seen.log(found))]
+            self.seen.children = [_text(dashboards.log(found))]
         elif at == USERS:
             self.seen.children = [*self._users(found), _text(self.play.complaints())]
         else:
-            self.seen.children = [show(found), _html(seen.messages(found))]
+            self.seen.children = [show(found), _html(dashboards.messages(found))]
         self.cost.value = escape(self.play.cost())
 
     def _users(self, trace: Trace) -> list[widgets.Widget]:
         chart = charts.goodput(trace, self.play.incident.within_ms, every_ms=1_000)
-        return [_shown(chart), _text(seen.errors(trace))]
+        return [_shown(chart), _text(dashboards.errors(trace))]
 
 
 def _end(play: Play) -> str:
