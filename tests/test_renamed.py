@@ -51,7 +51,7 @@ def test_every_alias_on_a_node_or_dataclass_leads_to_a_member():
 
 @pytest.mark.parametrize("module", RENAMED)
 def test_an_old_import_returns_the_renamed_object(module):
-    imported = import_module(f"clusterlab.{module}")
+    imported = import_module(f"clusterlab.{module}".rstrip("."))
     for old, new in RENAMED[module].items():
         assert getattr(imported, old) is getattr(imported, new)
 

@@ -229,7 +229,7 @@ class _StepChecker:
         """Return the problems in this step, and store its result in `after`."""
         node, event = self._node, self._event
         self._shared_state.snapshot()
-        before = repr(event), _frozen_configuration(node.configuration())
+        before = repr(event), _frozen_configuration(dict(node.configuration()))
         try:
             with record_impure_calls(code_objects_of(type(node))) as impure_calls:
                 self.after = step(node, event, Env(1))
@@ -299,7 +299,7 @@ class _StepChecker:
                 f"modifies the message that it received (now {self._event!r}), which other "
                 "receivers and the trace also refer to. Create a new message instead",
             )
-        if before[1] != _frozen_configuration(node.configuration()):
+        if before[1] != _frozen_configuration(dict(node.configuration())):
             self._add(
                 "sharing",
                 "modifies its configuration, which all copies of the node share. Store values "

@@ -18,6 +18,7 @@ from clusterlab.core.errors import BadFault
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.node import NodeId
 
 Range: TypeAlias = tuple[float, float]
@@ -25,7 +26,7 @@ Range: TypeAlias = tuple[float, float]
 
 @aliases(about="affected_node", strikes="applies_to")
 @dataclass(frozen=True)
-class Fault:
+class Fault(KeepsOwnNames):
     """The base class of all faults."""
 
     kind: ClassVar[str]

@@ -66,7 +66,7 @@ from clusterlab.core.errors import (
     is_user_code,
 )
 from clusterlab.core.message import WORLD, Message, NodeId, Timer, message_classes, snake_case
-from clusterlab.core.naming.aliases import aliases, aliases_of, class_names
+from clusterlab.core.naming.aliases import aliases, aliases_of, class_names, with_old_keys
 from clusterlab.core.node_support import components
 from clusterlab.core.node_support.components import (
     component,
@@ -370,7 +370,8 @@ class Node(NodeBase):
     def state(self) -> dict[str, Any]:
         """Return a copy of all durable and volatile fields, keyed by name."""
         fields = self.copy().__dict__
-        return {name: fields[name] for name in self._durable + self._volatile}
+        state = {name: fields[name] for name in self._durable + self._volatile}
+        return with_old_keys(state, type(self))
 
     # Reading all durable fields in one call is slower for nodes with fewer than four of them.
     def saved(self) -> dict[str, Any]:
@@ -399,7 +400,7 @@ class Node(NodeBase):
 
     def configuration(self) -> dict[str, Any]:
         """Return the node's constructor arguments, keyed by name."""
-        return {name: self.__dict__[name] for name in self._config}
+        return with_old_keys({name: self.__dict__[name] for name in self._config}, type(self))
 
     def __setattr__(self, name: str, value: Any) -> None:
         if name in self._assignable:

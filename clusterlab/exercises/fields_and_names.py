@@ -17,6 +17,7 @@ from dataclasses import MISSING
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases_of
+from clusterlab.core.naming.own_names import own_names
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Exercise, Step
@@ -36,7 +37,11 @@ def taken_name(exercise: Exercise, answer: Answer) -> str:
     A method that calls `super()` counts as an intentional override.
     """
     base = exercise.base
-    free = (*exercise.writes, *exercise.hides, *FOR_PICTURES, *aliases_of(base))
+    free = (*exercise.writes, *exercise.hides, *FOR_PICTURES, *aliases_of(base), *own_names(answer))
+    for name, old_names in own_names(answer).items():
+        if name in exercise.writes and not any(old in vars(answer) for old in old_names):
+            parameters = ", ".join(inspect.signature(getattr(base, name)).parameters)
+            return f"Your `{name}` has the wrong parameters. Write `def {name}({parameters}):`."
     for name, kind in _own_names(base, answer):
         owner = next((cls for cls in reversed(base.__mro__) if name in vars(cls)), None)
         is_everywhere = owner is not None and issubclass(Node, owner)

@@ -29,6 +29,7 @@ from clusterlab.core.errors import (
 )
 from clusterlab.core.faults import Schedule
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
@@ -183,7 +184,7 @@ def _eagerly(method: Callable[..., Iterable[Any]]) -> Callable[..., list[Any]]:
     return eager
 
 
-class Experiment(ABC):
+class Experiment(KeepsOwnNames, ABC):
     """A question, and a scripted run that answers it.
 
     Subclasses that have a `name` are discovered in the folders of `experiments/`. Each subclass's
@@ -222,6 +223,7 @@ class Experiment(ABC):
         Generator methods are wrapped so that they run immediately and return a list. That lets a
         subclass call `super().script(...)` for its side effects, or extend the results.
         """
+        super().__init_subclass__()
         question = of_experiments().get(vars(cls).get("name", ""))
         if question is not None and "prediction" not in vars(cls):
             cls.question, cls.prediction, cls.source = question.title, question, question.source

@@ -24,7 +24,7 @@ from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault, NodeError, ScenarioError
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
-from clusterlab.core.naming.aliases import aliases, with_old_keys
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.node import (
@@ -139,7 +139,7 @@ class Simulation(BaseCluster):
         with self._lock:
             host = self._host(node)
             if host.alive:
-                return with_old_keys(host.node.state(), type(host.node))
+                return host.node.state()
             return {name: copy_value(value) for name, value in host.read().items()}
 
     def health(self, node: NodeId) -> Health:

@@ -73,6 +73,7 @@ def test_a_constructor_accepts_the_old_name_and_stores_only_the_new_one():
     assert node.old_ms == node.new_ms == restart(node).new_ms == 5
     assert node.configuration() == {"id": "a", "peer": "b", "new_ms": 5}
     assert Poker.old_ms == 10
+    assert (node.configuration()["old_ms"], node.state()["old_total"]) == (5, 0)
 
 
 def test_signatures_show_only_the_new_name():
@@ -255,7 +256,7 @@ def test_a_mixin_can_declare_fields_and_methods_under_their_old_names():
     assert poked(Child("a", old_ms=30)).new_total == 30
 
 
-def test_declaring_both_names_is_an_error():
+def test_declaring_both_names_in_the_package_is_an_error():
     with pytest.raises(DeclarationError, match="old_ms is the old name of new_ms"):
 
         class Child(Poker):

@@ -13,10 +13,18 @@ import dataclasses
 import inspect
 from collections.abc import Callable, Mapping
 from enum import Enum
-from functools import wraps
+from functools import lru_cache, wraps
 from typing import Any, ClassVar, TypeVar, cast, is_typeddict
 
 from clusterlab.core.errors import DeclarationError
+from clusterlab.core.naming.own_names import (
+    annotations_of,
+    inherited_key,
+    install_own_names,
+    is_built_in,
+    own_names,
+    separate_own_names,
+)
 from clusterlab.core.values.shapes import attributes
 
 T = TypeVar("T", bound=Callable[..., Any])
@@ -82,7 +90,10 @@ def aliases_of(target: Any) -> dict[str, str]:
     """
     owners = reversed(target.__mro__) if isinstance(target, type) else [target]
     own = (getattr(owner, "__dict__", {}).get("_aliases", {}) for owner in owners)
-    return {old: new for names in own for old, new in names.items()}
+    taken = own_names(target)
+    return {
+        old: new for names in own for old, new in names.items() if not {old, new} & taken.keys()
+    }
 
 
 def formerly(old_name: str) -> Callable[[C], C]:
@@ -124,10 +135,15 @@ def with_old_keys(fields: dict[str, Any], cls: type) -> dict[str, Any]:
 
     The old names don't appear when you iterate over the dict.
     """
-    if not hasattr(cls, "_aliases"):
+    new_names = _field_aliases(cls)
+    if not new_names or fields.keys().isdisjoint(new_names.values()):
         return fields
-    new_names = {old: new for old, new in aliases_of(cls).items() if new in fields}
-    return DictWithAliases(fields, new_names) if new_names else fields
+    return DictWithAliases(fields, {old: new for old, new in new_names.items() if new in fields})
+
+
+@lru_cache(maxsize=256)
+def _field_aliases(cls: Any) -> dict[str, str]:
+    return {old: new for old, new in aliases_of(cls).items() if new in cls.__dataclass_fields__}
 
 
 class DictWithAliases(dict[str, Any]):
@@ -170,13 +186,13 @@ class FieldAlias:
 
 def _accepting_old_keywords(function: T, new_names: Mapping[str, str]) -> T:
     @wraps(function)
-    def wrapper(*args: Any, **kwargs: Any) -> Any:
+    def with_new_keywords(*args: Any, **kwargs: Any) -> Any:
         for old in new_names.keys() & kwargs.keys():
             kwargs[new_names[old]] = kwargs.pop(old)
         return function(*args, **kwargs)
 
-    vars(wrapper)["_aliases"] = {**aliases_of(function), **new_names}
-    return cast(T, wrapper)
+    vars(with_new_keywords)["_aliases"] = {**aliases_of(function), **new_names}
+    return cast(T, with_new_keywords)
 
 
 def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
@@ -187,19 +203,29 @@ def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
     own_hook = vars(cls).get("__init_subclass__")
 
     def adapt_subclass(subclass: type[Any], /, **options: Any) -> None:
+        separate_own_names(subclass)
+        taken = own_names(subclass)
         for old, new in methods.items():
-            _rename_annotation(subclass, old, new)
-            _share_method(subclass, old, new)
-        for old, new in fields.items():
-            _rename_field(subclass, old, new)
-            _rename_mixin_field(subclass, old, new)
+            if old not in taken and new not in taken:
+                _rename_annotation(subclass, old, new)
+                _share_method(subclass, old, new)
+        targets = {old: new for old, new in new_names.items() if old not in taken}
+        for old in fields.keys() - taken.keys():
+            if fields[old] in taken:
+                targets[old] = inherited_key(fields[old])
+                _redirect_alias(subclass, old, targets[old])
+            else:
+                _rename_field(subclass, old, fields[old])
+                _rename_mixin_field(subclass, old, fields[old])
         # For nodes, the next hook turns the class into a dataclass and generates its __init__.
         if own_hook is None:
             super(cls, subclass).__init_subclass__(**options)
         else:
             own_hook.__func__(subclass, **options)
         if "__init__" in vars(subclass):
-            _wrap_constructor(subclass, new_names)
+            _wrap_constructor(subclass, targets)
+            _watch_for_own_settings(subclass, targets)
+        install_own_names(subclass)
 
     for old, new in methods.items():
         _share_method(cls, old, new)
@@ -208,6 +234,10 @@ def _add_to_class(cls: type[Any], new_names: Mapping[str, str]) -> None:
     _wrap_constructor(cls, new_names)
     if fields and not hasattr(cls, "__setstate__") and not hasattr(cls, "__slots__"):
         cls.__setstate__ = _unpickle_old_fields
+    if hasattr(cls, "_config"):  # a node
+        cls._with_own_settings = _WithOwnSettings()
+    elif dataclasses.is_dataclass(cls) and cls.__new__ is object.__new__:
+        _finish_subclasses_on_first_use(cls)
     cls._aliases = {**vars(cls).get("_aliases", {}), **new_names}
     cls.__init_subclass__ = classmethod(adapt_subclass)  # type: ignore[assignment]
 
@@ -225,7 +255,7 @@ def _check_aliases(cls: type, new_names: Mapping[str, str]) -> None:
             raise DeclarationError(
                 f"{cls.__name__}.{new} is itself an old name. Write `{old}={known[new]!r}` instead."
             )
-        if old in vars(cls) or old in inspect.get_annotations(cls):
+        if old in vars(cls) or old in annotations_of(cls):
             raise DeclarationError(
                 f"{cls.__name__} still defines {old}, so that can't be the old name of {new}."
             )
@@ -262,9 +292,9 @@ def _share_method(cls: type, old: str, new: str) -> None:
         setattr(cls, new, method)
 
 
-def _rename_field(cls: type, old: str, new: str) -> None:
+def _rename_field(cls: type[Any], old: str, new: str) -> None:
     """If the class body declares a field under its old name, rename the field."""
-    declared = inspect.get_annotations(cls).keys() | vars(cls).keys()
+    declared = annotations_of(cls).keys() | vars(cls).keys()
     if old not in declared:
         return
     if new in declared:
@@ -273,19 +303,32 @@ def _rename_field(cls: type, old: str, new: str) -> None:
             f"Remove one of them, or give your own {new} a different name."
         )
     _rename_annotation(cls, old, new)
+    cls._renamed_fields = {*getattr(cls, "_renamed_fields", ()), new}
     if old in vars(cls):
         setattr(cls, new, vars(cls)[old])
         delattr(cls, old)
 
 
+def _redirect_alias(cls: type[Any], old: str, key: str) -> None:
+    """Point an old name at `key`, because the subclass has taken the new name for itself."""
+    annotations = annotations_of(cls)
+    if old in annotations:
+        annotations[key] = annotations.pop(old)
+        cls.__annotations__ = annotations
+    if old in vars(cls) and not isinstance(vars(cls)[old], FieldAlias):
+        setattr(cls, key, vars(cls)[old])
+    setattr(cls, old, FieldAlias(key))
+    cls._aliases = {**vars(cls).get("_aliases", {}), old: key}
+
+
 def _rename_annotation(cls: type, old: str, new: str) -> None:
-    if old in (annotations := inspect.get_annotations(cls)):
+    if old in (annotations := annotations_of(cls)):
         cls.__annotations__ = {
             new if key == old else key: kind for key, kind in annotations.items()
         }
 
 
-def _rename_mixin_field(cls: type, old: str, new: str) -> None:
+def _rename_mixin_field(cls: type[Any], old: str, new: str) -> None:
     """Rename a field that is inherited under its old name from a base class without this alias."""
     for mixin in cls.__bases__:
         if old in aliases_of(mixin):
@@ -298,9 +341,10 @@ def _rename_mixin_field(cls: type, old: str, new: str) -> None:
             continue
         for field in dataclasses.fields(mixin):
             if field.name == old:
-                annotations = inspect.get_annotations(cls)
+                annotations = annotations_of(cls)
                 if new not in annotations:
                     setattr(cls, new, copy.copy(field))
+                    cls._renamed_fields = {*getattr(cls, "_renamed_fields", ()), new}
                 # As a ClassVar, the old name is no longer a field of its own.
                 cls.__annotations__ = {new: field.type, **annotations, old: ClassVar}
                 setattr(cls, old, dataclasses.field(default=FieldAlias(new)))
@@ -318,3 +362,70 @@ def _wrap_constructor(cls: type[Any], new_names: Mapping[str, str]) -> None:
         setattr(cls, name, staticmethod(wrapper) if name == "__new__" else wrapper)
         if hasattr(cls, "_replace"):
             cls._replace = _accepting_old_keywords(cls._replace, accepted)
+
+
+def _finish_subclasses_on_first_use(cls: type[Any]) -> None:
+    """Adapt the constructor that `@dataclass` generates after `__init_subclass__` has run."""
+
+    @wraps(cls.__init__, assigned=())  # `inspect.signature` prefers `__new__` to `__init__`
+    def create(subclass: type[Any], /, *_args: Any, **_kwargs: Any) -> Any:
+        if "_is_finished" not in vars(subclass):
+            subclass._is_finished = True
+            install_own_names(subclass)
+            _wrap_constructor(subclass, aliases_of(subclass))
+        return object.__new__(subclass)
+
+    cls.__new__, cls._is_finished = staticmethod(create), True  # type: ignore[assignment]
+
+
+# --- a user's own setting that looks like a new default for ours ----------------------------------
+
+
+def _redeclared_settings(cls: type[Any]) -> dict[str, str]:
+    """The aliases of the settings that a user's node class declares under their new names."""
+    settings = getattr(cls, "_config", frozenset()) - set(getattr(cls, "_renamed_fields", ()))
+    users = (base for base in cls.__mro__ if not is_built_in(base) and "_aliases" not in vars(base))
+    declared = settings & {name for base in users for name in annotations_of(base)}
+    return {old: new for old, new in aliases_of(cls).items() if new in declared}
+
+
+def _watch_for_own_settings(cls: type[Any], new_names: Mapping[str, str]) -> None:
+    """Separate a redeclared setting from ours in the nodes that are given ours by its old name.
+
+    `timeout_ms: int = 500` in a subclass could be a new default or the user's own setting. A
+    program that then passes `patience_ms=` is from before the rename, so it is the latter.
+    """
+    old_names = _redeclared_settings(cls).keys() & new_names.keys()
+    if is_built_in(cls) or not old_names:
+        return
+    initialize = cls.__init__
+
+    @wraps(initialize)
+    def with_new_keywords(self: Any, *args: Any, **settings: Any) -> None:
+        if old_names.isdisjoint(settings):
+            initialize(self, *args, **settings)
+        else:
+            object.__setattr__(self, "__class__", self._with_own_settings)
+            self.__init__(*args, **settings)
+
+    cls.__init__ = with_new_keywords
+
+
+class _WithOwnSettings:
+    """Returns the subclass in which redeclared settings are separate. Pickle finds it this way."""
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        return _with_own_settings(owner) if _redeclared_settings(owner) else self
+
+
+@lru_cache(maxsize=256)
+def _with_own_settings(cls: Any) -> type:
+    fields = {name: cls.__dataclass_fields__[name] for name in _redeclared_settings(cls).values()}
+    namespace = {
+        "__module__": cls.__module__,
+        "__qualname__": f"{cls.__qualname__}._with_own_settings",
+        "__annotations__": {name: field.type for name, field in fields.items()},
+        "_known_as_own": tuple(fields),
+        **{name: copy.copy(field) for name, field in fields.items()},
+    }
+    return type(cls.__name__, (cls,), namespace)

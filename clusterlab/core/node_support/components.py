@@ -242,6 +242,7 @@ def _proxy_class(node_class: Any, prefix: str) -> type:
 
     names = (*node_class._config, *node_class._durable, *node_class._volatile)
     namespace: dict[str, Any] = {name: reader(prefix + name) for name in names}
+    namespace["_known_as_own"] = ()  # the properties above aren't the user's definitions
     namespace |= {"_prefix": prefix, "_node_class": node_class, "__module__": node_class.__module__}
     return type(node_class.__name__, (Proxy, node_class), namespace)
 

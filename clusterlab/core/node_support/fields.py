@@ -12,6 +12,12 @@ from typing import Any, ClassVar, Literal, TypeVar, cast, dataclass_transform
 
 from clusterlab.core.errors import BadValue, DeclarationError
 from clusterlab.core.message import Message, Timer, message_handlers, snake_case
+from clusterlab.core.naming.own_names import (
+    install_own_names,
+    own_names,
+    redirect_assignments,
+    separate_own_names,
+)
 from clusterlab.core.node_support.autoreload import support_autoreload
 from clusterlab.core.node_support.components import Component, Proxy, component, declare_components
 from clusterlab.core.node_support.initial_values import check_default, factory_of
@@ -106,6 +112,7 @@ class NodeBase:
         if issubclass(cls, Proxy):
             return  # a proxy has the fields and handlers of its base class
         support_autoreload(NodeBase)
+        separate_own_names(cls)
         try:
             dataclasses.dataclass(eq=False, repr=False, kw_only=True)(cls)
         except (TypeError, ValueError) as error:
@@ -121,7 +128,7 @@ class NodeBase:
             for f in dataclasses.fields(cls)  # type: ignore[arg-type]
         }
         for name in kinds:
-            if name in _RESERVED_NAMES:
+            if name in _RESERVED_NAMES and name not in own_names(cls):
                 raise DeclarationError(
                     f"{cls.__name__} has a field named {name}, which would hide the method "
                     f"Node.{name}. Rename the field."
@@ -136,6 +143,8 @@ class NodeBase:
         cls._handlers = {}
         declare_components(cls)
         _check_handlers(cls)
+        install_own_names(cls)
+        redirect_assignments(cls)
 
     def _reject_return_value(self, answer: Any, handled: type, dst: str) -> None:
         """Raise BadValue if a handler returned its reply instead of sending it (rule 1).

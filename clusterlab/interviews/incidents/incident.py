@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, Self
 
 from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.interviews.incidents.content import ActionStage, answer_first, load_incident
 from clusterlab.interviews.incidents.scene import Happening, Plan, Scene
 
@@ -72,7 +73,7 @@ def _moves(says: Sequence[str], does: Sequence[Happening | None]) -> list[Move]:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Incident:
+class Incident(KeepsOwnNames):
     """An incident from `course/incidents/`. In each list of choices, the correct one comes first.
 
     Args:
