@@ -215,6 +215,7 @@ MOVED = {
     "sim.progress:duration": "sim.progress:format_duration",
     "sim.progress:in_parts": "sim.progress:with_progress",
     "sim.simulation:LONG_MS": "sim.simulation:PROGRESS_MS_MIN",
+    "core.trace:FORMAT": "core.trace_format:FORMAT",
     "core.garbage": "core.trace",
     "core.packing": "core.message",
     "core.pictures": "core.tables",

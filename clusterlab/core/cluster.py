@@ -21,6 +21,8 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Fault, check_fault
+from clusterlab.core.faults import Health as Health  # noqa: PLC0414 - part of the interface
+from clusterlab.core.healing import repairs
 from clusterlab.core.history import History, Returned
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
@@ -28,11 +30,11 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.spec import CompareAndSet, Get, Put
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import thawed
 
-Health: TypeAlias = Literal["up", "paused", "dead"]
 Condition: TypeAlias = "Callable[[], object] | Callable[[BaseCluster], object]"
 """What `run_until` waits for: a function that takes either the cluster or no arguments."""
 LookAhead: TypeAlias = "Callable[[BaseCluster, Callable[[Any], object], str, float], str | None]"
@@ -245,13 +247,22 @@ class BaseCluster(ABC):
             UnknownName: The fault refers to a node or field that doesn't exist.
             BadFault: The fault's arguments are invalid.
         """
-        check_fault(fault, self.servers, self.clients)
-        if isinstance(fault, faults.CorruptDisk):
-            for node in self.trace.nodes:
-                if node.id == fault.node:
-                    check_name(fault.field, node.saved(), f"durable field of {node}")
+        self._validate(fault)
         with self._marked_as_starting([fault.node] if isinstance(fault, faults.Restart) else []):
-            return self._apply(fault)
+            took_effect = self._apply(fault)
+        if took_effect and isinstance(fault, faults.CompoundFault):
+            for part in fault.parts():
+                self.apply(part)
+        return took_effect
+
+    def _validate(self, fault: Fault) -> None:
+        check_fault(fault, self.servers, self.clients)
+        if type(fault).validate_for is not Fault.validate_for:  # reading a live trace is slow
+            for node in self.trace.nodes:
+                if node.id == fault.affected_node:
+                    fault.validate_for(node)
+        for part in fault.parts() if isinstance(fault, faults.CompoundFault) else ():
+            self._validate(part)
 
     @contextmanager
     def _marked_as_starting(self, nodes: list[NodeId]) -> Iterator[None]:
@@ -263,7 +274,7 @@ class BaseCluster(ABC):
             for node in nodes:
                 self._starting.remove(node)
 
-    def ensure(self, fault: Fault) -> TraceEvent:
+    def ensure(self, fault: Fault) -> AnyEvent:
         """Inject a fault, unless a fault of the same kind has been injected already.
 
         Use this in a notebook that invites the learner to inject a fault by hand. For example,
@@ -278,7 +289,7 @@ class BaseCluster(ABC):
             ScenarioError: The fault had no effect, such as restarting a node that is up.
         """
 
-        def injected() -> list[TraceEvent]:
+        def injected() -> list[AnyEvent]:
             return [event for event in self.trace.of(fault.kind) if event.seq >= self._recovered_at]
 
         if not injected():
@@ -296,13 +307,9 @@ class BaseCluster(ABC):
         This also cancels any `kill(node, effects=...)` that hasn't taken effect yet.
         """
         self._cancel_pending_kills()
-        self.heal()
         with self._marked_as_starting([n for n in self.servers if self.health(n) == "dead"]):
-            for node in self.servers:
-                if self.health(node) == "paused":
-                    self.resume(node)
-                if self.health(node) == "dead":
-                    self.restart(node)
+            for repair in repairs(self.servers, self.health, self.trace):
+                self.apply(repair)
         self._recovered_at = len(self.trace.events)
 
     def _cancel_pending_kills(self) -> None:  # noqa: B027 - most engines refuse such kills

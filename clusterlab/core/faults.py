@@ -5,37 +5,67 @@ the live cluster and the views all use these classes. A fault is the same value 
 from a button, an experiment or the fuzzer, so any fault can be recorded in a trace or removed by
 the shrinker. The model checker has its own transitions instead.
 
+A fault's class carries what the rest of the package needs to know about it: how to validate,
+describe, undo and repair it, and its effect on a node's health or disk. docs/develop.md has the
+checklist for a new fault.
+
 Times are in ms of cluster time, and probabilities range from 0 to 1.
 """
 
+# ruff: noqa: ARG002, D102 - each fault overrides methods that its base class documents
+
+from __future__ import annotations
+
 import dataclasses
 import re
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal, TypeAlias
+from typing import Any, ClassVar, Literal, Protocol, TypeAlias, TypedDict, cast
 
+from clusterlab.core.effects import Clock
 from clusterlab.core.errors import BadFault
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.node import NodeId
+from clusterlab.core.node import Node, NodeId
 
 Range: TypeAlias = tuple[float, float]
+Health: TypeAlias = Literal["up", "paused", "dead"]
+
+FaultKind: TypeAlias = Literal[
+    "corrupt_disk", "disk_lies", "drop_message", "duplicate_message", "heal", "hold_message",
+    "isolate", "kill", "link", "partition", "pause", "release_message", "restart", "resume", "skew",
+]  # fmt: skip
+"""The `kind` of each fault in this module, for the type checker."""
+
+FAULT_CLASSES: dict[str, type[Fault]] = {}
+"""All fault classes, keyed by their event kind."""
+
+
+class FaultData(TypedDict):
+    """The data of a fault's trace event, which has all of the fault's fields except `node`.
+
+    No keys are declared here, because the fault's class declares them. Use `event.fault`.
+    """
+
+
+# --- base classes ---------------------------------------------------------------------------------
 
 
 @aliases(about="affected_node", strikes="applies_to")
 @dataclass(frozen=True)
 class Fault(KeepsOwnNames):
-    """The base class of all faults."""
+    """The base class of all faults. A fault that affects one node has a field called `node`."""
 
-    kind: ClassVar[str]
+    kind: ClassVar[FaultKind]
     """The fault's event kind in a trace, such as `hold_message` for `HoldMessage`."""
-    applies_to: ClassVar[tuple[str, ...]] = ()
+    applies_to: ClassVar[tuple[Health, ...]] = ()
     """The fault has an effect only if the node is in one of these health states."""
 
     def __init_subclass__(cls, *, is_base: bool = False) -> None:
-        cls.kind = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", cls.__name__).lower()
+        cls.kind = cast("FaultKind", re.sub(r"(?<=[a-z])(?=[A-Z])", "_", cls.__name__).lower())
         if not is_base:
             FAULT_CLASSES[cls.kind] = cls
 
@@ -44,13 +74,85 @@ class Fault(KeepsOwnNames):
         """The node that the fault affects, or None for a network fault."""
         return getattr(self, "node", None)
 
-    def data(self) -> dict[str, Any]:
+    def data(self) -> FaultData:
         """Return the fault's fields, for its trace event."""
-        return {f.name: getattr(self, f.name) for f in dataclasses.fields(self) if f.name != "node"}
+        names = (field.name for field in dataclasses.fields(self) if field.name != "node")
+        return cast("FaultData", {name: getattr(self, name) for name in names})
+
+    def describe(self) -> str:
+        """Describe the fault in a sentence without a final period, such as "n1 crashes"."""
+        return repr(self)
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        """Raise BadFault or UnknownName if the fields are invalid. `node` is checked already."""
+
+    def validate_for(self, node: Node) -> None:
+        """Raise BadFault or UnknownName if the fault doesn't fit the affected node's class."""
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        """Return the faults that reverse this one, for the views' Undo button.
+
+        Args:
+            active: The faults that were in effect before this one.
+        """
+        return ()
+
+    def repair(self) -> Fault | None:
+        """Return the fault that ends this one when the cluster is healed (see `healing.py`).
+
+        Override this only if the effect would outlast a `Heal`, a `Resume` and a `Restart`.
+        """
+        return None
+
+    @property
+    def _replacement_key(self) -> Hashable:
+        """A fault replaces any earlier fault that has the same key."""
+        return self.kind, self.affected_node
 
 
-FAULT_CLASSES: dict[str, type[Fault]] = {}
-"""All fault classes, keyed by their event kind."""
+@dataclass(frozen=True)
+class ProcessFault(Fault, is_base=True):
+    """The base class of the four faults that change a node's health. Each engine implements them.
+
+    Everything that reads a trace relies on there being no others, so a new fault that crashes or
+    pauses a node must be a `CompoundFault`.
+    """
+
+    health_after: ClassVar[Health]
+
+
+class FaultyDisk(Protocol):
+    """What a `DiskFault` can do to a node's disk. Each method returns whether it had an effect."""
+
+    def corrupt(self, field: str, item: int) -> bool:
+        """Corrupt a field, or one item if the field is a tuple."""
+
+    def cache_writes(self, enabled: bool) -> bool:
+        """Start to acknowledge writes without flushing them, or flush them and stop doing so."""
+
+
+@dataclass(frozen=True)
+class DiskFault(Fault, is_base=True):
+    """The base class for faults that change a node's disk."""
+
+    def change_disk(self, disk: FaultyDisk) -> bool:
+        """Apply the fault to the disk of any engine, and return whether it had an effect."""
+        raise NotImplementedError
+
+
+@dataclass(frozen=True)
+class CompoundFault(Fault, is_base=True):
+    """The base class for node faults that consist of other faults.
+
+    The trace has an event for the fault itself, followed by the events of its parts.
+    """
+
+    def parts(self) -> tuple[Fault, ...]:
+        """Return the faults to inject, in order."""
+        raise NotImplementedError
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return tuple(fault for part in reversed(self.parts()) for fault in part.undo(active))
 
 
 @dataclass(frozen=True)
@@ -59,9 +161,43 @@ class LinkFault(Fault, is_base=True):
 
     applies_to = ("up", "paused", "dead")
 
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (Heal(), *active.network_faults())
+
+
+class ActiveFaults:
+    """The latest fault of each kind at each node or link. `Heal` removes the network faults."""
+
+    def __init__(self) -> None:
+        self.servers: tuple[NodeId, ...] = ()
+        """The cluster's servers, which are needed to undo a partition."""
+        self._latest: dict[Hashable, Fault] = {}
+
+    def add(self, fault: Fault) -> None:
+        """Record that a fault has taken effect."""
+        if isinstance(fault, Heal):
+            for healed in self.network_faults():
+                del self._latest[healed._replacement_key]
+        else:
+            self._latest[fault._replacement_key] = fault
+
+    def replaced_by(self, fault: Fault) -> Fault | None:
+        """Return the active fault that a new fault would replace, if there is one."""
+        return self._latest.get(fault._replacement_key)
+
+    def network_faults(self) -> tuple[Fault, ...]:
+        """Return the faults that `Heal` would end."""
+        return tuple(fault for fault in self if isinstance(fault, LinkFault))
+
+    def __iter__(self) -> Iterator[Fault]:
+        return iter(self._latest.values())
+
+
+# --- faults ---------------------------------------------------------------------------------------
+
 
 @dataclass(frozen=True)
-class Kill(Fault):
+class Kill(ProcessFault):
     """Crash a node. It loses its volatile state and pending timers, but keeps its disk.
 
     With `effects=k`, the node crashes during its next step, after performing the first k effects.
@@ -69,12 +205,26 @@ class Kill(Fault):
     """
 
     applies_to = ("up", "paused")
+    health_after = "dead"
     node: NodeId
     effects: int | None = None
 
+    def describe(self) -> str:
+        return f"{self.node} crashes"
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        if self.effects is not None and self.effects < 0:
+            raise BadFault(
+                f"A node can't crash after {self.effects} effects. Use 0 or more, or omit the "
+                "argument."
+            )
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (Restart(self.node),)
+
 
 @dataclass(frozen=True)
-class Restart(Fault):
+class Restart(ProcessFault):
     """Restart a crashed node with its existing disk (`keep`) or an empty one (`lose`).
 
     A node with an empty disk has forgotten its earlier votes and acknowledgments. It may vote twice
@@ -85,27 +235,54 @@ class Restart(Fault):
     """
 
     applies_to = ("dead",)
+    health_after = "up"
     node: NodeId
     disk: Literal["keep", "lose"] = "keep"
 
+    def describe(self) -> str:
+        return f"{self.node} restarts"
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        if self.disk not in ("keep", "lose"):
+            raise BadFault(
+                f"restart doesn't accept disk={self.disk!r}. Use disk='keep' or disk='lose'."
+            )
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (Kill(self.node),)
+
 
 @dataclass(frozen=True)
-class Pause(Fault):
+class Pause(ProcessFault):
     """Pause a node, as SIGSTOP or a long garbage collection would.
 
     Its incoming messages and timers are delayed until it resumes.
     """
 
     applies_to = ("up",)
+    health_after = "paused"
     node: NodeId
+
+    def describe(self) -> str:
+        return f"{self.node} is paused"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (Resume(self.node),)
 
 
 @dataclass(frozen=True)
-class Resume(Fault):
+class Resume(ProcessFault):
     """Resume a paused node. It isn't notified that it was paused."""
 
     applies_to = ("paused",)
+    health_after = "up"
     node: NodeId
+
+    def describe(self) -> str:
+        return f"{self.node} resumes"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (Pause(self.node),)
 
 
 @dataclass(frozen=True)
@@ -118,6 +295,38 @@ class Partition(LinkFault):
 
     groups: tuple[tuple[NodeId, ...], ...]
 
+    def describe(self) -> str:
+        if len(self.groups) < 2:
+            return "The partition ends"
+        return f"The network is partitioned: {' | '.join(map(', '.join, self.groups))}"
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        seen: list[NodeId] = []
+        for group in self.groups:
+            if isinstance(group, str):
+                raise BadFault(
+                    f"partition takes lists of nodes, not the string {group!r}. Write "
+                    f"partition([{group!r}, ...], [...])."
+                )
+            for name in group:
+                check_name(name, [*servers, *clients])
+                if name in seen:
+                    raise BadFault(
+                        f"{name} appears twice in the partition. Put it in only one group."
+                    )
+                seen.append(name)
+        missing = [name for name in servers if name not in seen]
+        if missing:
+            raise BadFault(
+                f"The partition leaves out {', '.join(missing)}, but every server must be in a "
+                f"group. Add the group [{', '.join(map(repr, missing))}] or extend an existing "
+                "one. To disconnect a single node, use isolate."
+            )
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        # A single group means that there is no partition.
+        return (active.replaced_by(self) or Partition((active.servers,)),)
+
 
 @dataclass(frozen=True)
 class Isolate(LinkFault):
@@ -125,10 +334,19 @@ class Isolate(LinkFault):
 
     node: NodeId
 
+    def describe(self) -> str:
+        return f"{self.node} is isolated from all other nodes"
+
 
 @dataclass(frozen=True)
 class Heal(Fault):
     """Remove all partitions, isolations and link faults, and release any held messages."""
+
+    def describe(self) -> str:
+        return "The network heals"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return active.network_faults()
 
 
 @dataclass(frozen=True)
@@ -143,6 +361,23 @@ class Link(LinkFault):
     duplicate: float | None = None
     reorder: float | None = None
 
+    def describe(self) -> str:
+        return f"The link from {self.src} to {self.dst} changes"
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        for name in (self.src, self.dst):
+            check_name(name, [*servers, *clients])
+        for name in ("loss", "duplicate", "reorder"):
+            check_probability(name, getattr(self, name))
+        check_delay(self.delay_ms)
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (active.replaced_by(self) or Link(self.src, self.dst),)
+
+    @property
+    def _replacement_key(self) -> Hashable:
+        return self.kind, self.src, self.dst
+
 
 @dataclass(frozen=True)
 class Skew(Fault):
@@ -156,9 +391,29 @@ class Skew(Fault):
     offset_ms: int = 0
     rate: float = 1.0
 
+    def describe(self) -> str:
+        return f"{self.node}'s clock changes"
+
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        if self.rate <= 0:
+            raise BadFault(
+                f"A clock with rate {self.rate} would stop or run backward. Use a rate above 0 "
+                "(1.0 is accurate, and 1.1 is 10% fast)."
+            )
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (active.replaced_by(self) or Skew(self.node),)
+
+    def repair(self) -> Fault | None:
+        return None if self == Skew(self.node) else Skew(self.node)
+
+    def clock(self, at_ms: float) -> Clock:
+        """Return the node's clock after this fault is injected at cluster time `at_ms`."""
+        return Clock(self.offset_ms, self.rate, at_ms)
+
 
 @dataclass(frozen=True)
-class DiskLies(Fault):
+class DiskLies(DiskFault):
     """Make a node's disk acknowledge writes that it has cached but not flushed.
 
     Those writes are lost if the node crashes. With `lies=False`, the disk flushes its cache and
@@ -169,9 +424,18 @@ class DiskLies(Fault):
     node: NodeId
     lies: bool = True
 
+    def describe(self) -> str:
+        return f"{self.node}'s disk {'ignores' if self.lies else 'honors'} fsync"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (DiskLies(self.node, not self.lies),)
+
+    def change_disk(self, disk: FaultyDisk) -> bool:
+        return disk.cache_writes(self.lies)
+
 
 @dataclass(frozen=True)
-class CorruptDisk(Fault):
+class CorruptDisk(DiskFault):
     """Flip a bit in a durable field on a node's disk, causing a checksum mismatch.
 
     If the field is a tuple, only the item at index `item` is corrupted (-1 is the last). The node
@@ -187,6 +451,15 @@ class CorruptDisk(Fault):
     field: str
     item: int = -1
 
+    def describe(self) -> str:
+        return f"A bit flip corrupts the {self.field} field on {self.node}'s disk"
+
+    def validate_for(self, node: Node) -> None:
+        check_name(self.field, node.saved(), f"durable field of {node}")
+
+    def change_disk(self, disk: FaultyDisk) -> bool:
+        return disk.corrupt(self.field, self.item)
+
 
 @dataclass(frozen=True)
 class MessageFault(Fault, is_base=True):
@@ -198,6 +471,13 @@ class MessageFault(Fault, is_base=True):
 
     message: int
 
+    def validate(self, servers: Sequence[NodeId], clients: Sequence[NodeId]) -> None:
+        if type(self.message) is not int:
+            raise BadFault(
+                f"A message is identified by a number, not by {self.message!r}. Pass the seq of "
+                "the trace event that sent it."
+            )
+
 
 @dataclass(frozen=True)
 class HoldMessage(MessageFault):
@@ -206,6 +486,12 @@ class HoldMessage(MessageFault):
     In a live cluster the message is held in the receiver's process, so it is lost if the receiver
     crashes.
     """
+
+    def describe(self) -> str:
+        return f"Message {self.message} is held"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (ReleaseMessage(self.message),)
 
 
 @dataclass(frozen=True)
@@ -216,21 +502,37 @@ class ReleaseMessage(MessageFault):
     immediately.
     """
 
+    def describe(self) -> str:
+        return f"Message {self.message} is released"
+
+    def undo(self, active: ActiveFaults) -> tuple[Fault, ...]:
+        return (HoldMessage(self.message),)
+
 
 @dataclass(frozen=True)
 class DropMessage(MessageFault):
     """Drop a message."""
+
+    def describe(self) -> str:
+        return f"Message {self.message} is dropped"
 
 
 @dataclass(frozen=True)
 class DuplicateMessage(MessageFault):
     """Duplicate a message. The copy arrives at the original's scheduled time."""
 
+    def describe(self) -> str:
+        return f"Message {self.message} is duplicated"
 
-_NETWORK_FAULTS = (
+
+# --- validation -----------------------------------------------------------------------------------
+
+
+_IMPLEMENTED = (
+    Kill, Restart, Pause, Resume, Skew, DiskFault, CompoundFault,
     Partition, Isolate, Heal, Link, HoldMessage, ReleaseMessage, DropMessage, DuplicateMessage,
 )  # fmt: skip
-"""The faults that `Switch` and the engines implement for links and messages."""
+"""The classes that the engines and `Switch` know how to apply."""
 
 Schedule: TypeAlias = list[tuple[float, Fault]]
 
@@ -253,66 +555,14 @@ def check_fault(fault: Fault, servers: Iterable[NodeId], clients: Iterable[NodeI
         BadFault: The fault's arguments are invalid.
     """
     servers, clients = list(servers), list(clients)
-    everyone = servers + clients
-    is_for_network = isinstance(fault, LinkFault | MessageFault) or fault.affected_node is None
-    if is_for_network and not isinstance(fault, _NETWORK_FAULTS):
+    if not isinstance(fault, _IMPLEMENTED):
         raise BadFault(
             f"No engine implements {type(fault).__name__}, so it would have no effect. Combine the "
             "built-in faults instead, such as `Link`, or add it as docs/develop.md describes."
         )
     if fault.affected_node is not None:
-        check_name(fault.affected_node, everyone)
-    if isinstance(fault, Partition):
-        _check_partition(fault.groups, servers, everyone)
-    elif isinstance(fault, Link):
-        check_name(fault.src, everyone)
-        check_name(fault.dst, everyone)
-        for name in ("loss", "duplicate", "reorder"):
-            check_probability(name, getattr(fault, name))
-        check_delay(fault.delay_ms)
-    elif isinstance(fault, Restart) and fault.disk not in ("keep", "lose"):
-        raise BadFault(
-            f"restart doesn't accept disk={fault.disk!r}. Use disk='keep' or disk='lose'."
-        )
-    elif isinstance(fault, Skew) and fault.rate <= 0:
-        raise BadFault(
-            f"A clock with rate {fault.rate} would stop or run backward. Use a rate above 0 (1.0 "
-            "is accurate, and 1.1 is 10% fast)."
-        )
-    elif isinstance(fault, Kill) and fault.effects is not None and fault.effects < 0:
-        raise BadFault(
-            f"A node can't crash after {fault.effects} effects. Use 0 or more, or omit the "
-            "argument."
-        )
-    elif isinstance(fault, MessageFault) and type(fault.message) is not int:
-        raise BadFault(
-            f"A message is identified by a number, not by {fault.message!r}. Pass the seq of the "
-            "trace event that sent it."
-        )
-
-
-def _check_partition(
-    groups: tuple[tuple[NodeId, ...], ...], servers: list[NodeId], everyone: list[NodeId]
-) -> None:
-    seen: list[NodeId] = []
-    for group in groups:
-        if isinstance(group, str):
-            raise BadFault(
-                f"partition takes lists of nodes, not the string {group!r}. Write "
-                f"partition([{group!r}, ...], [...])."
-            )
-        for name in group:
-            check_name(name, everyone)
-            if name in seen:
-                raise BadFault(f"{name} appears twice in the partition. Put it in only one group.")
-            seen.append(name)
-    missing = [name for name in servers if name not in seen]
-    if missing:
-        raise BadFault(
-            f"The partition leaves out {', '.join(missing)}, but every server must be in a group. "
-            f"Add the group [{', '.join(map(repr, missing))}] or extend an existing one. To "
-            "disconnect a single node, use isolate."
-        )
+        check_name(fault.affected_node, servers + clients)
+    fault.validate(servers, clients)
 
 
 def check_probability(name: str, value: float | None) -> None:

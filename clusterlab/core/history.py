@@ -17,13 +17,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, TypeVar, cast
 
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent
+from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace_events import AnyEvent, InvokeData, ReturnData
+from clusterlab.core.trace_events import Outcome as Outcome  # noqa: PLC0414 - used with histories
 from clusterlab.core.values.shapes import attributes
-
-Outcome: TypeAlias = Literal["ok", "fail", "info"]
 
 RETURNING_NOTE = "returning operation"
 """In the model checker, the note that precedes a `return` note and names its operation."""
@@ -53,11 +53,11 @@ class Returned(Message):
     """
 
 
-def event_data(m: Invoked | Returned) -> dict[str, Any]:
+def event_data(m: Invoked | Returned) -> InvokeData | ReturnData:
     """Return the data of the `invoke` or `return` trace event for this message."""
     if isinstance(m, Returned) and m.operation is None:
         return {"outcome": m.outcome, "value": m.value}
-    return attributes(m) if m._has_objects else vars(m)
+    return cast("InvokeData | ReturnData", attributes(m) if m._has_objects else vars(m))
 
 
 class Call:
@@ -190,7 +190,7 @@ def _key(operation: Message | None) -> Any:
 class History:
     """The operations of a run in invocation order, along with the faults that were injected."""
 
-    def __init__(self, operations: list[Operation], faults: Iterable[TraceEvent] = ()) -> None:
+    def __init__(self, operations: list[Operation], faults: Iterable[AnyEvent] = ()) -> None:
         self.operations = operations
         self.faults = tuple(faults)
 

@@ -29,7 +29,8 @@ from clusterlab.core.display.tables import Table
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, local_time
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Env, Message, Node, NodeId, run_in_place
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 
 LINES_MAX = 30
 """The maximum number of lines to display."""
@@ -150,7 +151,7 @@ def _written(trace: Trace) -> Iterator[Line]:
         yield Line(event.node, numbers[event.node], clock_ms, text, sent, received)
 
 
-def _line_text(event: TraceEvent, known: dict[NodeId, str]) -> str:
+def _line_text(event: AnyEvent, known: dict[NodeId, str]) -> str:
     """Return the log line for an event, or "" if the event isn't logged."""
     data = event.data
     if event.kind == "start":
@@ -169,7 +170,7 @@ def _line_text(event: TraceEvent, known: dict[NodeId, str]) -> str:
     return ""
 
 
-def _sending(trace: Trace, event: TraceEvent) -> int | None:
+def _sending(trace: Trace, event: AnyEvent) -> int | None:
     """Return a delivered message's ID: the seq of the original send, even for a duplicate."""
     cause = event.cause
     if event.kind == "deliver" and cause is not None and trace[cause].kind == "duplicate":

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.effects import Clock
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import Message, Node, NodeId, Timer
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 
 
 class InFlight(NamedTuple):
@@ -50,7 +50,7 @@ class ClusterSnapshot:
     """Each node's latest status."""
     flights: Sequence[InFlight] = ()
     clocks: Mapping[NodeId, Clock] = field(default_factory=dict)
-    past: Sequence[TraceEvent] = ()
+    past: Sequence[AnyEvent] = ()
     """The events so far, which become the beginning of the new trace."""
     meta: Mapping[str, Any] = field(default_factory=dict)
     born: Sequence[Node] = ()

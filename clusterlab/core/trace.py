@@ -1,26 +1,9 @@
 """The trace format, which every engine uses to record a run.
 
-A trace is a list of events, and it is the only input to the views, checkers and exporters. It is
-saved in the JSON Lines format, with a header followed by one event per line. The header's `origins`
-say where the class of each value was defined.
-
-| kind | node | data |
-|---|---|---|
-| start | the node that started | - |
-| deliver | receiver | src, msg; caused by a send or duplicate, unless src is WORLD |
-| fire | owner | timer; caused by a set_timer |
-| save | owner | values: field -> value, Splice or Patch |
-| send | sender | dst, msg, delay_ms (if it will arrive), reordered (if true) |
-| duplicate | sender | dst, msg, delay_ms; an extra copy from the network, caused by a send |
-| drop | receiver | src, msg, why (lost, partition, isolated, blocked, dead); caused like deliver |
-| set_timer | owner | timer, after_ms (the sampled delay, in ms on the owner's clock) |
-| cancel_timer | owner | timer |
-| note | owner | name, data |
-| state | owner | the node's status() and gauges(), whenever they change |
-| kill, heal, hold_message, ... | the affected node, if any | the fault's fields (`faults.py`) |
-| invoke | client | operation |
-| return | client | outcome (ok, fail, info), value, operation (if the client names it) |
-| error | the node | error (the message); the node has crashed |
+A trace is a list of events, and it is the only input to the views, checkers and exporters.
+`trace_events.py` defines the kinds of events and their data. A trace is saved in the JSON Lines
+format, with a header followed by one event per line. The header's `origins` say where the class of
+each value was defined. `trace_format.py` upgrades the files of earlier versions.
 
 `at_ms` is cluster time, which is virtual time in the simulator and real time multiplied by `speed`
 in a live cluster. If the events were scheduled explicitly (`meta["by_hand"]`), `at_ms` only spaces
@@ -38,71 +21,47 @@ import gc
 import hashlib
 import json
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Literal, cast, overload
 
 from clusterlab.core.display.tables import drawings_of
 from clusterlab.core.errors import TraceError
-from clusterlab.core.faults import FAULT_CLASSES, Fault
+from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.files.text import open_text, save_text
 from clusterlab.core.message import Packed
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId
-from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode, encode
+from clusterlab.core.trace_events import (
+    KINDS,
+    AnyEvent,
+    CancelTimerEvent,
+    DeliverEvent,
+    DropEvent,
+    ErrorEvent,
+    EventData,
+    EventKind,
+    FireEvent,
+    InvokeEvent,
+    NoteEvent,
+    ReturnEvent,
+    SaveEvent,
+    SendEvent,
+    SetTimerEvent,
+    StartEvent,
+    StateEvent,
+    TraceEvent,
+)
+from clusterlab.core.trace_format import new_header, upgrade_for
+from clusterlab.core.values import Edit, Patch, Splice, Vocabulary, decode
 from clusterlab.core.values.classes import TraceClasses
 from clusterlab.core.values.classes import known_classes as known_classes  # noqa: PLC0414
 from clusterlab.core.values.encoding import Origins
 
 FAULT_KINDS = frozenset(FAULT_CLASSES)
 
-KINDS = (
-    *("start", "deliver", "fire", "save", "send", "duplicate", "drop", "set_timer"),
-    *("cancel_timer", "note", "state", *sorted(FAULT_KINDS), "invoke", "return", "error"),
-)
-
 _HEAD_CHARS = 65_536
-FORMAT = 1
-
-
-@aliases(words="describe")
-class TraceEvent(NamedTuple):
-    """One event in a trace. The module documentation lists the `data` for each kind."""
-
-    seq: int
-    at_ms: float
-    node: NodeId | None
-    kind: str
-    data: Mapping[str, Any]
-    cause: int | None
-
-    def __str__(self) -> str:
-        """Format the event as one line with its sequence number, time, node and description."""
-        return f"{self.seq:>5} {self.at_ms:>9.1f} ms  {self.node or '-':<4} {self.describe()}"
-
-    def describe(self) -> str:
-        """Describe the event, as in `deliver n1 -> n2 RequestVote(term=1)`."""
-        d = self.data
-        if self.kind in ("send", "duplicate"):
-            return f"{self.kind} {self.node} -> {d['dst']} {d['msg']!r}"
-        if self.kind in ("deliver", "drop"):
-            why = f" ({d['why']})" if self.kind == "drop" else ""
-            return f"{self.kind} {d['src']} -> {self.node} {d['msg']!r}{why}"
-        inside = ", ".join(f"{k}={v!r}" for k, v in d.items() if v is not None)
-        return f"{self.kind} {inside}".rstrip()
-
-    @property
-    def fault(self) -> Fault | None:
-        """The fault that this event records, or None if it isn't a fault event."""
-        fault_class = FAULT_CLASSES.get(self.kind)
-        about = {} if self.node is None else {"node": self.node}
-        return None if fault_class is None else fault_class(**about, **self.data)
-
-    def to_json(self, origins: Origins | None = None) -> dict[str, Any]:
-        """Convert the event to JSON data, encoding each value with `values.encode`."""
-        data = {k: encode(v, origins) for k, v in self.data.items()}
-        return {**self._asdict(), "data": data}
 
 
 @aliases(fired="fault_counts")
@@ -122,7 +81,7 @@ class Trace:
 
     def __init__(self, **meta: Any) -> None:
         self.meta: dict[str, Any] = meta
-        self.events: list[TraceEvent] = []
+        self.events: list[AnyEvent] = []
         self.nodes: tuple[Node, ...] = ()
         """The nodes in their initial state. They are needed to reconstruct later states.
 
@@ -134,29 +93,69 @@ class Trace:
         self,
         at_ms: float,
         node: NodeId | None,
-        kind: str,
-        data: Mapping[str, Any],
+        kind: EventKind,
+        data: EventData,
         cause: int | None = None,
     ) -> int:
         """Add an event, and return its sequence number."""
         seq = len(self.events)
-        self.events.append(TraceEvent(seq, at_ms, node, kind, data, cause))
+        self.events.append(cast("AnyEvent", TraceEvent(seq, at_ms, node, kind, data, cause)))
         return seq
 
-    def __iter__(self) -> Iterator[TraceEvent]:
+    def __iter__(self) -> Iterator[AnyEvent]:
         return iter(self.events)
 
     def __len__(self) -> int:
         return len(self.events)
 
-    def __getitem__(self, seq: int) -> TraceEvent:
+    def __getitem__(self, seq: int) -> AnyEvent:
         return self.events[seq]
 
     def __repr__(self) -> str:
         end = f", {self.events[-1].at_ms:.0f} ms" if self.events else ""
         return f"<Trace: {len(self.events)} events{end}>"
 
-    def of(self, *kinds: str, node: NodeId | None = None) -> list[TraceEvent]:
+    @overload
+    def of(self, kind: Literal["start"], /, *, node: NodeId | None = None) -> list[StartEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["deliver"], /, *, node: NodeId | None = None
+    ) -> list[DeliverEvent]: ...
+    @overload
+    def of(self, kind: Literal["fire"], /, *, node: NodeId | None = None) -> list[FireEvent]: ...
+    @overload
+    def of(self, kind: Literal["save"], /, *, node: NodeId | None = None) -> list[SaveEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["send", "duplicate"], /, *, node: NodeId | None = None
+    ) -> list[SendEvent]: ...
+    @overload
+    def of(self, kind: Literal["drop"], /, *, node: NodeId | None = None) -> list[DropEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["set_timer"], /, *, node: NodeId | None = None
+    ) -> list[SetTimerEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["cancel_timer"], /, *, node: NodeId | None = None
+    ) -> list[CancelTimerEvent]: ...
+    @overload
+    def of(self, kind: Literal["note"], /, *, node: NodeId | None = None) -> list[NoteEvent]: ...
+    @overload
+    def of(self, kind: Literal["state"], /, *, node: NodeId | None = None) -> list[StateEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["invoke"], /, *, node: NodeId | None = None
+    ) -> list[InvokeEvent]: ...
+    @overload
+    def of(
+        self, kind: Literal["return"], /, *, node: NodeId | None = None
+    ) -> list[ReturnEvent]: ...
+    @overload
+    def of(self, kind: Literal["error"], /, *, node: NodeId | None = None) -> list[ErrorEvent]: ...
+    @overload
+    def of(self, *kinds: EventKind, node: NodeId | None = None) -> list[AnyEvent]: ...
+    def of(self, *kinds: str, node: NodeId | None = None) -> Sequence[AnyEvent]:
         """Select events by kind and node, as in `trace.of("send", node="n1")`.
 
         Args:
@@ -177,7 +176,7 @@ class Trace:
             if (not kinds or e.kind in kinds) and (node is None or e.node == node)
         ]
 
-    def notes(self, name: str) -> list[TraceEvent]:
+    def notes(self, name: str) -> list[NoteEvent]:
         """Return the note events with the given name."""
         return [e for e in self.events if e.kind == "note" and e.data["name"] == name]
 
@@ -203,7 +202,7 @@ class Trace:
                 newest[link] = max(event.cause, newest.get(link, event.cause))
         return dict(counts)
 
-    def causes(self, seq: int) -> list[TraceEvent]:
+    def causes(self, seq: int) -> list[AnyEvent]:
         """Return an event's causal past: all events that happen before it (Lamport 1978)."""
         # Scan backward once. An event is in the causal past if it caused another event in the
         # causal past, or if it precedes such an event on the same node.
@@ -219,7 +218,7 @@ class Trace:
                     wanted.add(event.cause)
         return past[:0:-1]
 
-    def consequences(self, seq: int) -> list[TraceEvent]:
+    def consequences(self, seq: int) -> list[AnyEvent]:
         """Return an event's causal future: all events that happen after it, in trace order."""
         first = self.events[seq]
         reached = {seq}
@@ -235,14 +234,10 @@ class Trace:
 
     def lines(self) -> Iterator[str]:
         """Yield the trace as JSON Lines: a header, followed by one line per event."""
-        header = {"clusterlab_trace": FORMAT, "meta": self.meta}
-        if drawings := drawings_of(self) if self.nodes else self.drawings:
-            header["drawings"] = drawings
+        drawings = drawings_of(self) if self.nodes else self.drawings
         origins: Origins | None = {} if self._has_origins else None
         lines = [json.dumps(event.to_json(origins), ensure_ascii=False) for event in self.events]
-        if origins is not None:
-            header["origins"] = origins
-        yield json.dumps(header, sort_keys=True)
+        yield json.dumps(new_header(self.meta, origins, drawings), sort_keys=True)
         yield from lines
 
     def digest(self) -> str:
@@ -302,32 +297,28 @@ class Trace:
         Raises:
             TraceError: The lines are not a valid trace.
         """
-        known: Vocabulary = {kind.__name__: kind for kind in (Splice, Packed, Patch, Edit)}
-        origins = None
+        known: Vocabulary = {builtin.__name__: builtin for builtin in (Splice, Packed, Patch, Edit)}
+        origins = upgrade = None
         trace = cls()
-        is_first = True
         for number, line in enumerate(lines, 1):
             if not line.strip():
                 continue
             try:
                 record = json.loads(line)
-                if is_first:
-                    is_first = False
-                    if record["clusterlab_trace"] != FORMAT:
-                        raise TraceError(
-                            f"Cannot read {name}, because it uses format "
-                            f"{record['clusterlab_trace']} and this version reads format {FORMAT}. "
-                            "Record the run again."
-                        )
-                    trace.meta, trace.drawings = record["meta"], record.get("drawings")
-                    origins = record.get("origins")
+                if upgrade is None:
+                    upgrade = upgrade_for(record, name)
+                    header = upgrade.header(record)
+                    trace.meta, trace.drawings = header["meta"], header.get("drawings")
+                    origins = header["origins"]
                     trace._has_origins = origins is not None
                     if vocabulary is None:
                         known = TraceClasses(trace.meta.get("classes", {}).values())
                     else:
                         known = {**known, **vocabulary}
                     continue
-                trace.events.append(_event(record, len(trace.events), known, origins))
+                trace.events.append(
+                    _decode_event(upgrade.event(record), len(trace), known, origins)
+                )
             except RecursionError:
                 raise TraceError(
                     f"Line {number} of {name} is nested too deeply to be a trace record. Choose a "
@@ -343,17 +334,17 @@ class Trace:
         return trace
 
 
-def _event(
+def _decode_event(
     record: dict[str, Any], seq: int, known: Vocabulary, origins: Origins | None
-) -> TraceEvent:
+) -> AnyEvent:
     """Decode an event record. Raise ValueError if its sequence number isn't `seq`."""
     if record["seq"] != seq:
         raise ValueError(f"expected event {seq}, but found {record['seq']}")
     data = {k: decode(v, known, origins) for k, v in record["data"].items()}
-    return TraceEvent(**{**record, "data": data})
+    return cast("AnyEvent", TraceEvent(**{**record, "data": data}))
 
 
-def _from_network(event: TraceEvent) -> bool:
+def _from_network(event: AnyEvent) -> bool:
     """Whether an event is a drop or duplication by the network, rather than a node's action."""
     return event.kind in ("drop", "duplicate")
 
@@ -361,7 +352,7 @@ def _from_network(event: TraceEvent) -> bool:
 # --- node status ----------------------------------------------------------------------------------
 
 
-def status_reader(kind: type[Node], *, record: bool) -> Callable[[Any], Mapping[str, Any]] | None:
+def status_reader(kind: type[Node], *, record: bool) -> Callable[[Any], Any] | None:
     """Return the function that produces the `state` event data for a node class.
 
     Return None if the class has no such data.

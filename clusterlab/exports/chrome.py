@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, TraceEvent, epoch_of
+from clusterlab.core.trace import Trace, epoch_of
+from clusterlab.core.trace_events import AnyEvent
 
 STEPS, ROLE, HEALTH, OPERATIONS = range(1, 5)
 _ROWS = {STEPS: "steps", ROLE: "role", HEALTH: "down or paused", OPERATIONS: "operations"}
@@ -38,7 +39,7 @@ class _Writer:
         self._rows: set[tuple[int, int]] = set()
         self._open: dict[tuple[int, int], tuple[str, float, dict[str, Any]]] = {}
 
-    def add(self, event: TraceEvent) -> None:
+    def add(self, event: AnyEvent) -> None:
         """Add one event of the trace to the timeline."""
         kind, data = event.kind, event.data
         if WORLD in (data.get("src"), data.get("dst")):
@@ -86,17 +87,17 @@ class _Writer:
             args = {"name": _ROWS[row]}
             yield {"ph": "M", "name": "thread_name", "pid": pid, "tid": row, "args": args}
 
-    def _put(self, event: TraceEvent, pid: int, row: int, **more: Any) -> None:
+    def _put(self, event: AnyEvent, pid: int, row: int, **more: Any) -> None:
         self._rows.add((pid, row))
         args = {"event": event.seq, "what": event.describe()}
         self.events.append({"pid": pid, "tid": row, "ts": _us(event.at_ms), "args": args, **more})
 
-    def _flow(self, event: TraceEvent, pid: int, phase: str, message: int) -> None:
+    def _flow(self, event: AnyEvent, pid: int, phase: str, message: int) -> None:
         more = {"bp": "e"} if phase == "f" else {}
         name = type(event.data["msg"]).__name__
         self._put(event, pid, STEPS, ph=phase, cat="message", id=message, name=name, **more)
 
-    def _begin(self, event: TraceEvent, pid: int, row: int, name: str) -> None:
+    def _begin(self, event: AnyEvent, pid: int, row: int, name: str) -> None:
         self._finish(pid, row, event.at_ms)
         self._open[pid, row] = (name, event.at_ms, {"event": event.seq})
 
@@ -119,7 +120,7 @@ class _Writer:
         )
 
 
-def _what(event: TraceEvent) -> str:
+def _what(event: AnyEvent) -> str:
     data = event.data
     match event.kind:
         case "deliver":

@@ -5,7 +5,8 @@ import sys
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 
 ARROWS_MAX = 200
 """The default limit on the number of arrows. Longer diagrams are too hard to follow."""
@@ -68,7 +69,7 @@ def _names(trace: Trace) -> dict[NodeId, str]:
     return names
 
 
-def _lines(event: TraceEvent, names: dict[NodeId, str]) -> list[str]:
+def _lines(event: AnyEvent, names: dict[NodeId, str]) -> list[str]:
     data = event.data
     if event.kind in ("deliver", "drop"):
         if data["src"] == WORLD or event.node is None:

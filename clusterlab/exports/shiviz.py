@@ -14,7 +14,8 @@ import json
 import re
 
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 
 SKIPPED = frozenset(("save", "set_timer", "cancel_timer", "duplicate", "drop"))
 """The kinds of events that are omitted, because they are internal or belong to no host."""
@@ -62,5 +63,5 @@ def _host(node: NodeId | None) -> str:
     return NETWORK if node is None else re.sub(r"\s", "_", node)
 
 
-def _line(event: TraceEvent) -> str:
+def _line(event: AnyEvent) -> str:
     return " ".join(f"{event.at_ms:.1f} ms {event.describe()}".split())

@@ -24,7 +24,8 @@ from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
@@ -36,7 +37,7 @@ Change: TypeAlias = "Fault | Literal['lose', 'deliver'] | Callable[[Simulation],
 def fork(
     trace: Trace,
     nodes: Iterable[Node],
-    at: int | TraceEvent,
+    at: int | AnyEvent,
     change: Change = None,
     *,
     seed: int = 0,
@@ -80,7 +81,7 @@ def fork(
     return sim
 
 
-def _cut(trace: Trace, event: TraceEvent) -> int:
+def _cut(trace: Trace, event: AnyEvent) -> int:
     """Return how many events to keep before the fork, without splitting a step."""
     if event.kind == "start" and event.cause is not None:
         return event.cause  # the restart that this start belongs to
@@ -90,7 +91,7 @@ def _cut(trace: Trace, event: TraceEvent) -> int:
     return 1 + max(later.seq for later in trace.events[begin:] if _step_of(trace, later) == begin)
 
 
-def _step_of(trace: Trace, event: TraceEvent) -> int | None:
+def _step_of(trace: Trace, event: AnyEvent) -> int | None:
     """Return the first event of the step that produced this event, or None if no step did."""
     if event.kind in STEPS or event.cause is None:
         return None
@@ -101,7 +102,7 @@ def _step_of(trace: Trace, event: TraceEvent) -> int | None:
 
 
 def _situation(
-    trace: Trace, past: list[TraceEvent], nodes: list[Node], event: TraceEvent
+    trace: Trace, past: list[AnyEvent], nodes: list[Node], event: AnyEvent
 ) -> ClusterSnapshot:
     recorded = Trace(**trace.meta)
     recorded.events = past
@@ -144,7 +145,7 @@ def _situation(
 class _Reader:
     """Reconstructs the messages, timers, clocks and faults from a trace."""
 
-    def __init__(self, past: Iterable[TraceEvent]) -> None:
+    def __init__(self, past: Iterable[AnyEvent]) -> None:
         self.now_ms = 0.0
         self.dead: set[NodeId] = set()
         self.paused: set[NodeId] = set()
@@ -159,7 +160,7 @@ class _Reader:
             self.now_ms = max(self.now_ms, event.at_ms)
             self._read(event, event.node or "")
 
-    def _read(self, event: TraceEvent, node: NodeId) -> None:
+    def _read(self, event: AnyEvent, node: NodeId) -> None:
         kind, data = event.kind, event.data
         if kind in ("send", "duplicate") and data["dst"] != WORLD:
             if data["delay_ms"] is not None:
@@ -190,7 +191,7 @@ class _Reader:
         elif isinstance(event.fault, LinkFault | Heal):
             self.faults.append(event.fault)
 
-    def _skew(self, event: TraceEvent, node: NodeId) -> None:
+    def _skew(self, event: AnyEvent, node: NodeId) -> None:
         """Change a clock's rate, and reschedule the node's timers to match."""
         old = self.clocks.get(node, ACCURATE_CLOCK).rate
         new = event.data["rate"]
@@ -201,7 +202,7 @@ class _Reader:
                 self.timers[key] = timer._replace(due_ms=event.at_ms + left)
 
 
-def _redirect(sim: Simulation, event: TraceEvent, deliver: bool) -> None:
+def _redirect(sim: Simulation, event: AnyEvent, deliver: bool) -> None:
     """Deliver a message that was dropped, or drop a message that was delivered."""
     wanted = "drop" if deliver else "deliver"
     if event.kind != wanted or event.data["src"] == WORLD:

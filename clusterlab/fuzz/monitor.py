@@ -34,7 +34,7 @@ from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import WORLD, Message, Node, NodeId, restart
 from clusterlab.core.result import Violation
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.sim import Simulation
@@ -405,7 +405,7 @@ def _step_explained(prop: Property, seen: _Seen, answer: Any) -> str:
 _HEARD = frozenset(("note", "invoke", "return"))
 
 
-def _note(event: TraceEvent) -> tuple[str, Any]:
+def _note(event: AnyEvent) -> tuple[str, Any]:
     """Convert a trace event to the (name, data) pair that a ghost variable receives."""
     data = event.data
     if event.kind == "note":

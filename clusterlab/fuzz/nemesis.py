@@ -28,6 +28,7 @@ from clusterlab.core.faults import (
     Schedule,
     Skew,
 )
+from clusterlab.core.healing import repairs
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 
@@ -344,15 +345,6 @@ def heal_all(
     cluster: BaseCluster, except_for: Sequence[NodeId] = (), *, set_clocks: bool = True
 ) -> None:
     """Heal the network, reset the clocks, and resume or restart all servers not in `except_for`."""
-    cluster.heal()
-    clocks = {event.node: event.data for event in cluster.trace.of("skew")} if set_clocks else {}
-    for name, data in clocks.items():
-        if name is not None and data != Skew(name).data():
-            cluster.skew(name)
-    for node in cluster.servers:
-        if node in except_for:
-            continue
-        if cluster.health(node) == "paused":
-            cluster.resume(node)
-        if cluster.health(node) == "dead":
-            cluster.restart(node)
+    servers = [node for node in cluster.servers if node not in except_for]
+    for repair in repairs(servers, cluster.health, cluster.trace, set_clocks=set_clocks):
+        cluster.apply(repair)

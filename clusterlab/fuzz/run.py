@@ -24,7 +24,8 @@ from clusterlab.core.history import History
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Result, Violation
-from clusterlab.core.trace import FAULT_KINDS, Trace, TraceEvent, no_garbage_collection
+from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.fuzz.fault_plan import plan_faults
 from clusterlab.fuzz.guided.adversary import Adversary, Limits
 from clusterlab.fuzz.guided.run import GuidedRun
@@ -186,7 +187,7 @@ def runner_for(model: Model) -> SeedRunner:
     return model.runner() if isinstance(model, CustomRunModel) else SeedRunner(model)
 
 
-def _is_success(event: TraceEvent) -> bool:
+def _is_success(event: AnyEvent) -> bool:
     return event.kind == "return" and event.data["outcome"] == "ok"
 
 

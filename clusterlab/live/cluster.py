@@ -39,13 +39,14 @@ from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Healt
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, EngineUnavailable, ScenarioError
 from clusterlab.core.faults import (
-    CorruptDisk,
+    DiskFault,
     Fault,
     Heal,
     Kill,
     LinkFault,
     MessageFault,
     Pause,
+    ProcessFault,
     Restart,
     Resume,
     Skew,
@@ -61,7 +62,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
-from clusterlab.live.disk import corrupt_disk, lose, newest_frame, read_disk
+from clusterlab.live.disk import change_disk, lose, newest_frame, read_disk
 from clusterlab.live.hosted import HostName, NodeStart, ProcessConfig, disk_path, file_stem
 from clusterlab.live.merge import DRIVER, Death
 from clusterlab.live.processes import CLIENTS, Process, Processes
@@ -570,13 +571,14 @@ class LiveCluster(BaseCluster):
             if not has_effect(fault, self._health[node]):
                 return False
             process = self._processes.of(node)
-            if isinstance(fault, CorruptDisk):
-                return self._corrupt(process, fault)
-            if isinstance(fault, Kill) and fault.effects is not None:
-                self._pending_kills.add(node)
+            if isinstance(fault, DiskFault):
+                return self._apply_disk_fault(process, node, fault)
             if isinstance(fault, Skew):
                 self._skew(process, fault)
-            elif not isinstance(fault, Restart | Pause | Resume) and fault != Kill(node):
+            elif not isinstance(fault, ProcessFault):  # `apply` injects a compound fault's parts
+                self._log(process.name, fault)
+            elif isinstance(fault, Kill) and fault.effects is not None:
+                self._pending_kills.add(node)
                 self._processes.tell([process], "strike", fault)  # the process keeps running
             elif process.name == CLIENTS:
                 self._apply_client_fault(process, fault)
@@ -620,17 +622,20 @@ class LiveCluster(BaseCluster):
             return True
         return process.alive and bool(self._processes.ask(process, "message", fault, name))
 
-    def _corrupt(self, process: Process, fault: CorruptDisk) -> bool:
+    def _apply_disk_fault(self, process: Process, node: NodeId, fault: DiskFault) -> bool:
+        if process.paused:  # the process applies the fault when it resumes
+            self._processes.tell([process], "change_disk", fault)
+            return True
         if process.alive:
-            return bool(self._processes.ask(process, "corrupt", fault))
-        if not process.machine.do(corrupt_disk, process.disk, fault.node, fault.data()):
+            return bool(self._processes.ask(process, "change_disk", fault))
+        if not process.machine.do(change_disk, process.disk, node, fault):
             return False
         self._log(process.name, fault)
         return True
 
     def _skew(self, process: Process, fault: Skew) -> None:
         at_ms = self.now_ms  # shared by this process, its later incarnations and the trace
-        self._skewed[fault.node] = Clock(fault.offset_ms, fault.rate, at_ms)
+        self._skewed[fault.node] = fault.clock(at_ms)
         if process.alive:
             self._processes.tell([process], "strike", fault, at_ms)
         else:
@@ -640,18 +645,15 @@ class LiveCluster(BaseCluster):
         now = self.now_ms if at_ms is None else at_ms
         self._collector.add(stream, (r.FAULT, now, fault.affected_node, fault.kind, fault.data()))
 
-    def _apply_client_fault(self, process: Process, fault: Fault) -> None:
+    def _apply_client_fault(self, process: Process, fault: ProcessFault) -> None:
         node = fault.affected_node or ""
         if not process.alive:
             raise ScenarioError(
                 "The process that runs the clients was killed from outside clusterlab. Create a "
                 "new cluster."
             )
-        after: dict[type[Fault], Health] = {
-            Kill: "dead", Restart: "up", Pause: "paused", Resume: "up",
-        }  # fmt: skip
         self._processes.tell([process], "strike", fault)
-        self._health[node] = after[type(fault)]
+        self._health[node] = fault.health_after
 
     def _apply_server_fault(self, process: Process, fault: Fault) -> None:
         node = process.name

@@ -21,10 +21,10 @@ import sqlite3
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import Any, Self, TypeAlias
+from typing import Any, NamedTuple, Self, TypeAlias
 from zlib import crc32
 
-from clusterlab.core.faults import Damaged
+from clusterlab.core.faults import Damaged, DiskFault
 from clusterlab.core.node import NodeId
 from clusterlab.core.values import Patch, Splice, apply_patch
 from clusterlab.live.wire import Wire
@@ -146,17 +146,17 @@ class Disk:
             del self._lengths[key]
         self._db.execute("DELETE FROM saved WHERE node = ?", (node,))
 
-    def let_lie(self, node: NodeId, lies: bool) -> None:
-        """If `lies` is true, keep the node's saves only in memory.
-
-        Otherwise, write them to disk.
-        """
-        if lies:
-            self._cached.setdefault(node, [])
-            return
+    def cache_writes(self, node: NodeId, enabled: bool) -> bool:
+        """Start or stop keeping a node's saves only in memory. Return whether that is a change."""
+        if enabled == (node in self._cached):
+            return False
+        if enabled:
+            self._cached[node] = []
+            return True
         with self._transaction():
-            for changes in self._cached.pop(node, []):
+            for changes in self._cached.pop(node):
                 self._put(node, changes)
+        return True
 
     def lose_cache(self, node: NodeId) -> None:
         """Discard the saves that a lying disk kept in memory, because the node has crashed."""
@@ -200,6 +200,21 @@ class Disk:
 
     def __exit__(self, *error: object) -> None:
         self.close()
+
+
+class NodeDisk(NamedTuple):
+    """One node's part of a file. It is the `FaultyDisk` of a live cluster."""
+
+    disk: Disk
+    node: NodeId
+
+    def corrupt(self, field: str, item: int) -> bool:
+        """See `FaultyDisk`."""
+        return self.disk.corrupt(self.node, field, item)
+
+    def cache_writes(self, enabled: bool) -> bool:
+        """See `FaultyDisk`."""
+        return self.disk.cache_writes(self.node, enabled)
 
 
 def _rows(db: sqlite3.Connection, node: NodeId) -> list[Row]:
@@ -280,10 +295,10 @@ def newest_frame(path: Path, life: int) -> int:
     return -1 if row[0] is None else int(row[0])
 
 
-def corrupt_disk(path: Path, node: NodeId, what: Mapping[str, Any]) -> bool:
-    """Flip a bit in a crashed process's file. Return whether the field exists."""
+def change_disk(path: Path, node: NodeId, fault: DiskFault) -> bool:
+    """Apply a fault to a crashed process's file. Return whether it had an effect."""
     with Disk(path) as disk:
-        return disk.corrupt(node, **what)
+        return fault.change_disk(NodeDisk(disk, node))
 
 
 def lose(path: Path) -> None:

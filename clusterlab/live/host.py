@@ -32,8 +32,7 @@ from random import Random
 from typing import Any
 
 from clusterlab.core import faults
-from clusterlab.core.effects import Clock
-from clusterlab.core.errors import BadFault, NodeError
+from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, handle_event, restart
 from clusterlab.core.values import copy_value
@@ -41,7 +40,7 @@ from clusterlab.core.values.frozen import cache_sealed, sealed
 from clusterlab.core.values.shapes import KNOWN_IMMUTABLE, clear_immutable_cache
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock, LiveEnv
-from clusterlab.live.disk import Disk, written
+from clusterlab.live.disk import Disk, NodeDisk, written
 from clusterlab.live.hosted import (
     Address,
     Hosted,
@@ -256,13 +255,9 @@ class Host:
                 for _, number, *rest in host.held:
                     heapq.heappush(self._heap, (now, number, *rest))
                 host.held.clear()
-            case faults.DiskLies(lies=lies):
-                self._disk.let_lie(host.id, lies)
-            case faults.Skew(offset_ms=offset_ms, rate=rate):
-                self._rescale_timers(host, now, host.env.skewed.rate / rate)
-                host.env.skewed = Clock(offset_ms, rate, now)
-            case _:
-                raise BadFault(f"Host._control_strike can't handle {fault}. Add a case for it.")
+            case faults.Skew():
+                self._rescale_timers(host, now, host.env.skewed.rate / fault.rate)
+                host.env.skewed = fault.clock(now)
 
     def _control_cancel_kill(self, node: NodeId) -> bool:
         """Cancel a pending kill. Return False if the node has crashed already."""
@@ -270,13 +265,13 @@ class Host:
         host.crash_after = None
         return host.alive
 
-    def _control_corrupt(self, fault: faults.Fault) -> bool:
-        node, data, now = fault.affected_node or "", fault.data(), self._clock.now_ms()
+    def _control_change_disk(self, fault: faults.DiskFault) -> bool:
+        node, now = fault.affected_node or "", self._clock.now_ms()
         self._perform()  # write earlier saves first
-        corrupted = self._disk.corrupt(node, **data)
-        if corrupted:
-            self._outbox.records.append((r.FAULT, now, node, fault.kind, data))
-        return corrupted
+        took_effect = fault.change_disk(NodeDisk(self._disk, node))
+        if took_effect:
+            self._outbox.records.append((r.FAULT, now, node, fault.kind, fault.data()))
+        return took_effect
 
     def _rescale_timers(self, host: Hosted, now: float, factor: float) -> None:
         """Multiply each timer's remaining time by `factor` after the clock's rate changes."""

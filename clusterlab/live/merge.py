@@ -12,8 +12,19 @@ from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from clusterlab.core.faults import Kill
 from clusterlab.core.node import WORLD, NodeId, Timer
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import (
+    DeliverData,
+    DropData,
+    EventData,
+    EventKind,
+    NoteData,
+    SendData,
+    SetTimerData,
+    TraceEvent,
+)
 from clusterlab.live import printing
 from clusterlab.live import records as r
 from clusterlab.live.wire import Wire
@@ -21,7 +32,7 @@ from clusterlab.live.wire import Wire
 DRIVER = ""
 """The name of the stream that holds the driver's own actions."""
 
-_event = tuple.__new__
+_new_tuple: Callable[..., Any] = tuple.__new__  # faster than a NamedTuple's own constructor
 
 
 class Death(NamedTuple):
@@ -100,7 +111,7 @@ class Merger:
         found = ((name, f.dst) for name, f in self._flights.items() if f.seq == seq)
         return next(found, None)
 
-    def note(self, data: Mapping[str, Any]) -> None:
+    def note(self, data: NoteData) -> None:
         """Append a cluster-wide note to the trace."""
         self._add(self._events[-1].at_ms if self._events else 0.0, None, "note", data, None)
 
@@ -178,17 +189,17 @@ class Merger:
     # --- records to events ---
 
     def _add(
-        self, at_ms: float, node: NodeId | None, kind: str, data: Any, cause: int | None
+        self, at_ms: float, node: NodeId | None, kind: EventKind, data: EventData, cause: int | None
     ) -> int:
         events = self._events
         seq = len(events)
         if at_ms is not self._exact_ms:  # the events of a step share a time, and rounding is slow
             self._exact_ms, self._rounded_ms = at_ms, round(at_ms, 3)
-        events.append(_event(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
+        events.append(_new_tuple(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
         return seq
 
     def _bulk(
-        self, at_ms: float, node: NodeId | None, kind: str, data: Any, cause: int | None
+        self, at_ms: float, node: NodeId | None, kind: EventKind, data: EventData, cause: int | None
     ) -> int | None:
         """Add a high-volume event, such as a message or a timer, unless the trace is full."""
         if self._full:
@@ -201,7 +212,7 @@ class Merger:
             return None
         if at_ms is not self._exact_ms:
             return self._add(at_ms, node, kind, data, cause)
-        events.append(_event(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
+        events.append(_new_tuple(TraceEvent, (seq, self._rounded_ms, node, kind, data, cause)))
         return seq
 
     def _emit(self, name: str, record: r.Record) -> None:
@@ -228,7 +239,7 @@ class Merger:
         self._over.add(life)
         for node in nodes:
             if (life, node) not in self._recorded_crashes:
-                self._add(at_ms, node, "kill", {"effects": None}, None)
+                self._add(at_ms, node, "kill", Kill(node).data(), None)
         lost = [(max(f.due_ms, at_ms), n) for n, f in self._flights.items() if f.dst_life == life]
         for due_ms, name in sorted(lost):
             self._drop(name, due_ms, "dead")
@@ -236,7 +247,7 @@ class Merger:
     def _drop(self, name: r.MessageName, at_ms: float, why: str) -> None:
         flight = self._flights.pop(name, None)
         if flight is not None:
-            data = {"src": flight.src, "msg": flight.msg, "why": why}
+            data: DropData = {"src": flight.src, "msg": flight.msg, "why": why}
             self._bulk(at_ms, flight.dst, "drop", data, flight.seq)
 
     def _copied(
@@ -244,7 +255,7 @@ class Merger:
     ) -> None:
         flight = self._flights.get(name)
         if flight is not None:
-            data = {"dst": flight.dst, "msg": flight.msg, "delay_ms": round(delay_ms, 3)}
+            data: SendData = {"dst": flight.dst, "msg": flight.msg, "delay_ms": round(delay_ms, 3)}
             seq = self._bulk(at_ms, flight.src, "duplicate", data, flight.seq)
             self._flights[copy] = flight._replace(seq=seq, due_ms=at_ms + delay_ms)
 
@@ -256,7 +267,7 @@ class Merger:
         if what == r.DELIVERED:
             flight = self._flights.pop(trigger[1], None)
             if flight is not None:
-                data = {"src": flight.src, "msg": flight.msg}
+                data: DeliverData = {"src": flight.src, "msg": flight.msg}
                 cause = self._bulk(at_ms, node, "deliver", data, flight.seq)
         elif what == r.ASKED:
             cause = self._bulk(at_ms, node, "deliver", {"src": WORLD, "msg": trigger[1]}, None)
@@ -276,8 +287,8 @@ class Merger:
             elif kind == r.APPEND:
                 self._bulk(at_ms, node, "save", {"values": out[1]}, cause)
             elif kind == r.SET_TIMER:
-                data = {"timer": out[1], "after_ms": out[2]}
-                self._timers[node, out[1]] = self._bulk(at_ms, node, "set_timer", data, cause)
+                timer: SetTimerData = {"timer": out[1], "after_ms": out[2]}
+                self._timers[node, out[1]] = self._bulk(at_ms, node, "set_timer", timer, cause)
             elif kind == r.DUPLICATE:
                 self._sent(life, at_ms, node, out, "duplicate", sent)
             else:
@@ -289,17 +300,17 @@ class Merger:
         at_ms: float,
         node: NodeId,
         out: tuple[Any, ...],
-        kind: str,
+        kind: EventKind,
         cause: int | None,
     ) -> int | None:
         _, number, dst, msg, delay_ms, reordered, dst_life = out
         # `round(delay_ms, 3)` would take ten times as long.
-        data = {"dst": dst, "msg": msg, "delay_ms": round(delay_ms * 1000) / 1000}
+        data: SendData = {"dst": dst, "msg": msg, "delay_ms": round(delay_ms * 1000) / 1000}
         if reordered:
             data["reordered"] = True
         seq = self._bulk(at_ms, node, kind, data, cause)
         name = (life, number)
-        self._flights[name] = _event(_Flight, (seq, node, dst, msg, at_ms + delay_ms, dst_life))
+        self._flights[name] = _new_tuple(_Flight, (seq, node, dst, msg, at_ms + delay_ms, dst_life))
         if name in self._awaiting_send:
             self._resolve_late_send(name, self._awaiting_send.pop(name))
             return seq
@@ -316,7 +327,7 @@ class Merger:
             self._drop(name, record[1], record[4])
             return
         flight = self._flights.pop(name)
-        data = {"src": flight.src, "msg": flight.msg}
+        data: DeliverData = {"src": flight.src, "msg": flight.msg}
         self._bulk(record[1], flight.dst, "deliver", data, flight.seq)
 
     def _rare(
@@ -339,7 +350,7 @@ class Merger:
             self._bulk(at_ms, node, "cancel_timer", {"timer": out[1]}, cause)
         elif kind == r.KILLED:
             self._recorded_crashes.add((life, node))
-            self._add(at_ms, node, "kill", {"effects": out[1]}, cause)
+            self._add(at_ms, node, "kill", Kill(node, out[1]).data(), cause)
             self._died(Death(node))
         elif kind == r.FAILED:
             self._recorded_crashes.add((life, node))

@@ -4,7 +4,8 @@ import json
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.maelstrom.wire import printable, to_json
 
 _DROPPED = {
@@ -32,15 +33,15 @@ class RecordedRun:
         self.clients = {name for name, kind in classes if kind == "Client"}
         self.services = {name for name, kind in classes if kind == "Service"}
 
-    def line(self, event: TraceEvent) -> bytes:
+    def line(self, event: AnyEvent) -> bytes:
         """Return the message that an event sent, delivered or dropped."""
         return self._lines[(event.seq if event.kind == "send" else event.cause) or 0]
 
-    def body(self, event: TraceEvent) -> Any:
+    def body(self, event: AnyEvent) -> Any:
         """Return the body of that message."""
         return json.loads(self.line(event))["body"]
 
-    def between_servers(self, start: int, end: int) -> Iterator[TraceEvent]:
+    def between_servers(self, start: int, end: int) -> Iterator[AnyEvent]:
         """Yield the deliveries and drops of messages among nodes and services."""
         return (
             event
@@ -50,14 +51,14 @@ class RecordedRun:
             and event.data["src"] not in self.clients
         )
 
-    def message(self, event: TraceEvent) -> Evidence:
+    def message(self, event: AnyEvent) -> Evidence:
         """Describe a message, and why it was dropped if it was."""
         src, dest = event.data.get("src", event.node), event.data.get("dst", event.node)
         text = f"{src} -> {dest} {printable(to_json(self.body(event)), 110)}"
         suffix = f", {_DROPPED[event.data['why']]}" if event.kind == "drop" else ""
         return Evidence(event.seq, text + suffix)
 
-    def drops(self, events: list[TraceEvent]) -> Iterator[Evidence]:
+    def drops(self, events: list[AnyEvent]) -> Iterator[Evidence]:
         """Describe dropped messages, and the partition that dropped the first one."""
         first = events[0]
         why, link = first.data["why"], {"src": first.data["src"], "dst": first.node}

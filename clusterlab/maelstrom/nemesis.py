@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from random import Random
 
 from clusterlab.core.faults import Fault, Heal, Kill, Link, Partition, Pause, Restart, Resume
+from clusterlab.core.healing import repairs
 from clusterlab.histories.recorded.edn import Keyword
 from clusterlab.maelstrom.client import HistoryRecorder
 from clusterlab.maelstrom.nodes import Nodes
@@ -80,9 +81,7 @@ def _apply(
 
 async def repair_all(nodes: Nodes) -> None:
     """Heal the network, and resume or restart every node that is down."""
-    nodes.apply(Heal())
-    for name in nodes.names:
-        nodes.apply(Resume(name))
-        nodes.apply(Restart(name))
+    for fault in repairs(nodes.names, lambda name: nodes.members[name].health):
+        nodes.apply(fault)
     for name in nodes.names:
         await nodes.wait_until_started(name)

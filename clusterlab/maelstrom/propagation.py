@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, TypeAlias
 
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom.clues import Evidence, RecordedRun
 from clusterlab.maelstrom.history import Op
@@ -88,7 +88,7 @@ class PropagationTracer:
             f for f in total if missing[f] > MAX_UNKNOWN_SHARE * total[f]
         } - self._known
 
-    def _field(self, event: TraceEvent, element: int) -> FieldPath | None:
+    def _field(self, event: AnyEvent, element: int) -> FieldPath | None:
         """Return the field of a message that has an element, or may have it."""
         if str(element).encode() not in self._recording.line(event):
             return None
@@ -137,7 +137,7 @@ class PropagationTracer:
             yield from self._never_sent(element, node, certain, events)
 
     def _never_sent(
-        self, element: int, node: str, lost_carriers: list[TraceEvent], events: list[TraceEvent]
+        self, element: int, node: str, lost_carriers: list[AnyEvent], events: list[AnyEvent]
     ) -> Iterator[Evidence]:
         if lost_carriers:
             yield from self._recording.drops(lost_carriers[:3])

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal
 from clusterlab.maelstrom.clues import Evidence, RecordedRun
 from clusterlab.maelstrom.history import Op
@@ -19,7 +19,7 @@ class _Access(NamedTuple):
     """The service and the key."""
     node: str
     value: Any
-    event: TraceEvent
+    event: AnyEvent
     """The event that delivered the write, or sent the reply to the read."""
 
     def is_during(self, op: Op) -> bool:

@@ -16,7 +16,7 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Message, Node, NodeId, Timer, step
 from clusterlab.core.result import Violation
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal
 from clusterlab.core.values.frozen import frozen_hashable
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
@@ -311,7 +311,7 @@ class TraitorGame(Game[Lie | Wait]):
         self.violation = self._sim.violation
         self.reached = self.violation is not None or bool(watch and watch.reached)
 
-    def _reactions(self, before: dict[NodeId, Node], events: Sequence[TraceEvent]) -> str:
+    def _reactions(self, before: dict[NodeId, Node], events: Sequence[AnyEvent]) -> str:
         """Describe what the honest nodes did, grouping the nodes that did the same."""
         by_text: dict[str, list[NodeId]] = {}
         for name, old in before.items():
@@ -350,7 +350,7 @@ def _changes(before: Node, after: Node) -> Iterator[str]:
             yield phrase
 
 
-def _remark(event: TraceEvent) -> str:
+def _remark(event: AnyEvent) -> str:
     if event.kind == "note" and event.data["name"] == "rejects":
         return f"rejects it, because {event.data['data']}"
     if event.kind == "return" and event.data["outcome"] == "ok":

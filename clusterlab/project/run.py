@@ -7,11 +7,12 @@ from typing import Any
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.core.effects import RawEffect, Save
 from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Partition, Restart
+from clusterlab.core.healing import repairs
 from clusterlab.core.history import Call
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.replica import ReplicaState
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
 from clusterlab.histories.verdict import pluralize
 from clusterlab.project.sizes import size_of
@@ -231,8 +232,12 @@ class Run:
 
     def finish(self) -> None:
         """End all faults, and check that the cluster recovers and still has its data."""
-        self.heal()
-        self.restart(*(name for members in self.groups.values() for name in members))
+        servers = [name for members in self.groups.values() for name in members]
+        for repair in repairs(servers, lambda name: "dead" if self.sim.is_down(name) else "up"):
+            if isinstance(repair, Restart):
+                self.restart(repair.node)
+            else:
+                self.heal()
         self.stop_load()
         for operation in self.system.final_operations:
             self.call(operation, self.up(self.clients)[0])
@@ -286,7 +291,7 @@ class Run:
         """Return the current position in the trace, for `events_since` and `traffic_since`."""
         return len(self.sim.trace)
 
-    def events_since(self, mark: int, kind: str) -> list[TraceEvent]:
+    def events_since(self, mark: int, kind: str) -> list[AnyEvent]:
         """Return the events of one kind that followed a mark."""
         return [event for event in self.sim.trace.events[mark:] if event.kind == kind]
 

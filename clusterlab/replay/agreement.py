@@ -3,9 +3,10 @@
 import json
 from collections import defaultdict
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from clusterlab.core.delays import bounds_ms
+from clusterlab.core.faults import Kill
 from clusterlab.core.history import Invoked, Returned, event_data
 from clusterlab.core.naming.aliases import NEW_CLASS_NAMES
 from clusterlab.core.node import (
@@ -19,10 +20,11 @@ from clusterlab.core.node import (
     SetTimer,
     Timer,
 )
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent, fault_of
 from clusterlab.core.values import Patch, Splice, apply_change, encode, equal
 
-STEPS = frozenset(("start", "deliver", "fire"))
+STEPS: Final = ("start", "deliver", "fire")
 OUTPUTS = frozenset(
     ("save", "send", "set_timer", "cancel_timer", "note", "state", "invoke", "return", "error")
 )
@@ -36,8 +38,8 @@ class TraceIndex:
     def __init__(self, trace: Trace, until: int | None) -> None:
         self.trace = trace
         self.timed = not trace.meta.get("by_hand")
-        self.of: dict[NodeId, list[TraceEvent]] = defaultdict(list)
-        self.outputs: dict[int, list[TraceEvent]] = defaultdict(list)
+        self.of: dict[NodeId, list[AnyEvent]] = defaultdict(list)
+        self.outputs: dict[int, list[AnyEvent]] = defaultdict(list)
         end = len(trace) if until is None else until
         for event in trace.events:
             if event.node is None:
@@ -51,7 +53,7 @@ class TraceIndex:
             if event.cause is not None and (event.kind in OUTPUTS or _is_mid_step_crash(event)):
                 self.outputs[event.cause].append(event)
 
-    def sent(self, event: TraceEvent) -> bool:
+    def sent(self, event: AnyEvent) -> bool:
         """Whether a delivered message matches the send event that caused it."""
         msg, src = event.data["msg"], event.data["src"]
         if event.cause is None:
@@ -64,8 +66,8 @@ class TraceIndex:
         )
 
 
-def _is_mid_step_crash(event: TraceEvent) -> bool:
-    return event.kind == "kill" and event.data.get("effects") is not None
+def _is_mid_step_crash(event: AnyEvent) -> bool:
+    return event.kind == "kill" and fault_of(event, Kill).effects is not None
 
 
 def equal_as_recorded(a: Any, b: Any) -> bool:
@@ -154,38 +156,43 @@ def is_equal_change(old: Any, change: Any) -> bool:
 
 
 def effect_matches(
-    effect: Effect, event: TraceEvent, *, timed: bool = True, disk: Mapping[str, Any] | None = None
+    effect: Effect, event: AnyEvent, *, timed: bool = True, disk: Mapping[str, Any] | None = None
 ) -> bool:
     """Whether `event` records this effect. Timer delays are compared only if `timed` is true."""
-    kind, data = event.kind, event.data
     match effect:
         case Send(dst=dst, msg=Invoked(operation=operation)) if dst == WORLD:
-            return kind == "invoke" and equal_as_recorded(operation, data["operation"])
+            return event.kind == "invoke" and equal_as_recorded(operation, event.data["operation"])
         case Send(dst=dst, msg=Returned() as returned) if dst == WORLD:
-            return kind == "return" and equal_as_recorded(
-                _result(event_data(returned)), _result(data)
+            return event.kind == "return" and equal_as_recorded(
+                _result(event_data(returned)), _result(event.data)
             )
         case Send(dst=dst, msg=msg):
-            return kind == "send" and dst == data["dst"] and equal_as_recorded(msg, data["msg"])
+            return (
+                event.kind == "send"
+                and dst == event.data["dst"]
+                and equal_as_recorded(msg, event.data["msg"])
+            )
         case Save(values=values):
-            return kind == "save" and saves_match(values, data["values"], disk)
+            return event.kind == "save" and saves_match(values, event.data["values"], disk)
         case SetTimer(timer=timer, after_ms=after_ms):
             low, high = bounds_ms(after_ms)
             return (
-                kind == "set_timer"
-                and equal_as_recorded(timer, data["timer"])
+                event.kind == "set_timer"
+                and equal_as_recorded(timer, event.data["timer"])
                 and (
                     not timed
                     or low - ROUNDING_TOLERANCE_MS
-                    <= data["after_ms"]
+                    <= event.data["after_ms"]
                     <= high + ROUNDING_TOLERANCE_MS
                 )
             )
         case CancelTimer(timer=timer):
-            return kind == "cancel_timer" and equal_as_recorded(timer, data["timer"])
+            return event.kind == "cancel_timer" and equal_as_recorded(timer, event.data["timer"])
         case Note(name=name, data=noted):
             return (
-                kind == "note" and name == data["name"] and equal_as_recorded(noted, data["data"])
+                event.kind == "note"
+                and name == event.data["name"]
+                and equal_as_recorded(noted, event.data["data"])
             )
     return False
 
@@ -206,6 +213,6 @@ def describe_effect(effect: Effect) -> str:
     return repr(effect)
 
 
-def describe_event(event: TraceEvent) -> str:
+def describe_event(event: AnyEvent) -> str:
     """Format an event's number and description for use in a message."""
     return f"event {event.seq} ({event.describe()})"

@@ -4,12 +4,12 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
 from clusterlab.core.effects import Clock, Env, local_time
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 
 T = TypeVar("T")
 
 
-def clock_at(event: TraceEvent, clock: Clock) -> int:
+def clock_at(event: AnyEvent, clock: Clock) -> int:
     """Return the time in ms on a node's clock when it handled this event."""
     return int(event.data.get("now_ms", local_time(event.at_ms, clock)))
 

@@ -12,7 +12,8 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.display.draw import Figure
 from clusterlab.core.effects import Clock
 from clusterlab.core.node import Node, NodeId, restart
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.figures import (
     CELLS_MAX,
@@ -113,7 +114,7 @@ class Drawings:
                         continue
                     if life.diverged:  # The node deviates from the trace, so its state is unknown.
                         figures = []
-                    elif life.dead or event.kind == "restart":
+                    elif life.is_crashed or event.kind == "restart":
                         figures = _figures_on_disk(life.node, life.disk)
                     else:
                         figures = _figures_of(life.node, self._converted)
@@ -150,7 +151,7 @@ class Drawings:
         """Return whether the trace includes every step. With `record=False`, it doesn't."""
         return self.trace.meta.get("record") is not False
 
-    def _update(self, event: TraceEvent, declared: list[Plain], clock: Clock) -> None:
+    def _update(self, event: AnyEvent, declared: list[Plain], clock: Clock) -> None:
         name = event.node or ""
         if declared == self._declared.get(name, []) and event.kind != "restart":
             return
@@ -162,7 +163,7 @@ class Drawings:
         self._declared[name], self._shown[name] = declared, shown
         self.changes.append(Change(event.seq, name, shown))
 
-    def _derived(self, figure: Plain, old: Plain | None, event: TraceEvent, clock: Clock) -> Plain:
+    def _derived(self, figure: Plain, old: Plain | None, event: AnyEvent, clock: Clock) -> Plain:
         """Return the fields of a figure that depend on earlier events."""
         kind = figure["kind"]
         if kind == "log" and old is not None:
@@ -189,7 +190,7 @@ class Drawings:
         return shades.setdefault(text, len(shades))
 
 
-def _begins_gaps(event: TraceEvent) -> bool:
+def _begins_gaps(event: AnyEvent) -> bool:
     """Return whether a live cluster stopped recording its steps at this event."""
     return event.node is None and event.kind == "note" and event.data["name"] == "trace is full"
 

@@ -15,9 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
-from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import NodeError
-from clusterlab.core.faults import damage
 from clusterlab.core.node import (
     CancelTimer,
     Deliver,
@@ -32,10 +30,12 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace_events import AnyEvent, SaveEvent
 from clusterlab.core.values import Splice
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.recorded_host import RecordedHost
 from clusterlab.replay.replay import replay
 
 LOOKAHEAD_EVENTS = 400
@@ -62,23 +62,18 @@ class NodeState(NamedTuple):
 
 
 @dataclass
-class _NodeTracker:
+class _NodeTracker(RecordedHost):
     """A node with its disk and clock. `node` is None if only its disk writes are known."""
 
     node: Node | None = None
-    disk: dict[str, Any] = field(default_factory=dict)
-    synced: dict[str, Any] | None = None
-    """The data that has actually been flushed to disk. Used only while DiskLies is active."""
-    clock: Clock = ACCURATE_CLOCK
     saves: dict[int, Mapping[str, Any]] = field(default_factory=dict)
     """Disk writes that the trace hasn't confirmed yet, keyed by the step's sequence number."""
     diverged: bool = False
-    dead: bool = False
 
     def seen(self, seq: int, name: NodeId) -> NodeState:
         """Return the known state of the node after event `seq`."""
-        if self.node is None or self.dead or self.diverged:
-            return NodeState(seq, name, dict(self.disk), {}, self.dead, whole=False)
+        if self.node is None or self.is_crashed or self.diverged:
+            return NodeState(seq, name, dict(self.disk), {}, self.is_crashed, whole=False)
         return NodeState(seq, name, self.node.state(), self.node.marks(), dead=False, whole=True)
 
 
@@ -114,13 +109,13 @@ class Reconstruction:
         for event, life in self.lives(end):
             yield life.seen(event.seq, event.node or "")
 
-    def lives(self, end: int) -> Iterator[tuple[TraceEvent, _NodeTracker]]:
+    def lives(self, end: int) -> Iterator[tuple[AnyEvent, _NodeTracker]]:
         """Like `until`, but yield each event together with the affected node's `_NodeTracker`."""
         events = self.trace.events
         for node in self._given or self.trace.nodes:  # clients may have joined
             if node.id not in self._lives:
                 self._lives[node.id] = _NodeTracker(
-                    node.copy() if self._only(node) else None, node.saved()
+                    node.saved(), node=node.copy() if self._only(node) else None
                 )
         while self.count < min(end, len(events)):
             event = events[self.count]
@@ -130,34 +125,26 @@ class Reconstruction:
                 if self._take(event, life):
                     yield event, life
 
-    def _take(self, event: TraceEvent, life: _NodeTracker) -> bool:
+    def _take(self, event: AnyEvent, life: _NodeTracker) -> bool:
         """Apply an event to its node, and return whether the node's state may have changed."""
-        kind, data = event.kind, event.data
-        if kind in STEPS:
+        if event.kind in STEPS:
             return self._step(event, life)
-        if kind == "save":
+        if event.kind == "save":
             return self._save(event, life)
-        if kind in ("kill", "error"):
-            life.dead = True
+        if event.kind != "error" and event.kind not in FAULT_KINDS:
+            return False
+        disk_before = dict(life.disk)
+        life.apply(event)
+        if event.kind in ("kill", "error"):
             life.saves.clear()
-            if life.synced is not None:
-                life.disk, life.synced = life.synced, None
-        elif kind == "restart":
-            life.dead = False
-            if data["disk"] == "lose":
-                life.disk = {}
-            if life.node is not None:
-                life.node, life.diverged = restart(life.node, life.disk), False
-                life.disk = life.node.saved()
-        elif kind == "disk_lies":
-            life.synced = dict(life.disk) if data["lies"] else None
-        elif kind == "corrupt_disk" and data["field"] in life.disk:
-            damage(life.disk, data["field"], data["item"])
-        elif kind == "skew":
-            life.clock = Clock(**data, since_ms=event.at_ms)
-        return kind in ("kill", "error", "restart", "corrupt_disk")
+        elif event.kind != "restart":
+            return any(life.disk.get(name) is not value for name, value in disk_before.items())
+        elif life.node is not None:
+            life.node, life.diverged = restart(life.node, life.disk), False
+            life.disk = life.node.saved()
+        return True
 
-    def _save(self, event: TraceEvent, life: _NodeTracker) -> bool:
+    def _save(self, event: SaveEvent, life: _NodeTracker) -> bool:
         """Apply a recorded disk write. Return True if only the node's durable state is known."""
         values = event.data["values"]
         for name, value in values.items():
@@ -169,8 +156,8 @@ class Reconstruction:
             life.diverged = True
         return life.node is None or life.diverged
 
-    def _step(self, event: TraceEvent, life: _NodeTracker) -> bool:
-        if life.node is None or life.dead or life.diverged:
+    def _step(self, event: AnyEvent, life: _NodeTracker) -> bool:
+        if life.node is None or life.is_crashed or life.diverged:
             return False
         after = self.trace.events[event.seq + 1 : event.seq + 2]
         if after and after[0].kind == "error" and after[0].cause == event.seq:
@@ -186,7 +173,7 @@ class Reconstruction:
                 life.saves[event.seq] = effect.values
         return True
 
-    def _chosen(self, event: TraceEvent, node: Node, now_ms: int) -> Step | None:
+    def _chosen(self, event: AnyEvent, node: Node, now_ms: int) -> Step | None:
         """Rerun a step with the choices that produce its recorded outputs.
 
         Return None if no such choices are found.
@@ -216,7 +203,7 @@ def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple
 
 
 @skipping_breakpoints()
-def _run(node: Node, event: TraceEvent, env: ScriptEnv) -> Step:
+def _run(node: Node, event: AnyEvent, env: ScriptEnv) -> Step:
     """Run one recorded step. If the step fails, the node is unchanged."""
     step_event: Event = Start()
     if event.kind == "deliver":
@@ -229,7 +216,7 @@ def _run(node: Node, event: TraceEvent, env: ScriptEnv) -> Step:
         return Step(node, ())
 
 
-def _matches_outputs(result: Step, recorded: list[TraceEvent]) -> bool:
+def _matches_outputs(result: Step, recorded: list[AnyEvent]) -> bool:
     """Whether the effects of a step match its recorded outputs, in order."""
     effects = [effect for effect in result.effects if not isinstance(effect, CancelTimer)]
     pairs = zip(effects, recorded, strict=False)

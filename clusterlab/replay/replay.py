@@ -23,9 +23,8 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
-from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
-from clusterlab.core.faults import Damaged, damage
+from clusterlab.core.faults import Damaged, Kill
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -44,7 +43,8 @@ from clusterlab.core.node import (
     step,
 )
 from clusterlab.core.result import Result, Violation
-from clusterlab.core.trace import Trace, TraceEvent, status_reader
+from clusterlab.core.trace import FAULT_KINDS, Trace, status_reader
+from clusterlab.core.trace_events import AnyEvent, fault_of
 from clusterlab.core.values import Patch, apply_change
 from clusterlab.replay.agreement import (
     OUTPUTS,
@@ -59,6 +59,7 @@ from clusterlab.replay.agreement import (
     track_timers,
 )
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.recorded_host import RecordedHost
 
 CANDIDATES_MAX = 64
 """The maximum number of possible states to track for a node whose choices are unknown."""
@@ -70,7 +71,7 @@ SCRIPTS_MAX = 4_096
 class Disagreement:
     """A point at which a replayed node behaved differently from the trace."""
 
-    event: TraceEvent
+    event: AnyEvent
     """The first event that doesn't match. If the step had an extra effect, this is its input."""
     recorded: str | None
     """A description of the recorded event, or None if the trace has no matching event."""
@@ -195,7 +196,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
             found.disagreements.append(disagreement)
         found.steps[node.id] = replayed.steps
         found.nodes[node.id] = replayed.candidates[0].node
-        found.disks[node.id] = replayed.disk
+        found.disks[node.id] = replayed.host.disk
         found.timers[node.id] = frozenset(replayed.pending)
         found.choices.update(replayed.candidates[0].chosen())
     found.disagreements.sort(key=lambda item: item.event.seq)
@@ -233,7 +234,7 @@ class _Try(NamedTuple):
     effects: tuple[Effect, ...]
     pending: set[Timer]
     agreed: int
-    event: TraceEvent | None = None
+    event: AnyEvent | None = None
     did: str | None = None
     agrees: bool = False
     took: tuple[int, ...] = ()
@@ -246,13 +247,10 @@ class _Replayed:
         self.id = node.id
         self.record = record
         self.candidates = [_Candidate(node.copy())]
-        self.disk = node.saved()
-        self.written = node.saved()  # like `disk`, but without later corruption
-        self.synced: dict[str, Any] | None = None  # the flushed contents while DiskLies is active
+        self.host = RecordedHost(node.saved())
+        self.written = node.saved()  # like the host's disk, but without later corruption
         self.pending: set[Timer] = set()
-        self.alive = True
         self.shown: Mapping[str, Any] | None = None
-        self.clock = ACCURATE_CLOCK
         self.steps = 0
         self.chose = 0
 
@@ -260,28 +258,14 @@ class _Replayed:
         """Replay all of the node's events. Return the first disagreement, or None if all match."""
         begun: set[int] = set()
         for event in self.record.of[self.id]:
-            kind, data = event.kind, event.data
-            if kind in STEPS:
+            if event.kind in STEPS:
                 begun.add(event.seq)
                 found = self._begin(event)
                 if found is not None:
                     return found
-            elif kind == "kill" or (kind == "error" and event.cause is None):
-                self._crash()
-            elif kind == "restart":
-                disk = {} if data["disk"] == "lose" else self.disk
-                first = self.candidates[0]
-                self.candidates = [first._replace(node=restart(first.node, disk))]
-                self.disk = self.candidates[0].node.saved()
-                self.written = dict(self.disk)
-                self.alive, self.shown = True, None
-            elif kind == "disk_lies":
-                self.synced = dict(self.disk) if data["lies"] else None
-            elif kind == "corrupt_disk":
-                damage(self.disk, data["field"], data["item"])
-            elif kind == "skew":
-                self.clock = Clock(**data, since_ms=event.at_ms)
-            elif kind in OUTPUTS and event.cause not in begun:
+            elif event.kind in FAULT_KINDS or (event.kind == "error" and event.cause is None):
+                self._apply_fault(event)
+            elif event.kind in OUTPUTS and event.cause not in begun:
                 return Disagreement(
                     event,
                     event.describe(),
@@ -292,9 +276,9 @@ class _Replayed:
                 )
         return None
 
-    def _begin(self, event: TraceEvent) -> Disagreement | None:
+    def _begin(self, event: AnyEvent) -> Disagreement | None:
         """Check that a recorded event could happen, and replay its step."""
-        if not self.alive:
+        if self.host.is_crashed:
             return self._impossible(event, f"{self.id} had crashed")
         if event.kind == "deliver":
             if not self.record.sent(event):
@@ -310,19 +294,24 @@ class _Replayed:
             return self._step(event, Fire(mine))
         return self._step(event, Start())
 
-    def _impossible(self, event: TraceEvent, why: str) -> Disagreement:
+    def _impossible(self, event: AnyEvent, why: str) -> Disagreement:
         sentence = f"The trace contains {describe_event(event)}, which is impossible because {why}."
         return Disagreement(event, event.describe(), None, sentence)
 
-    def _crash(self) -> None:
-        self.alive = False
-        if self.synced is not None:
-            self.disk, self.synced = self.synced, None
-        self.pending = set()
+    def _apply_fault(self, event: AnyEvent) -> None:
+        self.host.apply(event)
+        if self.host.is_crashed:
+            self.pending = set()
+        elif event.kind == "restart":
+            first = self.candidates[0]
+            self.candidates = [first._replace(node=restart(first.node, self.host.disk))]
+            self.host.disk = self.candidates[0].node.saved()
+            self.written = dict(self.host.disk)
+            self.shown = None
 
-    def _step(self, begin: TraceEvent, event: Event) -> Disagreement | None:
+    def _step(self, begin: AnyEvent, event: Event) -> Disagreement | None:
         recorded = self.record.outputs.get(begin.seq, [])
-        now = clock_at(begin, self.clock)
+        now = clock_at(begin, self.host.clock)
         agreed: list[tuple[_Candidate, _Try]] = []
         best: _Try | None = None
         self.chose = 0
@@ -350,26 +339,28 @@ class _Replayed:
         for effect in first.effects:
             if isinstance(effect, Save):
                 apply_save(self.written, effect)
-                self.disk |= self._stored(effect, recorded)
+                self.host.disk |= self._stored(effect, recorded)
         for output in recorded:
             if output.kind == "state":
                 self.shown = output.data
             elif output.kind in ("kill", "error"):
-                self._crash()
+                self._apply_fault(output)
         self.steps += 1
         return None
 
-    def _stored(self, save: Save, recorded: list[TraceEvent]) -> dict[str, Any]:
+    def _stored(self, save: Save, recorded: list[AnyEvent]) -> dict[str, Any]:
         """Return the fields on the disk after a save. A patch doesn't repair a damaged field."""
-        changes: dict[str, Any] = next((e.data["values"] for e in recorded if e.kind == "save"), {})
+        changes: Mapping[str, Any] = next(
+            (e.data["values"] for e in recorded if e.kind == "save"), {}
+        )
         return {
-            name: apply_change(self.disk.get(name), value)
+            name: apply_change(self.host.disk.get(name), value)
             for name, value in save.values.items()
-            if not (type(changes.get(name)) is Patch and self.disk.get(name) == Damaged())
+            if not (type(changes.get(name)) is Patch and self.host.disk.get(name) == Damaged())
         }
 
     def _ways(
-        self, node: Node, event: Event, now_ms: int, recorded: list[TraceEvent]
+        self, node: Node, event: Event, now_ms: int, recorded: list[AnyEvent]
     ) -> Iterator[_Try]:
         """Run a step with every combination of choices, comparing each result with the trace."""
 
@@ -390,13 +381,13 @@ class _Replayed:
         self,
         node: Node,
         effects: tuple[Effect, ...],
-        recorded: list[TraceEvent],
+        recorded: list[AnyEvent],
         raised: NodeError | None,
     ) -> _Try:
         pending = set(self.pending)
         end = next((e for e in recorded if e.kind in ("kill", "error")), None)
         if end is not None and end.kind == "kill":
-            effects = effects[: end.data["effects"]]
+            effects = effects[: fault_of(end, Kill).effects]
         outputs = [e for e in recorded if e.kind not in ("kill", "error", "state")]
         agreed = 0
         for index, effect in enumerate(effects):
@@ -424,7 +415,7 @@ class _Replayed:
         attempt = _Try(node, effects, pending, agreed)
         return self._compare_state(attempt, recorded, dies=end is not None)
 
-    def _is_unrecorded_save(self, effect: Effect, outputs: list[TraceEvent]) -> bool:
+    def _is_unrecorded_save(self, effect: Effect, outputs: list[AnyEvent]) -> bool:
         """Whether this is a save of equal values, such as a reordered dict, in an old trace."""
         return (
             isinstance(effect, Save)
@@ -433,7 +424,7 @@ class _Replayed:
             and all(is_equal_change(self.written.get(n), v) for n, v in effect.values.items())
         )
 
-    def _compare_state(self, attempt: _Try, recorded: list[TraceEvent], *, dies: bool) -> _Try:
+    def _compare_state(self, attempt: _Try, recorded: list[AnyEvent], *, dies: bool) -> _Try:
         state_event = next((e for e in recorded if e.kind == "state"), None)
         status_of = status_reader(type(attempt.node), record=True)
         if dies or status_of is None:
@@ -447,7 +438,7 @@ class _Replayed:
         """Whether the effect is a message to a node that does not exist."""
         return isinstance(effect, Send) and effect.dst != WORLD and effect.dst not in self.record.of
 
-    def _disagreement(self, begin: TraceEvent, best: _Try) -> Disagreement:
+    def _disagreement(self, begin: AnyEvent, best: _Try) -> Disagreement:
         event, did = best.event, best.did
         if event is None:
             text = (

@@ -15,7 +15,8 @@ from typing import Any
 
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, Start, Step, restart, step
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
@@ -35,11 +36,11 @@ class RecordedStep:
 
     number: int
     """The position in the run, counting from 1. The nodes' initial starts have the number 0."""
-    event: TraceEvent
+    event: AnyEvent
     before: Node = field(repr=False)
     """The node as the handler found it. After a restart, this is the state loaded from disk."""
     after: Node = field(repr=False)
-    outputs: list[TraceEvent] = field(default_factory=list, repr=False)
+    outputs: list[AnyEvent] = field(default_factory=list, repr=False)
     origin: "RecordedStep | None" = field(default=None, repr=False)
     """For a message, the step that sent it. For a restart, the node's previous step."""
     now_ms: int = field(default=0, repr=False)
@@ -134,7 +135,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
     if not latest:
         return []
     choices = replay(trace, latest.values()).choices
-    outputs: dict[int | None, list[TraceEvent]] = defaultdict(list)
+    outputs: dict[int | None, list[AnyEvent]] = defaultdict(list)
     for event in trace:
         if event.kind not in ("deliver", "drop", "fire", "start"):
             outputs[event.cause].append(event)
@@ -166,7 +167,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
 
 
 def _sender(
-    trace: Trace, event: TraceEvent, by_seq: Mapping[int, RecordedStep]
+    trace: Trace, event: AnyEvent, by_seq: Mapping[int, RecordedStep]
 ) -> RecordedStep | None:
     cause = event.cause if event.kind == "deliver" else None
     while cause is not None and cause not in by_seq:

@@ -32,9 +32,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from clusterlab.core.faults import DiskFault, Kill, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent, fault_of, is_external
 from clusterlab.core.values import apply_change, equal
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.changes import (
@@ -106,8 +108,8 @@ def explain_run(
 class _Moment(NamedTuple):
     """One step of a node: its input, its outputs, and the node's fields before and after."""
 
-    begin: TraceEvent
-    outputs: list[TraceEvent]
+    begin: AnyEvent
+    outputs: list[AnyEvent]
     before: Mapping[str, Any]
     after: Mapping[str, Any]
     nodes: tuple[Node, Node] | None
@@ -117,7 +119,7 @@ class _Moment(NamedTuple):
 class _Explainer:
     def __init__(self, trace: Trace, nodes: Sequence[Node]) -> None:
         self.trace = trace
-        self.outputs: dict[int, list[TraceEvent]] = defaultdict(list)
+        self.outputs: dict[int, list[AnyEvent]] = defaultdict(list)
         for event in trace:
             if event.cause is not None and event.kind not in ("deliver", "drop"):
                 self.outputs[event.cause].append(event)
@@ -188,7 +190,7 @@ class _Explainer:
         past = {event.seq for end in ends for event in self.trace.causes(end)} | ends
         return past & self.moments.keys()
 
-    def _source(self, event: TraceEvent) -> int:
+    def _source(self, event: AnyEvent) -> int:
         """Return the seq of the event that sent a delivered message, or -1 if there is none."""
         cause = event.cause if event.kind == "deliver" else None
         while cause is not None and self.trace[cause].kind == "duplicate":
@@ -211,7 +213,7 @@ class _Explainer:
         if restarted is not None:
             text += f" and {describe_input(restarted.begin).removeprefix(node).strip()}"
             moment = restarted
-        if moment.begin.kind in ("kill", "corrupt_disk"):
+        if isinstance(moment.begin.fault, Kill | DiskFault):
             return f"{text}."
         if moment.begin.kind == "restart":
             moment = moment._replace(before=self.state_at_crash.pop(node, moment.before))
@@ -220,12 +222,14 @@ class _Explainer:
             clauses = [*self._changes(node, moment), *self._notes(moment), *self._sends(moment)]
         for output in moment.outputs:
             if output.kind == "kill":
-                clauses.append(f"crashes after {output.data['effects']} of this step's effects")
+                clauses.append(
+                    f"crashes after {fault_of(output, Kill).effects} of this step's effects"
+                )
             elif output.kind == "error":
                 clauses.append(f"fails with an error: {output.data['error']}".rstrip("."))
         if not clauses:
             return f"{text}."
-        ends_with_node = moment.begin.kind == "fire" or moment.begin.data.get("src") == WORLD
+        ends_with_node = moment.begin.kind == "fire" or is_external(moment.begin)
         return f"{text}{', which' if ends_with_node else '. It'} {join_with_and(clauses)}."
 
     def _changes(self, node: NodeId, moment: _Moment) -> list[str]:
@@ -284,29 +288,29 @@ def _result(outcome: str, value: Any) -> str:
     return f"reports {reported}{detail} to the user"
 
 
-def _is_input(event: TraceEvent) -> bool:
+def _is_input(event: AnyEvent) -> bool:
     """Whether an event is an input to a node, rather than one of its outputs."""
     if event.kind == "kill":
-        return event.data.get("effects") is None
-    if event.kind == "corrupt_disk":
-        return True
+        return fault_of(event, Kill).effects is None
+    if isinstance(event.fault, DiskFault):
+        return event.kind != "disk_lies"  # its effect shows up in the next restart
     is_restart = event.kind == "start" and event.cause is not None
     return event.kind == "restart" or (event.kind in STEPS and not is_restart)
 
 
-def describe_input(event: TraceEvent, most: int = VALUE_CHARS_MAX, *, exact: bool = False) -> str:
+def describe_input(event: AnyEvent, most: int = VALUE_CHARS_MAX, *, exact: bool = False) -> str:
     """Describe the input of a step. `most` and `exact` apply to its message, as in `abbreviate`."""
-    node, data = event.node, event.data
-    match event.kind:
-        case "kill":
-            return f"{node} crashes"
-        case "corrupt_disk":
-            return f"A bit flip corrupts the {data['field']} field on {node}'s disk"
-        case "restart":
-            disk = "its disk intact" if data["disk"] == "keep" else "an empty disk"
-            return f"{node} restarts with {disk}"
-        case "fire":
-            return f"{abbreviate(data['timer']).removesuffix('()')} fires at {node}"
+    node, fault = event.node, event.fault
+    if isinstance(fault, Restart):
+        disk = "its disk intact" if fault.disk == "keep" else "an empty disk"
+        return f"{node} restarts with {disk}"
+    if fault is not None:
+        return fault.describe()
+    if event.kind == "fire":
+        return f"{abbreviate(event.data['timer']).removesuffix('()')} fires at {node}"
+    if event.kind != "deliver":
+        return f"{node} starts"
+    data = event.data
     msg = data["msg"]
     if data["src"] == WORLD:
         operation = msg.operation if isinstance(msg, Invoke) else msg
@@ -326,7 +330,7 @@ def _in_words(moment: _Moment, name: str, old: Any, new: Any) -> str:
     return join_with_and(describe_difference(name, old, new))
 
 
-def _write(fields: dict[str, Any], outputs: Iterable[TraceEvent]) -> None:
+def _write(fields: dict[str, Any], outputs: Iterable[AnyEvent]) -> None:
     for item in outputs:
         if item.kind == "save":
             for name, value in item.data["values"].items():

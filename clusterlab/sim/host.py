@@ -8,10 +8,11 @@ from random import Random
 from typing import Any, TypeAlias, TypeVar
 
 from clusterlab.core.effects import ACCURATE_CLOCK, local_time
-from clusterlab.core.faults import CorruptDisk, DiskLies, Fault, Range, damage
+from clusterlab.core.faults import Range, damage
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer
 from clusterlab.core.trace import status_reader
+from clusterlab.core.trace_events import StateData
 from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
 from clusterlab.core.values.tracking import Tracker
 
@@ -98,16 +99,13 @@ class Host:
         self.held: list[tuple[Any, ...]] = []  # entries that came due while the node was paused
         self.crash_after: int | None = None
         self.read_status = status_reader(type(node), record=record)
-        self.shown: Mapping[str, Any] | None = None
+        self.shown: StateData | None = None
 
-    def strike_disk(self, fault: Fault) -> bool:
-        """Apply a disk fault. Return False if it has no effect."""
-        if isinstance(fault, CorruptDisk):
-            return self._corrupt_disk(fault.field, fault.item)
-        if isinstance(fault, DiskLies):  # start or stop caching writes without flushing them
-            if fault.lies == (self.synced is not None):
-                return False
-            self.synced = (copy_value(self.disk), self.flips) if fault.lies else None
+    def cache_writes(self, enabled: bool) -> bool:
+        """See `FaultyDisk`."""
+        if enabled == (self.synced is not None):
+            return False
+        self.synced = (copy_value(self.disk), self.flips) if enabled else None
         return True
 
     def lose_cache(self) -> None:
@@ -115,8 +113,8 @@ class Host:
         if self.synced is not None:
             (self.disk, self.flips), self.synced = self.synced, None
 
-    def _corrupt_disk(self, field: str, item: int) -> bool:
-        """Corrupt a field, or one item of a tuple, on the disk. Return False if it is missing."""
+    def corrupt(self, field: str, item: int) -> bool:
+        """See `FaultyDisk`."""
         if self.synced is not None or not damage(dict(self.disk), field, item):
             return False
         stored = self.disk[field]

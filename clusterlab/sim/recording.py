@@ -6,19 +6,22 @@ the engine records data that it already has. A message or timer is recorded as i
 when the entry is scheduled and again when it is processed.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, TypeAlias
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final, TypeAlias
 
 from clusterlab.core.history import Invoked, Returned, event_data
 from clusterlab.core.node import Message, NodeId
-from clusterlab.core.trace import Trace, TraceEvent, no_garbage_collection
+from clusterlab.core.trace import Trace, no_garbage_collection
+from clusterlab.core.trace_events import AnyEvent, EventData, EventKind, TraceEvent
 from clusterlab.sim.host import Entry
 
-RecordData: TypeAlias = Mapping[str, Any] | Invoked | Returned
-RawRecord: TypeAlias = Entry | tuple[float, NodeId | None, str, RecordData, int | None] | TraceEvent
+RecordData: TypeAlias = EventData | Invoked | Returned
+RawRecord: TypeAlias = (
+    Entry | tuple[float, NodeId | None, EventKind, RecordData, int | None] | AnyEvent
+)
 """A raw record: a heap entry, (at_ms, node, kind, data, cause), or an already built event."""
 
-STEPS = ("start", "deliver", "fire")
+STEPS: Final = ("start", "deliver", "fire")
 
 
 class Recording(Trace):
@@ -30,7 +33,7 @@ class Recording(Trace):
         super().__init__(**meta)
 
     @property
-    def events(self) -> list[TraceEvent]:
+    def events(self) -> list[AnyEvent]:
         """All events so far."""
         if len(self._events) < len(self.records):
             with (
@@ -40,7 +43,7 @@ class Recording(Trace):
         return self._events
 
     @events.setter
-    def events(self, events: list[TraceEvent]) -> None:
+    def events(self, events: list[AnyEvent]) -> None:
         self._events = events
         self.records[:] = events
 
@@ -62,8 +65,8 @@ class Recording(Trace):
         self,
         at_ms: float,
         node: NodeId | None,
-        kind: str,
-        data: Mapping[str, Any],
+        kind: EventKind,
+        data: EventData,
         cause: int | None = None,
     ) -> int:
         """Add an event, and return its sequence number."""
@@ -81,13 +84,17 @@ class Recording(Trace):
         return vars(self)
 
 
-_new = tuple.__new__  # builds a NamedTuple faster than its own constructor does
+_new: Callable[..., AnyEvent] = (
+    tuple.__new__
+)  # builds a NamedTuple faster than its own constructor does
 
 
 def _events(
-    built: Sequence[TraceEvent], begin: int, records: Sequence[RawRecord]
-) -> Iterator[TraceEvent]:
+    built: Sequence[AnyEvent], begin: int, records: Sequence[RawRecord]
+) -> Iterator[AnyEvent]:
     """Convert raw records to events, starting at sequence number `begin`."""
+    kind: EventKind
+    data: RecordData
     step = None  # the event that started the current step and caused its effects
     for seq, record in enumerate(records, begin):
         match record:

@@ -14,14 +14,13 @@ from contextlib import suppress
 from heapq import heappop, heappush
 from random import Random
 from threading import RLock
-from typing import Any, ClassVar, NoReturn
+from typing import Any, ClassVar, Literal, NoReturn
 
 from clusterlab._runtime.waiting import Wait, bind, waiting_for
 from clusterlab.core import faults
 from clusterlab.core.cluster import BaseCluster, ClientFactory, Condition, Health
 from clusterlab.core.delays import draw_ms
-from clusterlab.core.effects import Clock
-from clusterlab.core.errors import BadFault, NodeError, ScenarioError
+from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
 from clusterlab.core.naming.aliases import aliases
@@ -42,7 +41,8 @@ from clusterlab.core.node import (
     restart,
 )
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
-from clusterlab.core.trace import TraceEvent, no_garbage_collection
+from clusterlab.core.trace import no_garbage_collection
+from clusterlab.core.trace_events import AnyEvent, EventKind, SendData
 from clusterlab.core.values import copy_value
 from clusterlab.core.values.frozen import sealed
 from clusterlab.core.values.shapes import all_immutable
@@ -308,7 +308,7 @@ class Simulation(BaseCluster):
     # These methods ignore due times and, except for `step`, don't advance virtual time.
     # Partitions and blocked links still apply.
 
-    def step(self) -> TraceEvent | None:
+    def step(self) -> AnyEvent | None:
         """Process the next event.
 
         Returns:
@@ -340,7 +340,7 @@ class Simulation(BaseCluster):
                     messages.append(InFlight(channel.src, host.id, m, due_ms, seq))
         return messages, timers
 
-    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> TraceEvent:
+    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
         """Deliver the oldest in-flight message from `src` to `dst` now.
 
         Args:
@@ -496,8 +496,9 @@ class Simulation(BaseCluster):
                 return self._apply_message_fault(fault)
             host = self._hosts.get(fault.affected_node or "")
             if host is not None:
-                strikes = faults.has_effect(fault, self.health(host.id))
-                if not strikes or not host.strike_disk(fault):
+                if not faults.has_effect(fault, self.health(host.id)):
+                    return False
+                if isinstance(fault, faults.DiskFault) and not fault.change_disk(host):
                     return False
                 if isinstance(fault, faults.Kill) and fault.effects is not None:
                     host.crash_after = fault.effects  # recorded when the node crashes
@@ -533,15 +534,9 @@ class Simulation(BaseCluster):
                 for entry in host.held:  # keep the original due times to preserve the order
                     heappush(self._heap, entry)
                 host.held.clear()
-            case faults.Skew(offset_ms=offset_ms, rate=rate):
-                self._rescale_timers(host, host.clock.rate / rate)
-                host.clock = Clock(offset_ms, rate, self._now)
-            case faults.DiskLies() | faults.CorruptDisk() | faults.LinkFault():
-                pass  # already applied to the disk or the links
-            case _:
-                raise BadFault(
-                    f"Simulation._strike doesn't handle {fault}. Add a case for it there."
-                )
+            case faults.Skew():
+                self._rescale_timers(host, host.clock.rate / fault.rate)
+                host.clock = fault.clock(self._now)
 
     def _rescale_timers(self, host: Host, factor: float) -> None:
         """Scale the remaining time of a node's timers by `factor` after a clock rate change."""
@@ -573,7 +568,7 @@ class Simulation(BaseCluster):
                 self._log_drop(host.id, channel.src, msg, "lost", seq)
             case faults.DuplicateMessage():
                 due = max(due, self._now)
-                data = {"dst": host.id, "msg": msg, "delay_ms": due - self._now}
+                data: SendData = {"dst": host.id, "msg": msg, "delay_ms": due - self._now}
                 copy = self._log(channel.src, "duplicate", data, seq)
                 self._push(due, host, channel, msg, copy)
         return True
@@ -686,7 +681,7 @@ class Simulation(BaseCluster):
     def _start(self, host: Host, cause: int | None) -> None:
         self._run_step(host, None, None, self._log(host.id, "start", {}, cause))
 
-    def _log(self, node: NodeId, kind: str, data: RecordData, cause: int | None) -> int:
+    def _log(self, node: NodeId, kind: EventKind, data: RecordData, cause: int | None) -> int:
         records = self._records
         seq = len(records)
         records.append((self._now, node, kind, data, cause))
@@ -751,7 +746,7 @@ class Simulation(BaseCluster):
                 self._perform(host, effect, cause)
         if crash_after is not None:
             host.crash_after = None
-            self._log(host.id, "kill", {"effects": crash_after}, cause)
+            self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), cause)
             self._crash(host)
         elif host.read_status is not None:
             status = host.read_status(host.node)
@@ -792,17 +787,22 @@ class Simulation(BaseCluster):
             return
         flights = self._switch.fate(host.id, dst, self._draw)
         if isinstance(flights, str):
-            data = {"dst": dst, "msg": msg, "delay_ms": None}
+            data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
             seq = self._log(host.id, "send", data, cause) if self._record else None
             self._log_drop(dst, host.id, msg, flights, seq)
             return
-        kind = "send"
+        kind: Literal["send", "duplicate"] = "send"
         for flight in flights:
             cause = self._transmit(channel, msg, flight, kind, cause)
             kind = "duplicate"  # further copies have the send as their cause
 
     def _transmit(
-        self, channel: Channel, msg: Message, flight: MessageCopy, kind: str, cause: int | None
+        self,
+        channel: Channel,
+        msg: Message,
+        flight: MessageCopy,
+        kind: EventKind,
+        cause: int | None,
     ) -> int | None:
         """Schedule one copy of a message on a possibly faulty link, and return its seq."""
         if kind == "send" and not flight.reordered:
@@ -812,7 +812,7 @@ class Simulation(BaseCluster):
         due_ms = self._now + flight.delay_ms
         if not flight.reordered:
             channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
-        data = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self._now}
+        data: SendData = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self._now}
         if flight.reordered:
             data["reordered"] = True
         recorded = self._record or kind == "duplicate"

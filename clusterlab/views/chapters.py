@@ -19,10 +19,11 @@ from typing import NamedTuple, TypeAlias
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import TraceError
 from clusterlab.core.node import WORLD
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.views.records import type_of
 
-Anchor: TypeAlias = str | Callable[[TraceEvent], object]
+Anchor: TypeAlias = str | Callable[[AnyEvent], object]
 """Words that must all describe an event, such as `"deliver Ping to:n1"`, or a predicate."""
 Script: TypeAlias = Iterable[tuple[Anchor, str]]
 """The chapters as an author writes them: pairs of an anchor and a caption, in order."""
@@ -112,13 +113,13 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
     return tuple(chapters) if len(chapters) > 1 else ()
 
 
-def _takes_new_role(event: TraceEvent, roles: dict[str | None, object]) -> bool:
+def _takes_new_role(event: AnyEvent, roles: dict[str | None, object]) -> bool:
     """Record the role in a `state` event, and return whether it differs from the previous one."""
     previous, roles[event.node] = roles.get(event.node), event.data.get("role")
     return previous != roles[event.node]
 
 
-def _described(trace: Trace) -> Iterator[tuple[TraceEvent, set[str]]]:
+def _described(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
     """Yield each event with the lowercase words that an anchor can use for it."""
     roles: dict[str | None, object] = {}
     for event in trace:
@@ -141,7 +142,7 @@ def _described(trace: Trace) -> Iterator[tuple[TraceEvent, set[str]]]:
         yield event, {str(word).lower() for word in words if word}
 
 
-def _endpoints(event: TraceEvent) -> tuple[object, object]:
+def _endpoints(event: AnyEvent) -> tuple[object, object]:
     return event.data.get("src", event.node), event.data.get("dst", event.node)
 
 
@@ -157,15 +158,13 @@ def _checked(number: int, entry: object) -> tuple[Anchor, str]:
     )
 
 
-def _matches(anchor: Anchor, event: TraceEvent, words: set[str]) -> bool:
+def _matches(anchor: Anchor, event: AnyEvent, words: set[str]) -> bool:
     if isinstance(anchor, str):
         return words.issuperset(anchor.lower().split())
     return bool(anchor(event))
 
 
-def _explain_no_match(
-    number: int, anchor: Anchor, events: list[tuple[TraceEvent, set[str]]]
-) -> str:
+def _explain_no_match(number: int, anchor: Anchor, events: list[tuple[AnyEvent, set[str]]]) -> str:
     name = repr(anchor) if isinstance(anchor, str) else "a function"
     if any(_matches(anchor, *described) for described in events):
         return (
@@ -181,7 +180,7 @@ def _explain_no_match(
     return f"No event in this run matches chapter {number} ({name}). {hint}"
 
 
-def _filled(caption: str, event: TraceEvent) -> str:
+def _filled(caption: str, event: AnyEvent) -> str:
     """Replace the placeholders in a caption. Any other braces are left as they are."""
     src, dst = _endpoints(event)
     values = {"node": event.node, "src": src, "dst": dst, "time": f"{event.at_ms:,.0f} ms"}

@@ -9,21 +9,10 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import (
     FAULT_CLASSES,
-    DiskLies,
+    ActiveFaults,
     Fault,
-    Heal,
-    HoldMessage,
-    Kill,
     Link,
-    LinkFault,
-    Partition,
-    Pause,
-    ReleaseMessage,
-    Restart,
-    Resume,
-    Skew,
 )
-from clusterlab.core.node import NodeId
 
 Command = Mapping[str, Any]
 
@@ -77,9 +66,7 @@ class Deeds:
         self._lock = threading.Lock()
         self._actions: list[_Action] = []
         self._seen = 0
-        self._links: dict[object, Fault] = {}
-        """The latest network fault of each kind and location since the last heal."""
-        self._skewed: dict[NodeId, Fault] = {}
+        self._active = ActiveFaults()
 
     def plan(self, faults: tuple[Fault, ...]) -> Callable[[], bool]:
         """Add an action to the history, and return a function that applies its faults.
@@ -96,7 +83,7 @@ class Deeds:
                 for fault in faults:
                     with self._lock:
                         self._read_new_faults()
-                        undone = self._inverse(fault)
+                        undone = fault.undo(self._active)
                     if self._cluster.apply(fault):
                         changed, action.reverse = True, (*undone, *action.reverse)
             finally:
@@ -126,57 +113,10 @@ class Deeds:
 
         return fault, undo
 
-    def _inverse(self, fault: Fault) -> tuple[Fault, ...]:
-        """Return the faults that undo `fault`.
-
-        Dropping or duplicating a message can't be undone.
-        """
-        match fault:
-            case Kill(node=node):
-                return (Restart(node),)
-            case Restart(node=node):
-                return (Kill(node),)
-            case Pause(node=node):
-                return (Resume(node),)
-            case Resume(node=node):
-                return (Pause(node),)
-            case Skew(node=node):
-                return (self._skewed.get(node, Skew(node)),)
-            case DiskLies(node=node, lies=lies):
-                return (DiskLies(node, not lies),)
-            case Link(src=src, dst=dst):
-                return (self._links.get(_place(fault), Link(src, dst)),)
-            case Partition():  # a single group means that there is no partition
-                whole = Partition((self._cluster.servers,))
-                return (self._links.get(_place(fault), whole),)
-            case LinkFault():  # only a heal reconnects an isolated node
-                return (Heal(), *self._links.values())
-            case Heal():
-                return tuple(self._links.values())
-            case HoldMessage(message=seq):
-                return (ReleaseMessage(seq),)
-            case ReleaseMessage(message=seq):
-                return (HoldMessage(seq),)
-        return ()
-
     def _read_new_faults(self) -> None:
-        events = self._cluster.trace.events
-        new = events[self._seen :]
+        new = self._cluster.trace.events[self._seen :]
         for event in new:
-            match event.fault:
-                case Skew(node=node) as fault:
-                    self._skewed[node] = fault
-                case LinkFault() as fault:
-                    self._links[_place(fault)] = fault
-                case Heal():
-                    self._links.clear()
+            if (fault := event.fault) is not None:
+                self._active.add(fault)
+        self._active.servers = self._cluster.servers
         self._seen += len(new)
-
-
-def _place(fault: LinkFault) -> object:
-    """Return a key for a network fault. Faults that replace each other have the same key."""
-    return (
-        fault.kind,
-        fault.affected_node,
-        (fault.src, fault.dst) if isinstance(fault, Link) else None,
-    )

@@ -7,7 +7,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from clusterlab.core.history import Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.records import brief, call, link_words
 
@@ -235,7 +235,7 @@ def _place_moments(chart: Chart) -> None:
 # --- faults ------------------------------------------------------------------------------------
 
 
-def strips(faults: Iterable[TraceEvent], last_ms: float) -> list[Strip]:
+def strips(faults: Iterable[AnyEvent], last_ms: float) -> list[Strip]:
     """Return the period of each fault, in order of their start times.
 
     A crash lasts until the node restarts, and a partition until it heals. Faults that are still

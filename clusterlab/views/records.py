@@ -11,7 +11,8 @@ from reprlib import Repr
 from typing import Any
 
 from clusterlab.core.node import WORLD
-from clusterlab.core.trace import FAULT_KINDS, TraceEvent, epoch_of
+from clusterlab.core.trace import FAULT_KINDS, epoch_of
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import Patch, Splice
 
 TEXT_LIMIT = 160
@@ -180,7 +181,7 @@ _DATA: dict[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
 }
 
 
-def record(event: TraceEvent) -> dict[str, Any] | None:
+def record(event: AnyEvent) -> dict[str, Any] | None:
     """Convert an event to a dict for the browser, or return None if views don't show it."""
     kind, data = event.kind, event.data
     if data.get("dst") == WORLD or data.get("src") == WORLD:
@@ -196,7 +197,7 @@ def record(event: TraceEvent) -> dict[str, Any] | None:
     }
 
 
-def records_json(events: Iterable[TraceEvent]) -> str:
+def records_json(events: Iterable[AnyEvent]) -> str:
     """The records of these events, as one JSON array."""
     slim = [r for r in map(record, events) if r is not None]
     return json.dumps(slim, ensure_ascii=False, separators=(",", ":"))

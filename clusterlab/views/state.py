@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, TraceEvent, epoch_of
+from clusterlab.core.trace import Trace, epoch_of
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import Splice
 from clusterlab.views.palette import LEADS
 from clusterlab.views.records import label_of, link_words, role_of, type_of
@@ -30,17 +31,17 @@ class NodeState:
     name: NodeId
     client: bool
     dead: bool = False
-    life: TraceEvent | None = None
-    paused: TraceEvent | None = None
-    isolated: TraceEvent | None = None
-    shown: TraceEvent | None = None
-    skew: TraceEvent | None = None
-    operation: TraceEvent | None = None
+    life: AnyEvent | None = None
+    paused: AnyEvent | None = None
+    isolated: AnyEvent | None = None
+    shown: AnyEvent | None = None
+    skew: AnyEvent | None = None
+    operation: AnyEvent | None = None
     disk: str = ""
     """The disk's state: `saved` once the node has written to it, or a fault from DISK_LOOKS."""
-    ill: TraceEvent | None = None
+    ill: AnyEvent | None = None
     """The event that caused the current disk fault."""
-    timers: dict[Any, TraceEvent] = field(default_factory=dict)
+    timers: dict[Any, AnyEvent] = field(default_factory=dict)
 
     @property
     def health(self) -> str:
@@ -84,7 +85,7 @@ class NodeState:
         self.paused = self.shown = self.operation = None
         self.timers.clear()
 
-    def events(self) -> list[TraceEvent]:
+    def events(self) -> list[AnyEvent]:
         """The events from which this state can be rebuilt."""
         kept = (self.ill, self.life, self.shown, *(getattr(self, name) for name in _KEPT.values()))
         return [*filter(None, kept), *self.timers.values()]
@@ -97,14 +98,14 @@ class State:
         self.nodes: dict[NodeId, NodeState] = {}
         self.roles: list[str] = []
         self.types: list[str] = []
-        self.flights: dict[int, TraceEvent] = {}
+        self.flights: dict[int, AnyEvent] = {}
         self.held: dict[int, float] = {}
         """When each held message was stopped, in ms.
 
         The key is the sequence number of the send event.
         """
-        self.cut: TraceEvent | None = None
-        self.links: dict[tuple[NodeId, NodeId], TraceEvent] = {}
+        self.cut: AnyEvent | None = None
+        self.links: dict[tuple[NodeId, NodeId], AnyEvent] = {}
         self.at_ms = 0.0
         self.count = 0
         self._servers_known = False
@@ -139,13 +140,13 @@ class State:
         """The sides of the current partition, or an empty tuple if there is none."""
         return () if self.cut is None else self.cut.data["groups"]
 
-    def add_all(self, events: Iterable[TraceEvent]) -> State:
+    def add_all(self, events: Iterable[AnyEvent]) -> State:
         """Apply these events, and return the state itself."""
         for event in events:
             self.add(event)
         return self
 
-    def add(self, event: TraceEvent) -> None:
+    def add(self, event: AnyEvent) -> None:
         """Apply one event to the state."""
         self.count += 1
         self.at_ms = max(self.at_ms, event.at_ms)
@@ -169,7 +170,7 @@ class State:
         elif event.node is not None:
             self._change_node(self._node(event.node), event, kind, data)
 
-    def base(self) -> list[TraceEvent]:
+    def base(self) -> list[AnyEvent]:
         """The smallest set of events from which this state can be rebuilt, in order."""
         kept = [event for node in self.nodes.values() for event in node.events()]
         kept += self.flights.values()
@@ -184,7 +185,7 @@ class State:
             node = self.nodes[name] = NodeState(name, client=self._servers_known)
         return node
 
-    def _send(self, event: TraceEvent) -> None:
+    def _send(self, event: AnyEvent) -> None:
         if event.data["dst"] == WORLD:
             return
         for name in (event.node, event.data["dst"]):
@@ -204,7 +205,7 @@ class State:
         for node in self.nodes.values():
             node.isolated = None
 
-    def _link(self, event: TraceEvent) -> None:
+    def _link(self, event: AnyEvent) -> None:
         between = (event.data["src"], event.data["dst"])
         if link_words(event.data):
             self.links[between] = event
@@ -223,7 +224,7 @@ class State:
         if node.disk != "lies":
             node.disk, node.ill = "saved", None
 
-    def _change_node(self, node: NodeState, event: TraceEvent, kind: str, data: Any) -> None:
+    def _change_node(self, node: NodeState, event: AnyEvent, kind: str, data: Any) -> None:
         if kind in ("kill", "error", "restart", "start"):
             node.life = event
             node.dead = kind in ("kill", "error")

@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab import Client, Raft
 from clusterlab.core.errors import BadFault
-from clusterlab.core.faults import Damaged, Fault, LinkFault, MessageFault
+from clusterlab.core.faults import Damaged, DiskFault, Fault, LinkFault, MessageFault
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.replay.reconstruct import states_around_events
@@ -317,8 +317,11 @@ def test_a_fault_that_the_simulator_does_not_know_is_refused() -> None:
     class SlowDisk(Fault):
         node: NodeId
 
-    with pytest.raises(BadFault, match="SlowDisk doesn't declare which health"):
+    @dataclass(frozen=True)
+    class EraseDisk(DiskFault):
+        node: NodeId
+
+    with pytest.raises(BadFault, match="No engine implements SlowDisk"):
         journal().apply(SlowDisk("j"))
-    SlowDisk.applies_to = ("up",)
-    with pytest.raises(BadFault, match=r"_strike doesn't handle .*SlowDisk\(node='j'\)"):
-        journal().apply(SlowDisk("j"))
+    with pytest.raises(BadFault, match="EraseDisk doesn't declare which health"):
+        journal().apply(EraseDisk("j"))

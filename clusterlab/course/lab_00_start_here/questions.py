@@ -11,7 +11,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.message import Message
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.durability import lost_writes
 
 WRITER_WAITS = 2.0
@@ -26,7 +26,7 @@ def _pause(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) ->
     return any(since_ms <= at <= until_ms and wait > WRITER_WAITS * usual for at, wait in waits)
 
 
-def _last(cluster: BaseCluster, kind: str) -> TraceEvent | None:
+def _last(cluster: BaseCluster, kind: str) -> AnyEvent | None:
     return next(reversed(cluster.trace.of(kind)), None)
 
 

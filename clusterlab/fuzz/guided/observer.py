@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import NodeId
-from clusterlab.core.trace import TraceEvent
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.sim import Simulation
 
 
@@ -88,7 +88,7 @@ class Observer:
         if step is not None:
             yield self._complete(step)
 
-    def _read_status(self, step: Step, event: TraceEvent) -> None:
+    def _read_status(self, step: Step, event: AnyEvent) -> None:
         epoch = event.data.get("epoch", 0)
         if event.data.get("role") not in LEADER_ROLES:
             if self._has_roles:

@@ -31,7 +31,8 @@ from clusterlab.core.naming.aliases import as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.result import Violation
-from clusterlab.core.trace import Trace, TraceEvent
+from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
@@ -124,7 +125,7 @@ class _Reader:
             self._read_event(event, begin)
         return begin, [self.steps[number] for number in sorted(self.steps)]
 
-    def _read_event(self, event: TraceEvent, begin: Beginning) -> None:
+    def _read_event(self, event: AnyEvent, begin: Beginning) -> None:
         node, data, seq = event.node, event.data, event.seq
         if node is None:
             return
@@ -161,10 +162,10 @@ class _Reader:
             case "corrupt_disk":
                 self._step(event, Move("corrupt", node, bit=(data["field"], data["item"])))
 
-    def _clock(self, event: TraceEvent) -> int:
+    def _clock(self, event: AnyEvent) -> int:
         return clock_at(event, self.clocks.get(event.node or "", ACCURATE_CLOCK))
 
-    def _step(self, event: TraceEvent, move: Move, letter: Letter | None = None) -> None:
+    def _step(self, event: AnyEvent, move: Move, letter: Letter | None = None) -> None:
         seq = event.seq
         if letter is not None:
             earlier = self.newest.get(letter)
@@ -176,7 +177,7 @@ class _Reader:
         self.source[seq] = seq
         self.steps[seq] = Step(seq, move, letter, self._clock(event))
 
-    def _sent(self, event: TraceEvent) -> None:
+    def _sent(self, event: AnyEvent) -> None:
         source = self.source[event.cause or 0]
         key = (source, event.data["dst"], type(as_current(event.data["msg"])).__name__)
         self.letters[event.seq] = Letter(*key, self.sent[key])

@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, TraceEvent, epoch_of
+from clusterlab.core.trace import Trace, epoch_of
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.verdict import pluralize
 from clusterlab.views.charts.parts import (
     DOWN,
@@ -159,7 +160,7 @@ def _headcount(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     return figure
 
 
-def _role(event: TraceEvent) -> tuple[str, str] | None:
+def _role(event: AnyEvent) -> tuple[str, str] | None:
     """Return the node's role and epoch after this event, or None if the event doesn't set them."""
     if event.kind == "state" and event.data.get("role") is not None:
         return str(event.data["role"]), str(epoch_of(event.data) or "")

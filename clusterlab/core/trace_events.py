@@ -1,0 +1,276 @@
+"""The kinds of events in a trace, and the data that each kind has.
+
+At run time, every event is a `TraceEvent` whose `data` is a plain dict. To the type checker, an
+event is an `AnyEvent`: a union with one member for each kind. Testing `event.kind` selects a
+member, so a misspelled kind or key is a type error:
+
+    if event.kind == "send":
+        print(event.data["dst"])
+
+A fault event has the fields of its class in `faults.py`. Read them through `event.fault`.
+
+Messages, timers and operations have the type `Any`, because a trace that was loaded without its
+protocol has placeholder objects instead.
+"""
+
+from collections.abc import Mapping
+from typing import (
+    Any,
+    Generic,
+    Literal,
+    NamedTuple,
+    NotRequired,
+    TypeAlias,
+    TypedDict,
+    TypeVar,
+    cast,
+    get_args,
+)
+
+from clusterlab.core.errors import TraceError
+from clusterlab.core.faults import FAULT_CLASSES, Fault, FaultData, FaultKind
+from clusterlab.core.message import WORLD, NodeId
+from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.values import encode
+from clusterlab.core.values.encoding import Origins
+
+Outcome: TypeAlias = Literal["ok", "fail", "info"]
+"""Whether an operation took effect: it did, it didn't, or that is unknown."""
+
+# --- the inputs of a step ---
+
+
+class StartData(TypedDict):
+    """`start`: the node runs `on_start`. If it has restarted, the cause is the `restart` event."""
+
+    now_ms: NotRequired[int]
+    """The node's clock, in a run whose events were scheduled explicitly (see `trace.py`)."""
+
+
+class DeliverData(TypedDict):
+    """`deliver`: the node handles a message.
+
+    The cause is a `send` or `duplicate` event, unless the message comes from WORLD.
+    """
+
+    src: NodeId
+    msg: Any
+    now_ms: NotRequired[int]
+    """As in `StartData`."""
+
+
+class FireData(TypedDict):
+    """`fire`: the node handles a timer. The cause is the `set_timer` event."""
+
+    timer: Any
+    now_ms: NotRequired[int]
+    """As in `StartData`."""
+
+
+# --- the outputs of a step, which have the step's input as their cause ---
+
+
+class SaveData(TypedDict):
+    """`save`: the node writes durable fields to its disk."""
+
+    values: Mapping[str, Any]
+    """For each field that changed, its new value, a `Splice` or a `Patch`."""
+
+
+class SendData(TypedDict):
+    """`send`: the node sends a message.
+
+    A `duplicate` event has the same data. It is an extra copy that the network makes, and its cause
+    is the event that sent the original.
+    """
+
+    dst: NodeId
+    msg: Any
+    delay_ms: float | None
+    """How long the message will be in flight. None if it is lost at once, or sent to WORLD."""
+    reordered: NotRequired[bool]
+    """Present, and true, if later messages on the same link may overtake this one."""
+
+
+class SetTimerData(TypedDict):
+    """`set_timer`: the node sets or resets a timer."""
+
+    timer: Any
+    after_ms: float
+    """The sampled delay, on the node's own clock."""
+
+
+class CancelTimerData(TypedDict):
+    """`cancel_timer`: the node cancels a timer that was pending."""
+
+    timer: Any
+
+
+class NoteData(TypedDict):
+    """`note`: the arguments of `Node.note`. An engine's own notes have no node."""
+
+    name: str
+    data: Any
+
+
+class StateData(TypedDict, total=False):
+    """`state`: the node's `status()` and `gauges()`, whenever they change.
+
+    These are the keys that clusterlab reads. A protocol may add others, and it may use any values.
+    """
+
+    role: Any
+    """A string such as "leader"."""
+    epoch: Any
+    """The node's term, view number or round."""
+    ballot: Any
+    """The whole ballot, which breaks ties between leaders with the same `epoch`."""
+    label: Any
+    """A short caption."""
+    title: Any
+    """The text to display instead of the role."""
+    waiting: Any
+    """The length of the node's queue."""
+    working: Any
+    """The amount of work in progress."""
+
+
+class InvokeData(TypedDict):
+    """`invoke`: the node, which is a client, starts an operation."""
+
+    operation: Any
+
+
+class ReturnData(TypedDict):
+    """`return`: the node reports the result of an operation."""
+
+    outcome: Outcome
+    value: Any
+    operation: NotRequired[Any]
+    """The operation that finished, if the client names it."""
+
+
+class ErrorData(TypedDict):
+    """`error`: the node's code raised an exception, and the node has crashed."""
+
+    error: str
+    """The error message."""
+
+
+# --- the network ---
+
+
+class DropData(TypedDict):
+    """`drop`: a message for the node doesn't arrive. The cause is as for `deliver`."""
+
+    src: NodeId
+    msg: Any
+    why: str
+    """One of "lost", "partition", "isolated", "blocked" and "dead" (the node has crashed)."""
+
+
+# --- events ---
+
+KindT = TypeVar("KindT", bound=str)
+DataT = TypeVar("DataT", bound=Mapping[str, object])
+FaultT = TypeVar("FaultT", bound=Fault)
+
+
+@aliases(words="describe")
+class TraceEvent(NamedTuple, Generic[KindT, DataT]):
+    """One event in a trace. `clusterlab.core.trace_events` documents the data of each kind."""
+
+    seq: int
+    """The event's position in the trace."""
+    at_ms: float
+    node: NodeId | None
+    kind: KindT
+    data: DataT
+    cause: int | None
+    """The `seq` of the event that triggered this one."""
+
+    def __str__(self) -> str:
+        """Format the event as one line with its sequence number, time, node and description."""
+        return f"{self.seq:>5} {self.at_ms:>9.1f} ms  {self.node or '-':<4} {self.describe()}"
+
+    def describe(self) -> str:
+        """Describe the event, as in `deliver n1 -> n2 RequestVote(term=1)`."""
+        event = cast("AnyEvent", self)
+        if event.kind in ("send", "duplicate"):
+            return f"{event.kind} {event.node} -> {event.data['dst']} {event.data['msg']!r}"
+        if event.kind in ("deliver", "drop"):
+            reason = f" ({event.data['why']})" if event.kind == "drop" else ""
+            return f"{event.kind} {event.data['src']} -> {event.node} {event.data['msg']!r}{reason}"
+        fields = (f"{key}={value!r}" for key, value in self.data.items() if value is not None)
+        return f"{self.kind} {', '.join(fields)}".rstrip()
+
+    @property
+    def fault(self) -> Fault | None:
+        """The fault that this event records, or None if it isn't a fault event."""
+        fault_class = FAULT_CLASSES.get(self.kind)
+        if fault_class is None:
+            return None
+        return fault_class(**({} if self.node is None else {"node": self.node}), **self.data)
+
+    def to_json(self, origins: Origins | None = None) -> dict[str, Any]:
+        """Convert the event to JSON data, encoding each value with `values.encode`."""
+        data = {key: encode(value, origins) for key, value in self.data.items()}
+        return {**self._asdict(), "data": data}
+
+
+StartEvent: TypeAlias = TraceEvent[Literal["start"], StartData]
+DeliverEvent: TypeAlias = TraceEvent[Literal["deliver"], DeliverData]
+FireEvent: TypeAlias = TraceEvent[Literal["fire"], FireData]
+SaveEvent: TypeAlias = TraceEvent[Literal["save"], SaveData]
+SendEvent: TypeAlias = TraceEvent[Literal["send", "duplicate"], SendData]
+DropEvent: TypeAlias = TraceEvent[Literal["drop"], DropData]
+SetTimerEvent: TypeAlias = TraceEvent[Literal["set_timer"], SetTimerData]
+CancelTimerEvent: TypeAlias = TraceEvent[Literal["cancel_timer"], CancelTimerData]
+NoteEvent: TypeAlias = TraceEvent[Literal["note"], NoteData]
+StateEvent: TypeAlias = TraceEvent[Literal["state"], StateData]
+FaultEvent: TypeAlias = TraceEvent[FaultKind, FaultData]
+InvokeEvent: TypeAlias = TraceEvent[Literal["invoke"], InvokeData]
+ReturnEvent: TypeAlias = TraceEvent[Literal["return"], ReturnData]
+ErrorEvent: TypeAlias = TraceEvent[Literal["error"], ErrorData]
+
+StepEvent: TypeAlias = StartEvent | DeliverEvent | FireEvent
+"""An event that begins a step."""
+AnyEvent: TypeAlias = (
+    StepEvent | SaveEvent | SendEvent | DropEvent | SetTimerEvent | CancelTimerEvent | NoteEvent
+    | StateEvent | FaultEvent | InvokeEvent | ReturnEvent | ErrorEvent
+)  # fmt: skip
+"""An event of any kind. Use this in annotations, instead of `TraceEvent`."""
+
+# Functions that record events of any kind take these two types.
+EventKind: TypeAlias = Literal[
+    "start", "deliver", "fire", "save", "send", "duplicate", "drop", "set_timer", "cancel_timer",
+    "note", "state", FaultKind, "invoke", "return", "error",
+]  # fmt: skip
+EventData: TypeAlias = (
+    StartData | DeliverData | FireData | SaveData | SendData | DropData | SetTimerData
+    | CancelTimerData | NoteData | StateData | FaultData | InvokeData | ReturnData | ErrorData
+)  # fmt: skip
+
+KINDS: tuple[EventKind, ...] = get_args(EventKind)
+
+
+def fault_of(event: AnyEvent, fault_class: type[FaultT]) -> FaultT:
+    """Return the fault of an event that is known to record a fault of this class."""
+    fault = event.fault
+    if not isinstance(fault, fault_class):
+        raise TraceError(f"Event {event.seq} ({event.describe()}) is not a {fault_class.__name__}.")
+    return fault
+
+
+def endpoints(event: AnyEvent) -> tuple[NodeId | None, NodeId | None]:
+    """Return the sender and the receiver of an event's message. Otherwise, both are its node."""
+    if event.kind in ("send", "duplicate"):
+        return event.node, event.data["dst"]
+    if event.kind in ("deliver", "drop"):
+        return event.data["src"], event.node
+    return event.node, event.node
+
+
+def is_external(event: AnyEvent) -> bool:
+    """Whether an event is about a message from or to WORLD, rather than between nodes."""
+    return WORLD in endpoints(event)
