@@ -28,7 +28,6 @@ from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.naming.own_names import KeepsOwnNames
-from clusterlab.core.node import NodeId
 from clusterlab.core.node import Node, NodeId
 
 Range: TypeAlias = tuple[float, float]
