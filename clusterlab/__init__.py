@@ -282,7 +282,7 @@ import_hook.install()
 set_drawing_source(_compute_drawings)
 set_renderer(_draw)
 if "IPython" in sys.modules:
-    import_module("clusterlab.notebook.guide").help_here()
+    import_module("clusterlab.notebook.guide").load_in_current_kernel()
 
 
 def __dir__() -> list[str]:

@@ -47,8 +47,8 @@ def _judged(file: Path) -> Any:
 
 
 def _progress(file: Path) -> Any:
-    progress.note("passed", "more")
-    return progress.newest("passed")
+    progress.add_record("passed", "more")
+    return progress.latest_values("passed")
 
 
 READERS: dict[str, tuple[str, Callable[[Path], Any]]] = {

@@ -746,6 +746,13 @@ RENAMED = {
     },
     "histories.versions": {"told": "describe_operations"},
     "fuzz.trial": {"STORM_MS": "FAULT_PHASE_MS"},
+    "notebook.questions": {
+        "Asked": "QuestionWidget",
+        "Guess": "PredictionWidget",
+        "Sight": "ObservationWidget",
+        "order": "option_order",
+        "NOT_YET": "NO_ANSWER_YET",
+    },
     "protocols.computing": {"AskAgain": "RetryDue", "BeatDue": "HeartbeatDue"},
     "protocols.computing.batch": {"AskAgain": "RetryDue"},
     "protocols.computing.worker": {"BeatDue": "HeartbeatDue"},
@@ -810,6 +817,15 @@ RENAMED = {
     "protocols.systems.controller": {"PodDies": "PodCrash"},
     "protocols.systems.hosts": {"Look": "ReconcileDue"},
     "real.cluster": {"LOOK_S": "POLL_INTERVAL_S"},
+    "workspace.progress": {
+        "FIRST": "EARLIEST_TIME",
+        "file": "progress_path",
+        "note": "add_record",
+        "last": "latest_value",
+        "newest": "latest_values",
+        "every": "records_of",
+        "done_in": "parse_records",
+    },
 }
 MOVED |= {
     f"{module}:{old}": f"{module}:{new}"

@@ -21,14 +21,14 @@ NO_PROCESSES = (
 )
 """The error message for features that can't work in a browser."""
 
-_turning: list[Background] = []
+_running_tasks: list[BackgroundTask] = []
 """The background tasks that are running. Only used in a browser."""
 _interrupts: list[int] = []
 """The signals that arrived while the cell was sleeping. Only used in a browser."""
 
 
-class Background:
-    """A task that calls `turn` repeatedly, until `turn` returns False or the task is stopped.
+class BackgroundTask:
+    """A task that calls `tick` repeatedly, until `tick` returns False or the task is stopped.
 
     Args:
         turn: Does a small amount of work and returns whether to continue. It must not raise,
@@ -37,26 +37,26 @@ class Background:
         name: The name of the thread.
     """
 
-    def __init__(self, turn: Callable[[], bool], period_s: float, name: str) -> None:
-        self._turn = turn
+    def __init__(self, tick: Callable[[], bool], period_s: float, name: str) -> None:
+        self._tick = tick
         self._period_s = period_s
-        self._over = threading.Event()
+        self._stopped = threading.Event()
         self._thread: threading.Thread | None = None
         if IN_BROWSER:
-            _turning.append(self)
-            self._later()
+            _running_tasks.append(self)
+            self._schedule()
         else:
             self._thread = threading.Thread(target=self._run, name=name, daemon=True)
             self._thread.start()
 
     @property
     def running(self) -> bool:
-        """Whether `turn` may be called again."""
-        return self in _turning if self._thread is None else self._thread.is_alive()
+        """Whether `tick` may be called again."""
+        return self in _running_tasks if self._thread is None else self._thread.is_alive()
 
     def stop(self) -> None:
-        """Stop calling `turn`. A call that is in progress runs to completion."""
-        self._over.set()
+        """Stop calling `tick`. A call that is in progress runs to completion."""
+        self._stopped.set()
 
     def join(self, limit_s: float) -> None:
         """Wait for the thread to end. Does nothing when called from that thread."""
@@ -64,37 +64,37 @@ class Background:
             self._thread.join(limit_s)
 
     def _run(self) -> None:
-        while not self._over.wait(self._period_s) and self._turn():
+        while not self._stopped.wait(self._period_s) and self._tick():
             pass
 
-    def turn(self) -> None:
-        """Call `turn` once, unless the task has ended. Only used in a browser."""
-        if self in _turning and (self._over.is_set() or not self._turn()):
-            _turning.remove(self)
+    def tick(self) -> None:
+        """Call `tick` once, unless the task has ended. Only used in a browser."""
+        if self in _running_tasks and (self._stopped.is_set() or not self._tick()):
+            _running_tasks.remove(self)
 
-    def _later(self) -> None:
+    def _schedule(self) -> None:
         from asyncio import get_event_loop  # noqa: PLC0415 - only needed in a browser
 
-        get_event_loop().call_later(self._period_s, self._turn_and_go_on)
+        get_event_loop().call_later(self._period_s, self._tick_and_reschedule)
 
-    def _turn_and_go_on(self) -> None:
-        self.turn()
-        if self in _turning:
-            self._later()
+    def _tick_and_reschedule(self) -> None:
+        self.tick()
+        if self in _running_tasks:
+            self._schedule()
 
 
-def rest(seconds: float) -> None:
+def cooperative_sleep(seconds: float) -> None:
     """Sleep briefly while letting background tasks run."""
     _interrupts.clear()
     time.sleep(seconds)  # runs the event loop in browsers that support this
     if _interrupts:
         raise KeyboardInterrupt
-    if IN_BROWSER and not _sleeps_aside():
-        for one in _turning:
-            one.turn()
+    if IN_BROWSER and not _loop_runs_during_sleep():
+        for one in _running_tasks:
+            one.tick()
 
 
-def _sleeps_aside() -> bool:
+def _loop_runs_during_sleep() -> bool:
     """Whether the event loop runs while Python sleeps.
 
     This requires JavaScript Promise Integration (JSPI), which is available in Chrome and Edge 137

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import psutil
 
-PATIENCE_S = 10.0
+TIMEOUT_S = 10.0
 
 
 def working_in(folder: str) -> Iterator[psutil.Process]:
@@ -40,7 +40,7 @@ def working_in(folder: str) -> Iterator[psutil.Process]:
 
 def clean(folder: str) -> None:
     """Kill all processes that are running in the folder, then remove the folder."""
-    end = time.monotonic() + PATIENCE_S
+    end = time.monotonic() + TIMEOUT_S
     while time.monotonic() < end:
         found = list(working_in(folder))
         if not found:

@@ -9,14 +9,16 @@ from pathlib import Path
 from clusterlab._runtime import cleanup_process
 from clusterlab.core.errors import EngineUnavailable
 
-LETTERS = 13 if sys.platform == "darwin" else 17
+PATH_LENGTH_MAX = 13 if sys.platform == "darwin" else 17
 """The maximum length of the folder's path.
 
 The limit is needed because the paths of Unix sockets in the folder must be short: 107 bytes on
 Linux, and 103 on macOS.
 """
 
-MISSING = f"Set TMPDIR to a writable folder whose path has at most {LETTERS} characters"
+NO_FOLDER_ADVICE = (
+    f"Set TMPDIR to a writable folder whose path has at most {PATH_LENGTH_MAX} characters"
+)
 """The advice that error messages give if there is no suitable folder."""
 
 
@@ -29,15 +31,15 @@ def root() -> Path:
     if os.name != "posix":
         return Path(tempfile.gettempdir())
     for folder in ("/tmp", os.environ.get("TMPDIR", "")):
-        if len(folder) <= LETTERS and os.access(folder, os.W_OK | os.X_OK):
+        if len(folder) <= PATH_LENGTH_MAX and os.access(folder, os.W_OK | os.X_OK):
             return Path(folder)
     raise EngineUnavailable(
-        f"Live clusters keep their sockets in /tmp, but it isn't writable. {MISSING}, or use "
-        "engine='sim', which writes nothing."
+        f"Live clusters keep their sockets in /tmp, but it isn't writable. {NO_FOLDER_ADVICE}, or "
+        "use engine='sim', which writes nothing."
     )
 
 
-class Folder:
+class TemporaryFolder:
     """A temporary folder.
 
     When this process exits, the folder is removed and any processes running in it are killed.

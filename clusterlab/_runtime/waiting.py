@@ -14,7 +14,7 @@ from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster
 from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.node import NodeId
 
-SOON_S = 1.0
+QUIET_S = 1.0
 """Waits that are shorter than this print no progress."""
 LOOK_AHEAD_S = 0.5, 5.0
 """The interval between checks of whether a wait can still succeed.
@@ -34,7 +34,7 @@ def kernel_shell() -> Any:
     return shell if hasattr(shell, "kernel") else None
 
 
-class Line:
+class ProgressLine:
     """A progress line that is overwritten in place. It only appears in a notebook or a terminal."""
 
     def __init__(self) -> None:
@@ -45,7 +45,7 @@ class Line:
         is_main = threading.current_thread() is threading.main_thread()
         self._is_visible = is_main and (in_cells or self._out.isatty())
 
-    def say(self, text: str) -> None:
+    def show(self, text: str) -> None:
         """Replace the text of the line."""
         if self._is_visible:
             self._out.write(f"\r{text:{self._length}}")
@@ -55,22 +55,22 @@ class Line:
     def clear(self) -> None:
         """Clear the line."""
         if self._length:
-            self.say("")
+            self.show("")
             self._out.write("\r")
             self._length = 0
 
 
-class Aside:
-    """A `say` callback for quiet runs that prints only the elapsed time."""
+class ElapsedTimePrinter:
+    """A `show` callback for quiet runs that prints only the elapsed time."""
 
     def __init__(self, name: str) -> None:
-        self._name, self._begun, self._line = name, time.monotonic(), Line()
+        self._name, self._start_s, self._line = name, time.monotonic(), ProgressLine()
 
     def __call__(self, _: str) -> None:
         """Update the elapsed time without printing the message."""
-        took_s = time.monotonic() - self._begun
-        if took_s > SOON_S:
-            self._line.say(f"Running {self._name}: {took_s:.0f} s so far.")
+        took_s = time.monotonic() - self._start_s
+        if took_s > QUIET_S:
+            self._line.show(f"Running {self._name}: {took_s:.0f} s so far.")
 
     def end(self) -> None:
         """Clear the line at the end of the run."""
@@ -113,12 +113,12 @@ def waiting_for(cluster: BaseCluster, node: NodeId, limit_ms: float) -> Wait:
 
 
 class Wait:
-    """A wait in progress. Engines call `look` repeatedly while time passes.
+    """A wait in progress. Engines call `poll` repeatedly while time passes.
 
     Args:
         what: A description that completes the sentence "Waiting for ...".
         condition: A function that takes the cluster. It must be safe to call on simulated copies of
-            the cluster. If a condition is given, `look` raises LimitReached as soon as the
+            the cluster. If a condition is given, `poll` raises LimitReached as soon as the
             condition can no longer become true.
     """
 
@@ -137,39 +137,42 @@ class Wait:
         self._cluster, self._what = cluster, what
         self._condition, self._end_ms = condition, cluster.now_ms + limit_ms
         self._started_s = now = time.monotonic()
-        self._print_at, self._predict_at = now + SOON_S, now + LOOK_AHEAD_S[0]
-        self._line: Line | None = None
+        self._print_at, self._predict_at = now + QUIET_S, now + LOOK_AHEAD_S[0]
+        self._line: ProgressLine | None = None
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Print a progress update when one is due. Raise LimitReached if the wait can't succeed."""
         now = time.monotonic()
         if self._condition is not None and now >= self._predict_at:
-            reason = self.in_vain(self._end_ms - self._cluster.now_ms)
+            reason = self.why_hopeless(self._end_ms - self._cluster.now_ms)
             if reason is not None:
                 raise LimitReached(reason)
             self._predict_at = time.monotonic() + LOOK_AHEAD_S[1]
         if now >= self._print_at:
-            self._line = self._line or Line()
+            self._line = self._line or ProgressLine()
             elapsed_s = now - self._started_s
-            self._line.say(f"Waiting for {self._what}: {elapsed_s:.0f} s so far.{self._down()}")
+            self._line.show(
+                f"Waiting for {self._what}: {elapsed_s:.0f} s so far.{self._down_nodes()}"
+            )
             self._print_at = now + 1
 
-    def in_vain(self, limit_ms: float) -> str | None:
+    def why_hopeless(self, limit_ms: float) -> str | None:
         """Explain why the condition won't hold within `limit_ms`. Return None if it still might."""
         look_ahead, condition = self._cluster.look_ahead, self._condition
         if look_ahead is None or condition is None:
             return None
         return look_ahead(self._cluster, condition, self._what, limit_ms)
 
-    def too_late(self, limit_ms: float, why: str = "") -> LimitReached:
+    def timeout_error(self, limit_ms: float, why: str = "") -> LimitReached:
         """Return the error for a condition that did not hold within `limit_ms`."""
         return LimitReached(
-            self.in_vain(limit_ms)
-            or f"Timed out after {limit_ms:.0f} ms waiting for {self._what}{why}.{self._down()} "
+            self.why_hopeless(limit_ms)
+            or f"Timed out after {limit_ms:.0f} ms waiting for {self._what}{why}."
+            f"{self._down_nodes()} "
             "Look at the trace, or pass a larger limit_ms."
         )
 
-    def _down(self) -> str:
+    def _down_nodes(self) -> str:
         """A sentence that lists the crashed and paused servers, or "" if there are none."""
         cluster = self._cluster
         down = [server for server in cluster.servers if cluster.health(server) != "up"]

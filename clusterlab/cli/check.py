@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 SUMMARY = "look for bugs in a protocol by fuzzing and model checking"
 
-USUAL_S, USUAL_SEEDS = 60.0, 200
+DEFAULT_SECONDS, DEFAULT_SEEDS = 60.0, 200
 """The default duration and number of seeds.
 
 If neither --seconds nor --seeds is given, fuzzing continues until it has reached both defaults.
@@ -51,7 +51,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--seconds",
         type=float,
-        default=USUAL_S,
+        default=DEFAULT_SECONDS,
         metavar="S",
         help="how long to run (default: 60 s, and at least 200 seeds without the deep search)",
     )
@@ -171,7 +171,7 @@ def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzR
             "The deep search chooses its own seeds and runs on one machine. Remove --seeds and "
             "--address, or remove --deep and --runs."
         )
-    if options.runs is not None and options.seconds is not USUAL_S:
+    if options.runs is not None and options.seconds is not DEFAULT_SECONDS:
         raise ScenarioError("Limit the search by either --runs or --seconds, not both.")
     if wants_deep or (not is_plain and targets.is_own_model(options.what)):
         return combined.deep_search(
@@ -187,7 +187,7 @@ def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzR
         models,
         None if count is None else range(first, first + count),
         seconds=options.seconds,
-        least=USUAL_SEEDS if options.seconds is USUAL_S else 0,
+        least=DEFAULT_SEEDS if options.seconds is DEFAULT_SECONDS else 0,
         first_seed=first,
         workers=options.workers,
         address=options.address,

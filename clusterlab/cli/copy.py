@@ -34,7 +34,7 @@ def run(options: argparse.Namespace) -> int:
     from clusterlab.workspace import my_labs
 
     console = Console(highlight=False)
-    names = options.labs or my_labs.names()
+    names = options.labs or my_labs.lab_names()
     if options.form is not None:
         from clusterlab.classroom.grading.platforms.notebook_graders import export_lab
 
@@ -42,9 +42,9 @@ def run(options: argparse.Namespace) -> int:
             path = export_lab(name, options.form, options.to or Path())
             console.print(f"Wrote {path}", markup=False)
         return 0
-    copies = [my_labs.lay_out(name, to=options.to) for name in names]
+    copies = [my_labs.copy_lab(name, to=options.to) for name in names]
     subject = f"Your {len(copies)} labs are" if len(copies) > 1 else "Your lab is"
     console.print(
-        f"{subject} in {copies[0].parents[1]}.", my_labs.of_another_version(*copies), markup=False
+        f"{subject} in {copies[0].parents[1]}.", my_labs.outdated_notice(*copies), markup=False
     )
     return 0

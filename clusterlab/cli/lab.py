@@ -35,8 +35,8 @@ def run(options: argparse.Namespace) -> int:
     """Copy the labs for the learner and open JupyterLab on one of them."""
     from clusterlab.workspace import my_labs
 
-    notebook = my_labs.lay_out(options.name, fresh=options.fresh)
-    for name in my_labs.names():  # copy every lab, because each lab links to the next
+    notebook = my_labs.copy_lab(options.name, fresh=options.fresh)
+    for name in my_labs.lab_names():  # copy every lab, because each lab links to the next
         with suppress(ScenarioError):
-            my_labs.lay_out(name)
+            my_labs.copy_lab(name)
     my_labs.open_lab(notebook, port=options.port, browser=not options.no_browser)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 SUMMARY = "run an experiment and report what happened"
 
-FURTHER_S = 3.0
+LARGER_BOUNDS_S = 3.0
 """The time that the model checker spends on larger bounds after a model has passed."""
 
 
@@ -152,7 +152,7 @@ def _engine_options(options: argparse.Namespace, console: Console) -> dict[str, 
     if options.engine in ("live", "real"):
         extra["progress"] = lambda text: console.print(f"  [dim]{escape(text)}[/]")
     if options.engine == "check":
-        extra["further_s"] = FURTHER_S
+        extra["further_s"] = LARGER_BOUNDS_S
     return extra
 
 

@@ -37,7 +37,7 @@ LIVE_MEMORY_MIB = 1024
 # Memory for each learner, with JupyterLab and a kernel, as `make class` measures it.
 LEARNER_MIB, LIVE_LEARNER_MIB = 120, 650
 # The fraction of a CPU that five idle live nodes and their view use.
-LIVE_PROCESSOR = 0.2
+LIVE_CPU_CORES = 0.2
 # Ray's object store needs 75 MiB. With less shared memory, Ray puts it on disk.
 SHARED_MEMORY_MIB = 80
 DISK_WANTED_MIB, DISK_NEEDED_MIB = 1024, 100
@@ -76,7 +76,7 @@ class Answer(Coordinator):
 
 
 @dataclass(frozen=True)
-class Finding:
+class CheckResult:
     """The result of one check.
 
     `fail` means that part of clusterlab won't work. `warn` means that it will work, but less well.
@@ -84,12 +84,12 @@ class Finding:
 
     name: str
     status: Status
-    found: str
-    mend: str = ""
+    detail: str
+    fix: str = ""
 
 
 @dataclass(frozen=True)
-class Process:
+class ProcessInfo:
     """An entry in the process table. `command` is the full command line."""
 
     pid: int
@@ -99,7 +99,7 @@ class Process:
 
 
 @dataclass(frozen=True)
-class Machine:
+class MachineFacts:
     """The facts about a machine that the checks need.
 
     Args:
@@ -124,8 +124,8 @@ class Machine:
     disk_free_mib: int
     can_pause: bool
     browser: str | None
-    processes: tuple[Process, ...]
-    processors: int = 1
+    processes: tuple[ProcessInfo, ...]
+    cpu_cores: int = 1
     disk: str = "/tmp"
     read_only: tuple[str, ...] = ()
     is_intel_mac: bool = False
@@ -134,14 +134,14 @@ class Machine:
 # ---- gathering facts -----------------------------------------------------------------------------
 
 
-def inspect_machine() -> Machine:
+def inspect_machine() -> MachineFacts:
     """Gather facts about this machine, without importing or starting the packages being checked."""
     shared = Path("/dev/shm")
     try:
         disk = str(temporary.root())
     except EngineUnavailable:
         disk = ""
-    return Machine(
+    return MachineFacts(
         python=sys.version_info[:3],
         packages={name: installed_version(name) for name in PACKAGES},
         memory_free_mib=available_mib(),
@@ -150,14 +150,14 @@ def inspect_machine() -> Machine:
         can_pause=hasattr(signal, "SIGSTOP"),
         browser=first_on_path((*BROWSERS, *OTHER_BROWSERS)) or BROWSER_OF_SYSTEM.get(sys.platform),
         processes=tuple(own_processes()),
-        processors=os.cpu_count() or 1,
+        cpu_cores=os.cpu_count() or 1,
         disk=disk,
-        read_only=tuple(read_only()),
+        read_only=tuple(read_only_folders()),
         is_intel_mac=(sys.platform, platform.machine()) == ("darwin", "x86_64"),
     )
 
 
-def read_only() -> Iterable[str]:
+def read_only_folders() -> Iterable[str]:
     """Yield the folders that clusters and notebooks need but can't write to."""
     try:
         home = str(Path.home())
@@ -183,14 +183,14 @@ def first_on_path(names: Iterable[str]) -> str | None:
     return next(filter(None, map(shutil.which, names)), None)
 
 
-def own_processes() -> Iterable[Process]:
+def own_processes() -> Iterable[ProcessInfo]:
     """Yield this user's processes. Details that can't be read are left empty."""
     me = os.getuid() if hasattr(os, "getuid") else None
     for process in psutil.process_iter(["pid", "ppid", "name", "cmdline", "uids"]):
         info = process.info
         if me is not None and info["uids"] is not None and info["uids"].real != me:
             continue
-        yield Process(
+        yield ProcessInfo(
             info["pid"], info["ppid"] or 0, info["name"] or "", " ".join(info["cmdline"] or [])
         )
 
@@ -198,13 +198,13 @@ def own_processes() -> Iterable[Process]:
 # ---- checks --------------------------------------------------------------------------------------
 
 
-def diagnose(machine: Machine | None = None) -> list[Finding]:
+def diagnose(machine: MachineFacts | None = None) -> list[CheckResult]:
     """Check a machine (this one by default). The most important findings come first."""
     facts = inspect_machine() if machine is None else machine
-    return [*_of_clusters(facts), *_of_notebooks(facts)]
+    return [*_check_for_clusters(facts), *_check_for_notebooks(facts)]
 
 
-def try_exercise() -> Finding:
+def try_exercise() -> CheckResult:
     """Check a correct answer as a notebook does, and then in the grader's sandbox."""
     from clusterlab.classroom.grading.checkers.pool import verdicts
     from clusterlab.exercises.answer_code import find_attempts
@@ -232,16 +232,16 @@ def try_exercise() -> Finding:
     except Exception as error:  # noqa: BLE001 - any error means that checks don't work
         problem = f"{type(error).__name__}: {error}"
     if not problem:
-        found = f"passes in a notebook and in the grader, in {time.monotonic() - begun:.0f} s"
-        return Finding(name, "ok", found)
-    mend = (
+        detail = f"passes in a notebook and in the grader, in {time.monotonic() - begun:.0f} s"
+        return CheckResult(name, "ok", detail)
+    fix = (
         f"{problem.rstrip('.')}. Reinstall clusterlab ('make clean setup' in a clone). If that "
         "doesn't help, please report this output."
     )
-    return Finding(name, "fail", f"a correct answer fails {where}", mend)
+    return CheckResult(name, "fail", f"a correct answer fails {where}", fix)
 
 
-def try_live() -> Finding:
+def try_live() -> CheckResult:
     """Start and stop a one-node live cluster, to see whether live clusters work on this machine."""
     from clusterlab.live import LiveCluster
 
@@ -250,109 +250,115 @@ def try_live() -> Finding:
         with LiveCluster([Node("n1")], progress=lambda _: None) as cluster:
             cluster.status("n1")
     except ClusterlabError as error:
-        return Finding("A live cluster", "fail", "does not start", str(error))
+        return CheckResult("A live cluster", "fail", "does not start", str(error))
     except Exception as error:  # noqa: BLE001 - any error means that live clusters don't work
-        mend = f'{type(error).__name__}: {error}. Until that is fixed, use engine="sim".'
-        return Finding("A live cluster", "fail", "does not start", mend)
-    return Finding("A live cluster", "ok", f"starts in {time.monotonic() - begun:.0f} s")
+        fix = f'{type(error).__name__}: {error}. Until that is fixed, use engine="sim".'
+        return CheckResult("A live cluster", "fail", "does not start", fix)
+    return CheckResult("A live cluster", "ok", f"starts in {time.monotonic() - begun:.0f} s")
 
 
-def judged(name: str, found: str, passed: bool, mend: str, otherwise: Status = "warn") -> Finding:
+def result_of(
+    name: str, detail: str, passed: bool, fix: str, otherwise: Status = "warn"
+) -> CheckResult:
     """Return an `ok` finding if the check passed.
 
     Otherwise, return a finding with the given status and fix.
     """
-    return Finding(name, "ok", found) if passed else Finding(name, otherwise, found, mend)
+    return CheckResult(name, "ok", detail) if passed else CheckResult(name, otherwise, detail, fix)
 
 
-def _of_clusters(facts: Machine) -> Iterable[Finding]:
+def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
     """Check the requirements for clusters.
 
     A Python version is supported if Ray has wheels for it.
     """
-    mend = "Install Python 3.11 to 3.14, and run 'make setup' again."
+    fix = "Install Python 3.11 to 3.14, and run 'make setup' again."
     works = (3, 11) <= facts.python[:2] <= (3, 14)
-    yield judged("Python", ".".join(map(str, facts.python)), works, mend, "fail")
+    yield result_of("Python", ".".join(map(str, facts.python)), works, fix, "fail")
 
     ray = facts.packages.get("ray")
-    mend = "Run 'pip install ray'. Until then, use engine=\"sim\"."
-    found = ray or "not installed, so live clusters are unavailable"
+    fix = "Run 'pip install ray'. Until then, use engine=\"sim\"."
+    detail = ray or "not installed, so live clusters are unavailable"
     if ray is None and facts.is_intel_mac:
-        yield Finding("Ray", "warn", "not available for Intel Macs", "The labs use the simulator.")
+        yield CheckResult(
+            "Ray", "warn", "not available for Intel Macs", "The labs use the simulator."
+        )
     else:
-        yield judged("Ray", found, ray is not None, mend, "fail")
+        yield result_of("Ray", detail, ray is not None, fix, "fail")
 
     free_mib = facts.memory_free_mib
-    mend = f'Use engine="sim", or free some memory. Five live nodes need {LIVE_MEMORY_MIB} MiB.'
-    yield judged("Memory", f"{free_mib} MiB free", free_mib >= LIVE_MEMORY_MIB, mend)
+    fix = f'Use engine="sim", or free some memory. Five live nodes need {LIVE_MEMORY_MIB} MiB.'
+    yield result_of("Memory", f"{free_mib} MiB free", free_mib >= LIVE_MEMORY_MIB, fix)
 
-    live = min(free_mib // LIVE_LEARNER_MIB, int(facts.processors / LIVE_PROCESSOR))
-    found = f"{free_mib // LEARNER_MIB} learners at once with simulated clusters"
-    yield Finding("Class capacity", "ok", f"{found}, or {live} with live ones")
+    live = min(free_mib // LIVE_LEARNER_MIB, int(facts.cpu_cores / LIVE_CPU_CORES))
+    detail = f"{free_mib // LEARNER_MIB} learners at once with simulated clusters"
+    yield CheckResult("Class capacity", "ok", f"{detail}, or {live} with live ones")
 
     shared_mib = facts.shared_memory_free_mib  # Docker gives a container 64 MB
-    mend = "Start the container with '--shm-size=256m'. Until then, Ray uses the disk instead."
-    found = "not used on this system" if shared_mib is None else f"{shared_mib} MiB free"
+    fix = "Start the container with '--shm-size=256m'. Until then, Ray uses the disk instead."
+    detail = "not used on this system" if shared_mib is None else f"{shared_mib} MiB free"
     is_enough = shared_mib is None or shared_mib >= SHARED_MEMORY_MIB
-    yield judged("Shared memory", found, is_enough, mend)
+    yield result_of("Shared memory", detail, is_enough, fix)
 
     free_mib = facts.disk_free_mib
-    mend = f"Free some space. Ray's logs and the nodes' disks need {DISK_WANTED_MIB} MiB."
+    fix = f"Free some space. Ray's logs and the nodes' disks need {DISK_WANTED_MIB} MiB."
     if facts.disk:
         otherwise: Status = "warn" if free_mib >= DISK_NEEDED_MIB else "fail"
-        found = f"{free_mib} MiB free in {facts.disk}"
-        yield judged("Disk", found, free_mib >= DISK_WANTED_MIB, mend, otherwise)
+        detail = f"{free_mib} MiB free in {facts.disk}"
+        yield result_of("Disk", detail, free_mib >= DISK_WANTED_MIB, fix, otherwise)
     else:
-        yield Finding("Disk", "fail", "no folder for live clusters", f"{temporary.MISSING}.")
+        yield CheckResult(
+            "Disk", "fail", "no folder for live clusters", f"{temporary.NO_FOLDER_ADVICE}."
+        )
 
     names = facts.read_only
     bad = f"{' and '.join(names)} can't be written to"
-    found = bad if names else "all writable"
-    yield judged("Folders", found, not names, " ".join(FOLDERS[name] for name in names))
+    detail = bad if names else "all writable"
+    yield result_of("Folders", detail, not names, " ".join(FOLDERS[name] for name in names))
 
 
-def _of_notebooks(facts: Machine) -> Iterable[Finding]:
+def _check_for_notebooks(facts: MachineFacts) -> Iterable[CheckResult]:
     """Check the requirements for notebooks.
 
     Handling clicks while a cell is running requires JupyterLab 4.6 and ipykernel 7.
     """
     lab, kernel = facts.packages.get("jupyterlab"), facts.packages.get("ipykernel")
-    found = f"{lab or 'not installed'}, ipykernel {kernel or 'not installed'}"
+    detail = f"{lab or 'not installed'}, ipykernel {kernel or 'not installed'}"
     install = 'Run \'pip install "jupyterlab>=4.6" "ipykernel>=7"\''
     if lab is None or kernel is None:
-        mend = f"{install}. Until then, 'clusterlab run' works in the terminal."
-        yield Finding("JupyterLab", "fail", found, mend)
+        fix = f"{install}. Until then, 'clusterlab run' works in the terminal."
+        yield CheckResult("JupyterLab", "fail", detail, fix)
     else:
-        mend = f"{install}. With older versions, clicks are delayed until the cell finishes."
+        fix = f"{install}. With older versions, clicks are delayed until the cell finishes."
         is_new = at_least(lab, (4, 6)) and at_least(kernel, (7,))
-        yield judged("JupyterLab", found, is_new, mend)
+        yield result_of("JupyterLab", detail, is_new, fix)
 
     versions = {name: facts.packages.get(name) for name in ("anywidget", "ipywidgets", "plotly")}
     absent = [name for name, version in versions.items() if version is None]
     there = ", ".join(f"{name} {version}" for name, version in versions.items())
-    found = f"not installed: {', '.join(absent)}" if absent else there
-    yield judged("Widgets", found, not absent, f"Run 'pip install {' '.join(absent)}'.", "fail")
+    detail = f"not installed: {', '.join(absent)}" if absent else there
+    yield result_of("Widgets", detail, not absent, f"Run 'pip install {' '.join(absent)}'.", "fail")
 
     is_quick = facts.packages.get("rfc3987-syntax") is None
-    mend = "Run 'pip uninstall rfc3987-syntax lark' and 'pip install \"jsonschema<4.25\"'."
+    fix = "Run 'pip uninstall rfc3987-syntax lark' and 'pip install \"jsonschema<4.25\"'."
     slow = "" if is_quick else " with rfc3987-syntax, which doubles Ray's startup time"
-    found = f"{facts.packages.get('jsonschema') or 'not installed'}{slow}"
-    yield judged("jsonschema", found, is_quick, mend)
+    detail = f"{facts.packages.get('jsonschema') or 'not installed'}{slow}"
+    yield result_of("jsonschema", detail, is_quick, fix)
 
-    mend = 'Use engine="sim" to pause a node, or run clusterlab in WSL.'  # on Windows
-    found = "SIGSTOP and SIGCONT" if facts.can_pause else "no SIGSTOP on this system"
-    yield judged("Pausing a process", found, facts.can_pause, mend)
+    fix = 'Use engine="sim" to pause a node, or run clusterlab in WSL.'  # on Windows
+    detail = "SIGSTOP and SIGCONT" if facts.can_pause else "no SIGSTOP on this system"
+    yield result_of("Pausing a process", detail, facts.can_pause, fix)
 
     pids = orphans(facts.processes)  # they hold memory and ports
-    mend = (
+    fix = (
         "Unless you are running a Ray cluster here on purpose, stop them with "
         f"'kill {' '.join(map(str, pids))}' ('ray stop' would stop all Ray processes)."
     )
-    found = f"{len(pids)} orphaned" if pids else "none"
-    yield judged("Leftover Ray processes", found, not pids, mend)
+    detail = f"{len(pids)} orphaned" if pids else "none"
+    yield result_of("Leftover Ray processes", detail, not pids, fix)
 
-    mend = "Install a browser, or open the URL that 'clusterlab lab' prints on another machine."
-    yield judged("Browser", facts.browser or "none found", facts.browser is not None, mend)
+    fix = "Install a browser, or open the URL that 'clusterlab lab' prints on another machine."
+    yield result_of("Browser", facts.browser or "none found", facts.browser is not None, fix)
 
 
 def at_least(version: str, wanted: tuple[int, ...]) -> bool:
@@ -364,7 +370,7 @@ def at_least(version: str, wanted: tuple[int, ...]) -> bool:
     return tuple(int(part) for part in re.findall(r"\d+", version)[: len(wanted)]) >= wanted
 
 
-def orphans(processes: Iterable[Process]) -> list[int]:
+def orphans(processes: Iterable[ProcessInfo]) -> list[int]:
     """Return the IDs of Ray processes whose driver has exited.
 
     An orphaned process is adopted by init or by the user's systemd. In a container, the driver
@@ -372,7 +378,7 @@ def orphans(processes: Iterable[Process]) -> list[int]:
     """
     table = {process.pid: process for process in processes}
 
-    def is_abandoned(process: Process) -> bool:
+    def is_abandoned(process: ProcessInfo) -> bool:
         ancestor = table.get(process.parent)
         while ancestor is not None and is_ray(ancestor):
             ancestor = table.get(ancestor.parent)
@@ -383,12 +389,12 @@ def orphans(processes: Iterable[Process]) -> list[int]:
     )
 
 
-def is_ray(process: Process) -> bool:
+def is_ray(process: ProcessInfo) -> bool:
     """Whether the process is one of Ray's daemons or workers."""
     return process.name in ("raylet", "gcs_server") or process.command.startswith("ray::")
 
 
-def is_init(process: Process) -> bool:
+def is_init(process: ProcessInfo) -> bool:
     """Whether the process is an init process, which adopts orphans."""
     works = re.search("python|jupyter|ipykernel", process.command)
     return process.name in INITS or (process.pid == 1 and works is None)
@@ -399,12 +405,12 @@ def is_init(process: Process) -> bool:
 STYLES: dict[Status, str] = {"ok": "green", "warn": "bold yellow", "fail": "bold red"}
 
 
-def worst(findings: Iterable[Finding]) -> Status:
+def worst(findings: Iterable[CheckResult]) -> Status:
     """Return the worst status among the findings, or `ok` if there are none."""
     return max((finding.status for finding in findings), key=list(STYLES).index, default="ok")
 
 
-def render(findings: Iterable[Finding]) -> Group:
+def render(findings: Iterable[CheckResult]) -> Group:
     """Format the findings as a table for `rich.print`, with the suggested fixes below it."""
     findings = list(findings)
     table = Table(title="clusterlab doctor", title_justify="left")
@@ -413,9 +419,9 @@ def render(findings: Iterable[Finding]) -> Group:
     for finding in findings:
         state = Text(finding.status, style=STYLES[finding.status])
         # Use Text, because brackets in a path or version would be read as markup.
-        table.add_row(Text(finding.name), state, Text(finding.found))
+        table.add_row(Text(finding.name), state, Text(finding.detail))
     problems = [finding for finding in findings if finding.status != "ok"]
-    fixes = [Text(f"{finding.name}: {finding.mend}") for finding in problems]
+    fixes = [Text(f"{finding.name}: {finding.fix}") for finding in problems]
     closing = {
         "ok": "All checks passed.",
         "warn": "Everything works, but there are warnings:",

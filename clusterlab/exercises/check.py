@@ -39,7 +39,7 @@ def check(name: str | Exercise | Quiz, answer: Any) -> Any:
     if not isinstance(feedback, Feedback) or feedback.interrupted:
         return feedback
     if feedback.ok:
-        progress.note("passed", name)
+        progress.add_record("passed", name)
         return replace(feedback, warning=warning_in_notebook(name))
     is_attempt = isinstance(exercise, Quiz) or not unwritten(exercise, answer)
     return with_help(feedback, answer, is_attempt=is_attempt)

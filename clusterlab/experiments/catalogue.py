@@ -9,7 +9,7 @@ from pathlib import Path
 from pkgutil import iter_modules
 from typing import Any
 
-from clusterlab._runtime.waiting import Aside
+from clusterlab._runtime.waiting import ElapsedTimePrinter
 from clusterlab.cluster import default_engine, on_engine
 from clusterlab.core.display.tables import Table
 from clusterlab.core.errors import ScenarioError
@@ -110,7 +110,7 @@ def run_experiment(
     check_name(name, known(), "experiment")
     _check_options(known()[name], options)
     experiment = known()[name](**options)
-    aside = Aside(name)
+    aside = ElapsedTimePrinter(name)
     try:
         outcome = _run(experiment, engine, seed, say or aside, node, options)
     finally:

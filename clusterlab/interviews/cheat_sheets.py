@@ -118,7 +118,7 @@ def _sheet(topic: str) -> str:
         TERM_CHARACTERS, ((term, ", ") for key, term in terms.items() if key not in defined)
     )
     also = escape(", ".join(term for term, _ in others))
-    probes = ((question.ask, question.probe, question.points[-1]) for question in questions)
+    probes = ((question.text, question.probe, question.points[-1]) for question in questions)
     follow_ups = "".join(
         f"<p><i>After “{escape(ask)}”</i><br><b>{escape(probe)}</b> {escape(answer)}</p>"
         for ask, probe, answer in _within(FOLLOW_UP_CHARACTERS, probes)

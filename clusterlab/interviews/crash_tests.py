@@ -19,7 +19,7 @@ class CrashTest(NamedTuple):
 
     unit: str
     """What the candidate chooses the number of, such as `web servers to crash`."""
-    most: int
+    max_count: int
     metric: str
     model: str
     """What is simulated, and how it differs from the design."""
@@ -74,7 +74,7 @@ CRASH_TESTS = {
         "The test places 20,000 equally popular keys on a hash ring and counts the keys on the "
         "crashed nodes. Reads of those keys go to the database until the cache refills.",
         lambda crashed: _database_load(100 * crashed / 10),
-        lambda crashed: _database_load(estimate_checks.cache_dies(crashed)),
+        lambda crashed: _database_load(estimate_checks.keys_moved_after_crash(crashed)),
     ),
     "design-store": CrashTest(
         "data centers to crash",
@@ -92,7 +92,7 @@ CRASH_TESTS = {
         "The simulated job saves a checkpoint every two hours and restarts instantly. The "
         "estimate assumes that crashes are rare, so it drifts as they become more frequent.",
         lambda per_day: min(100.0, 100 * (10 / 60 / 2 + 2 / 2 / (24 / per_day))),
-        lambda per_day: estimate_checks.training(24 / per_day),
+        lambda per_day: estimate_checks.training_overhead(24 / per_day),
     ),
 }
 """The crash test of each design question that has one."""
@@ -107,9 +107,9 @@ def crash(name: str, count: int = 1) -> Table:
     """
     check_name(name, CRASH_TESTS, "crash test")
     test = CRASH_TESTS[name]
-    if type(count) is not int or not 1 <= count <= test.most:
+    if type(count) is not int or not 1 <= count <= test.max_count:
         raise ScenarioError(
-            f"The number of {test.unit} must be a whole number from 1 to {test.most}, "
+            f"The number of {test.unit} must be a whole number from 1 to {test.max_count}, "
             f"not {count!r}."
         )
     return Table(

@@ -14,16 +14,16 @@ from pathlib import Path
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import run_experiment
-from clusterlab.interviews.questions import Asked, chosen, topics
+from clusterlab.interviews.questions import InterviewQuestion, select_questions, topics
 from clusterlab.views.cluster_svg import picture
 from clusterlab.views.state import State
 
 DECK, MODEL = 1_734_902_201, 1_734_902_202
 """The IDs that Anki uses to recognize the deck and its note type. Never change them."""
-FACE = '{{question}}<p style="color: gray">{{topic}}</p>'
+FRONT = '{{question}}<p style="color: gray">{{topic}}</p>'
 BACK = '{{question}}<hr id="answer">{{answer}}<p>{{picture}}</p>'
 STYLE = ".card { font: 18px/1.4 sans-serif; max-width: 40em; margin: auto } img { max-width: 100% }"
-LONG_AGO = 1_577_836_800.0
+FIRST_RELEASE_TIMESTAMP = 1_577_836_800.0
 """The timestamp of the decks that release b263d25 wrote, in seconds since the epoch."""
 FAULTS = ("kill", "partition", "isolate", "pause", "link", "skew")
 
@@ -31,7 +31,7 @@ FAULTS = ("kill", "partition", "isolate", "pause", "link", "skew")
 def write_deck(
     path: str | os.PathLike[str],
     about: str | None = None,
-    say: Callable[[str], None] = lambda _: None,
+    on_progress: Callable[[str], None] = lambda _: None,
     *,
     timestamp: float | None = None,
 ) -> Path:
@@ -40,7 +40,7 @@ def write_deck(
     Args:
         path: The file to write.
         about: A topic or question name. The default is all questions.
-        say: Receives progress messages.
+        on_progress: Receives progress messages.
         timestamp: The notes' modification time, in seconds since the epoch. The default is now,
             because Anki only updates a note if the imported one is newer. The same questions and
             timestamp always produce the same file.
@@ -54,28 +54,32 @@ def write_deck(
         raise ScenarioError(
             'Exporting a deck requires genanki. Install it with: pip install "clusterlab[deck]"'
         ) from error
-    target, questions = Path(path), chosen(about)
+    target, questions = Path(path), select_questions(about)
     if not target.resolve().parent.is_dir():
         raise ScenarioError(f"The folder {target.parent} doesn't exist. Create it first.")
     model = genanki.Model(
         MODEL,
         "clusterlab question",
         fields=[{"name": name} for name in ("question", "topic", "answer", "picture")],
-        templates=[{"name": "question", "qfmt": FACE, "afmt": BACK}],
+        templates=[{"name": "question", "qfmt": FRONT, "afmt": BACK}],
         css=STYLE,
     )
     deck = genanki.Deck(DECK, "clusterlab: clusters in interviews")
     with tempfile.TemporaryDirectory() as folder:
         files: dict[str, Path] = {}
         for number, question in enumerate(questions, 1):
-            say(f"{number} of {len(questions)}: {question.run}")
+            on_progress(f"{number} of {len(questions)}: {question.experiment}")
             if question.walkthrough:
                 image = question.walkthrough.diagram.svg()
             else:
-                if question.run not in files:
-                    files[question.run] = Path(folder) / f"clusterlab-{question.run}.svg"
-                    files[question.run].write_text(_snapshot(question.run), encoding="utf-8")
-                image = f'<img src="{files[question.run].name}">'
+                if question.experiment not in files:
+                    files[question.experiment] = (
+                        Path(folder) / f"clusterlab-{question.experiment}.svg"
+                    )
+                    files[question.experiment].write_text(
+                        _snapshot(question.experiment), encoding="utf-8"
+                    )
+                image = f'<img src="{files[question.experiment].name}">'
             for guid, fields in _notes(question, image).items():
                 deck.add_note(genanki.Note(model, fields, guid=guid, tags=[question.topic]))
         draft = Path(folder) / "deck.apkg"
@@ -85,24 +89,24 @@ def write_deck(
     return target
 
 
-def _notes(question: Asked, image: str) -> dict[str, list[str]]:
+def _notes(question: InterviewQuestion, image: str) -> dict[str, list[str]]:
     """The fields of a question's note and of its follow-ups' notes, by GUID."""
     guid, topic = f"clusterlab-{question.name}", escape(topics()[question.topic])
     back = (
         f"{_bullets(question.points[:-1])}{_details(question, 0)}"
         f"<p><b>Common mistake:</b> {escape(question.mistake)}</p>"
-        f"<p>clusterlab run {escape(question.run)}</p>"
+        f"<p>clusterlab run {escape(question.experiment)}</p>"
     )
-    notes = {guid: [escape(question.ask), topic, back, image]}
-    follow_ups = ((question.probe, question.points[-1]), *question.then)
+    notes = {guid: [escape(question.text), topic, back, image]}
+    follow_ups = ((question.probe, question.points[-1]), *question.follow_ups)
     for turn, (ask, answer) in enumerate(follow_ups, 1):
-        front = f"<p><small>Follow-up to: {escape(question.ask)}</small></p>{escape(ask)}"
+        front = f"<p><small>Follow-up to: {escape(question.text)}</small></p>{escape(ask)}"
         back = f"<p>{escape(answer)}</p>{_details(question, turn)}"
         notes[f"{guid}/{turn}"] = [front, topic, back, ""]
     return notes
 
 
-def _details(question: Asked, turn: int) -> str:
+def _details(question: InterviewQuestion, turn: int) -> str:
     """The calculations and key terms that belong on one card."""
     terms = escape(", ".join(question.terms_for(turn)))
     calculations = _bullets(question.calculations_for(turn))

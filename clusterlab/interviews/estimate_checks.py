@@ -21,12 +21,12 @@ from clusterlab.protocols.raft import Raft
 from clusterlab.sim import Simulation
 
 KEYS = 20_000
-PARTS, ASKED, LATE_MS = 1_000, 150, 500
+SHARDS, SHARDS_PER_QUERY, LATE_MS = 1_000, 150, 500
 HOUR_MS = 3_600_000
 LOSS, HEARTBEATS_PER_S = 0.1, 6 * 5 * 10
 
 
-def cache_dies(crashed: int = 1) -> float:
+def keys_moved_after_crash(crashed: int = 1) -> float:
     """The percentage of keys that move when `crashed` of ten cache nodes fail."""
     caches = tuple(f"cache{number}" for number in range(10))
     owners = [next(clockwise(caches, 100, key)) for key in range(KEYS)]
@@ -42,24 +42,26 @@ def three_data_centers() -> Simulation:
     return store
 
 
-def write_across_cities() -> float:
+def cross_region_write_latency() -> float:
     """The median latency of a write to a store in three data centers, in milliseconds."""
     store = three_data_centers()
     store.run(10_000)
     return median(one.latency_ms for one in store.history if one.latency_ms is not None)
 
 
-def late_parts() -> float:
+def slow_query_share() -> float:
     """The percentage of queries that have to wait for a slow shard."""
     part = Sometimes(5, LATE_MS, 0.001)
-    users = Users("users", to=("leader",), per_s=50, timeout_ms=5_000, requests_max=ASKED)
-    search = Simulation([*scatter_gather(PARTS, part, slots=20), users], record=False)
-    search.run(1000 * ASKED / 50 + 4_000)
+    users = Users(
+        "users", to=("leader",), per_s=50, timeout_ms=5_000, requests_max=SHARDS_PER_QUERY
+    )
+    search = Simulation([*scatter_gather(SHARDS, part, slots=20), users], record=False)
+    search.run(1000 * SHARDS_PER_QUERY / 50 + 4_000)
     latencies = [one.latency_ms or 0 for one in search.history]
     return 100 * sum(ms >= LATE_MS for ms in latencies) / len(latencies)
 
 
-def training(mtbf_hours: float = 12) -> float:
+def training_overhead(mtbf_hours: float = 12) -> float:
     """The percentage of a training job's time that goes to checkpoints and lost work."""
     job = Simulation([Checkpointed("job", every_ms=2 * HOUR_MS, save_ms=HOUR_MS // 6)])
     random, failures = Random(0), 2_000
@@ -71,7 +73,7 @@ def training(mtbf_hours: float = 12) -> float:
     return 100 * (1 - goodput)
 
 
-def chance_triples() -> float:
+def false_positive_interval() -> float:
     """The mean time between false positives, in seconds, if three lost heartbeats cause one."""
     seconds = 300
     network = Network(delay_ms=(1, 1), loss=LOSS)
@@ -81,26 +83,30 @@ def chance_triples() -> float:
 
 
 MEASURED: dict[str, tuple[str, float, Callable[[], float]]] = {
-    "design-cache": ("keys that move when one of ten nodes fails (%)", 100 / 10, cache_dies),
+    "design-cache": (
+        "keys that move when one of ten nodes fails (%)",
+        100 / 10,
+        keys_moved_after_crash,
+    ),
     "design-store": (
         "write latency from another data center (ms)",
         15 + 15,
-        write_across_cities,
+        cross_region_write_latency,
     ),
     "design-metrics": (
         "time between false alarms, at 300 heartbeats per second and 10% loss (s)",
         1 / (HEARTBEATS_PER_S * LOSS**3),
-        chance_triples,
+        false_positive_interval,
     ),
     "design-search": (
         "queries that hit a slow shard, out of 1,000 shards (%)",
-        100 - 100 * 0.999**PARTS,
-        late_parts,
+        100 - 100 * 0.999**SHARDS,
+        slow_query_share,
     ),
     "design-training": (
         "time spent on checkpoints and lost work (%)",
         100 * (10 / 60 / 2 + 2 / 2 / 12),
-        training,
+        training_overhead,
     ),
 }
 """For each question: the metric, its estimate, and a function that measures it."""

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.display.tables import Table
 from clusterlab.interviews.cheat_sheets import CheatSheets
-from clusterlab.interviews.mock import STRONG
-from clusterlab.interviews.questions import Asked, chosen, topics
+from clusterlab.interviews.mock import STRONG_PREFIX
+from clusterlab.interviews.questions import InterviewQuestion, select_questions, topics
 
 if TYPE_CHECKING:
     from ipywidgets import VBox
@@ -33,16 +33,16 @@ def incident(name: str) -> VBox:
 
     Raises ScenarioError if there is no such incident. `incidents()` lists the names.
     """
-    from clusterlab.interviews.incidents.widgets import Desk  # noqa: PLC0415 - slow to import
+    from clusterlab.interviews.incidents.widgets import IncidentPanel  # noqa: PLC0415 - slow to import
 
-    return Desk(name).box
+    return IncidentPanel(name).box
 
 
 def incidents() -> Table:
     """List the incidents, with the alert that starts each one."""
-    from clusterlab.interviews.incidents.play import listed  # noqa: PLC0415 - slow to import
+    from clusterlab.interviews.incidents.play import list_incidents  # noqa: PLC0415 - slow to import
 
-    rows = {name: {"the alarm": page, "you": done} for name, page, done in listed()}
+    rows = {name: {"the alarm": page, "you": done} for name, page, done in list_incidents()}
     return Table(rows, {"the alarm": "alert", "you": "status"})
 
 
@@ -78,26 +78,31 @@ def cheat_sheets(*names: str) -> CheatSheets:
     return CheatSheets(names)
 
 
-class Questions:
+class QuestionList:
     """A list of questions. In a notebook, click a question to expand its answer."""
 
-    def __init__(self, some: Iterable[Asked]) -> None:
-        self.some = tuple(some)
+    def __init__(self, questions: Iterable[InterviewQuestion]) -> None:
+        self.questions = tuple(questions)
 
     def __repr__(self) -> str:
         return "\n".join(
-            f"{one.ask} ({one.level}; clusterlab run {one.run}; lab {one.lab})" for one in self.some
+            f"{one.text} ({one.level}; clusterlab run {one.experiment}; lab {one.lab})"
+            for one in self.questions
         )
 
     def _html(self) -> str:
         """Render a single question with its answer, or several as collapsible topics."""
-        if len(self.some) == 1:
-            return f"<p><b>{escape(self.some[0].ask)}</b></p>{_answer(self.some[0])}"
+        if len(self.questions) == 1:
+            return (
+                f"<p><b>{escape(self.questions[0].text)}</b></p>{_answer_html(self.questions[0])}"
+            )
         parts = []
-        for topic, group in groupby(self.some, key=lambda one: one.topic):
-            folded = [_folded(one) for one in group]
+        for topic, group in groupby(self.questions, key=lambda one: one.topic):
+            folded = [_collapsed_question(one) for one in group]
             title = f"<b>{escape(topics()[topic])}</b> ({len(folded)} questions)"
-            parts.append(_fold(title, f"<div style='margin-left: 1.5em'>{''.join(folded)}</div>"))
+            parts.append(
+                _details(title, f"<div style='margin-left: 1.5em'>{''.join(folded)}</div>")
+            )
         return "".join(parts)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
@@ -105,35 +110,39 @@ class Questions:
         return {"text/html": html, "text/plain": repr(self)}
 
 
-def questions(about: str | None = None) -> Questions:
+def questions(about: str | None = None) -> QuestionList:
     """Show a topic's questions, such as `split-brain`, or one question by name. The default is all.
 
     Raises UnknownName if `about` is neither a topic nor a question.
     """
-    return Questions(chosen(about))
+    return QuestionList(select_questions(about))
 
 
-def _fold(summary: str, content: str) -> str:
+def _details(summary: str, content: str) -> str:
     return f"<details style='margin: 0.4em 0'><summary>{summary}</summary>{content}</details>"
 
 
-def _folded(one: Asked) -> str:
-    return _fold(f"{escape(one.ask)} <i>{escape(one.level)}</i>", _answer(one))
+def _collapsed_question(one: InterviewQuestion) -> str:
+    return _details(f"{escape(one.text)} <i>{escape(one.level)}</i>", _answer_html(one))
 
 
-def _answer(one: Asked) -> str:
+def _answer_html(one: InterviewQuestion) -> str:
     *points, strong = [escape(point) for point in one.points]
-    strong = f"<b>{STRONG}</b><i>{escape(one.probe)}</i> {strong}"  # it answers that question
+    strong = (
+        f"<b>{STRONG_PREFIX}</b><i>{escape(one.probe)}</i> {strong}"  # it answers that question
+    )
     listed = "".join(f"<li>{point}</li>" for point in (*points, strong))
-    then = "".join(_fold(escape(ask), f"<p>{escape(answer)}</p>") for ask, answer in one.then)
-    sums = "".join(f"<li>{escape(line)}</li>" for line in one.worked_out)
+    then = "".join(
+        _details(escape(ask), f"<p>{escape(answer)}</p>") for ask, answer in one.follow_ups
+    )
+    sums = "".join(f"<li>{escape(line)}</li>" for line in one.calculation_lines)
     if one.walkthrough:  # it includes the calculations
-        sums = _fold("<b>Full walkthrough</b>", one.walkthrough.html())
+        sums = _details("<b>Full walkthrough</b>", one.walkthrough.html())
     elif sums:
         sums = f"<p><b>Calculations:</b></p><ul>{sums}</ul>"
     terms = f"<p><b>Key terms:</b> {escape(', '.join(one.terms))}</p>" if one.terms else ""
     return (
         f"<ul>{listed}</ul>{terms}{sums}<p><b>Common mistake:</b> {escape(one.mistake)}</p>"
         f"<p><b>Follow-ups:</b></p>{then}"
-        f"<p>Lab {escape(one.lab)}, <code>clusterlab run {escape(one.run)}</code>.</p>"
+        f"<p>Lab {escape(one.lab)}, <code>clusterlab run {escape(one.experiment)}</code>.</p>"
     )

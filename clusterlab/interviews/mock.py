@@ -18,35 +18,35 @@ from fsrs import Card, Rating, Scheduler
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.interviews.questions import LEVELS, Asked, questions, topics
+from clusterlab.interviews.questions import LEVELS, InterviewQuestion, questions, topics
 from clusterlab.workspace import progress
 
-GOOD = 2 / 3
+PASS_SCORE = 2 / 3
 """The fraction of the points needed to pass a question. Anything lower counts as forgotten."""
 SCHEDULER = Scheduler(learning_steps=(), relearning_steps=(), enable_fuzzing=False)
 ATTEMPT_MAX = timedelta(hours=6)
 """Records that are further apart than this belong to different attempts at a question."""
 
 
-class Memory(NamedTuple):
+class ReviewState(NamedTuple):
     """A question's latest score and its next review date."""
 
-    share: float
+    score: float
     """The fraction of the points covered in the latest attempt."""
     due: datetime
 
     def is_due(self, in_days: int = 0) -> bool:
         """Whether the question will be due `in_days` days from today."""
         day = datetime.now().astimezone() + timedelta(days=in_days)
-        return self.share < GOOD or self.due.astimezone().date() <= day.date()
+        return self.score < PASS_SCORE or self.due.astimezone().date() <= day.date()
 
 
-def memories() -> dict[str, Memory]:
+def review_states() -> dict[str, ReviewState]:
     """The review state of each question that has been answered before, by name."""
     attempts: dict[str, list[tuple[datetime, float]]] = {}
     possible: dict[str, int] = {}
-    for at, record, value in progress.every("answered"):
-        name, share = record.removeprefix("22/"), _share(value)
+    for at, record, value in progress.records_of("answered"):
+        name, share = record.removeprefix("22/"), _parse_score(value)
         if name not in questions() or share is None:
             continue
         earlier = attempts.setdefault(name, [])
@@ -56,91 +56,91 @@ def memories() -> dict[str, Memory]:
             earlier.pop()
         earlier.append((at, share))
         possible[name] = value[1]
-    return {name: _remembered(answers) for name, answers in attempts.items()}
+    return {name: _review_state(answers) for name, answers in attempts.items()}
 
 
-def _remembered(answers: list[tuple[datetime, float]]) -> Memory:
+def _review_state(answers: list[tuple[datetime, float]]) -> ReviewState:
     card = Card(card_id=0)
     for at, share in answers:
         card, _ = SCHEDULER.review_card(card, _rating(share), at)
-    return Memory(answers[-1][1], card.due)
+    return ReviewState(answers[-1][1], card.due)
 
 
 def _rating(share: float) -> Rating:
-    if share < GOOD:
+    if share < PASS_SCORE:
         return Rating.Again  # not Hard, which FSRS treats as remembered
     return Rating.Easy if share == 1 else Rating.Good
 
 
-def _share(value: Any) -> float | None:
+def _parse_score(value: Any) -> float | None:
     match value:
         case [int(named), int(points)] if 0 <= named <= points > 0:
             return named / points
     return None  # the record was edited or damaged
 
 
-FIRST_MAX = 5
+REVIEW_MAX = 5
 """The maximum number of questions to recommend for review."""
-STRONG = "A strong answer adds: "
+STRONG_PREFIX = "A strong answer adds: "
 
 
 class Turn(NamedTuple):
     """One step of the interview: a question or one of its follow-ups."""
 
-    of: Asked
+    question: InterviewQuestion
     number: int
     """The question's position in this interview, starting at 1."""
     follow_up: int = 0
     """The follow-up's position, starting at 1, or 0 for the question itself."""
-    then: tuple[tuple[str, str], ...] = ()
+    follow_ups: tuple[tuple[str, str], ...] = ()
     """The follow-ups and their answers, starting with the probe."""
 
     @property
     def is_last(self) -> bool:
         """Whether this is the last follow-up, after which the full answer can be shown."""
-        return 0 < self.follow_up == len(self.then)
+        return 0 < self.follow_up == len(self.follow_ups)
 
     @property
-    def ask(self) -> str:
+    def text(self) -> str:
         """The text of the question or follow-up."""
-        return self.then[self.follow_up - 1][0] if self.follow_up else self.of.ask
+        return self.follow_ups[self.follow_up - 1][0] if self.follow_up else self.question.text
 
     @property
     def points(self) -> tuple[str, ...]:
         """The points that a good answer covers in this turn."""
         if not self.follow_up:
-            return self.of.points[:-1]
-        answer = self.then[self.follow_up - 1][1]
-        return (f"{STRONG}{answer}" if self.follow_up == 1 else answer,)
+            return self.question.points[:-1]
+        answer = self.follow_ups[self.follow_up - 1][1]
+        return (f"{STRONG_PREFIX}{answer}" if self.follow_up == 1 else answer,)
 
     @property
     def terms(self) -> tuple[str, ...]:
         """The key terms that an interviewer listens for in this turn."""
-        return self.of.terms_for(self.follow_up)
+        return self.question.terms_for(self.follow_up)
 
 
-class Answer(NamedTuple):
+class ScoredAnswer(NamedTuple):
     """The points that the candidate covered in a question and its follow-ups."""
 
-    to: Asked
-    named: tuple[bool, ...]
-    then: tuple[tuple[str, str], ...] = ()
+    question: InterviewQuestion
+    covered: tuple[bool, ...]
+    follow_ups: tuple[tuple[str, str], ...] = ()
 
     @property
-    def share(self) -> float:
+    def score(self) -> float:
         """The fraction of the points that the candidate covered."""
-        return sum(self.named) / len(self.named)
+        return sum(self.covered) / len(self.covered)
 
     @property
-    def left_out(self) -> list[str]:
+    def missed_points(self) -> list[str]:
         """The points that the candidate missed."""
-        every = (*self.to.points[:-1], *(answer for _, answer in self.then))
-        return [point for point, named in zip(every, self.named, strict=False) if not named]
+        every = (*self.question.points[:-1], *(answer for _, answer in self.follow_ups))
+        return [point for point, named in zip(every, self.covered, strict=False) if not named]
 
     @property
-    def strong(self) -> bool:
+    def is_strong(self) -> bool:
         """Whether the candidate answered the probe, which marks a strong answer."""
-        return any(self.named[len(self.to.points) - 1 :][:1])
+        return any(self.covered[len(self.question.points) - 1 :][:1])
 
 
 class Interview:
@@ -168,13 +168,13 @@ class Interview:
         check_name(level, LEVELS, "level")
         for topic in about:
             check_name(topic, topics(), "topic")
-        self.answers: list[Answer] = []
+        self.answers: list[ScoredAnswer] = []
         self.terms: dict[str, bool] = {}
         """Each key term that has come up, and whether the candidate used it."""
         self._clock = clock
         self._ends_s = clock() + 60 * minutes
         self._done_s: float | None = None
-        before = memories()
+        before = review_states()
         draw = (random or Random()).random  # only used to break ties
         self._ranks = {
             one: (*_priority(before.get(one.name)), distance, draw())
@@ -190,11 +190,11 @@ class Interview:
         return self._ends_s - (self._clock() if self._done_s is None else self._done_s)
 
     def stop_clock(self) -> None:
-        """Stop the clock until `judge` is called."""
+        """Stop the clock until `record_answer` is called."""
         if self._done_s is None:
             self._done_s = self._clock()
 
-    def judge(self, named: Sequence[bool], terms: Collection[str] = ()) -> None:
+    def record_answer(self, named: Sequence[bool], terms: Collection[str] = ()) -> None:
         """Record the candidate's self-assessment, and move to the next turn if there is time.
 
         Args:
@@ -210,11 +210,11 @@ class Interview:
         if follow_up == 1 and not named[0]:
             then = then[:2]  # save the remaining time for other questions
         if follow_up:
-            named = [*self.answers.pop().named, *named]
+            named = [*self.answers.pop().covered, *named]
         else:
-            then = ((of.probe, of.points[-1]), *of.then)
-        self.answers.append(Answer(of, tuple(named), then))
-        progress.note("answered", f"22/{of.name}", [sum(named), len(named)])
+            then = ((of.probe, of.points[-1]), *of.follow_ups)
+        self.answers.append(ScoredAnswer(of, tuple(named), then))
+        progress.add_record("answered", f"22/{of.name}", [sum(named), len(named)])
         if self.left_s <= 0:
             self.turn = None
         elif follow_up < len(then):
@@ -225,13 +225,13 @@ class Interview:
         self._done_s = None
 
     def _next_question(self) -> Turn | None:
-        asked = {answer.to for answer in self.answers}
+        asked = {answer.question for answer in self.answers}
         topics_so_far = Counter(one.topic for one in asked)
         left = [one for one in self._ranks if one not in asked]
         if not left:
             return None
 
-        def rank(one: Asked) -> tuple[float, ...]:
+        def rank(one: InterviewQuestion) -> tuple[float, ...]:
             priority, share, distance, tiebreak = self._ranks[one]
             return priority, distance, topics_so_far[one.topic], share, tiebreak
 
@@ -241,13 +241,13 @@ class Interview:
         """The results for each topic."""
         rows: dict[str, dict[str, Metric]] = {}
         for topic, title in topics().items():
-            answers = [answer for answer in self.answers if answer.to.topic == topic]
+            answers = [answer for answer in self.answers if answer.question.topic == topic]
             if answers:
-                named = [point for answer in answers for point in answer.named]
+                named = [point for answer in answers for point in answer.covered]
                 rows[title] = {
                     "questions": len(answers),
                     "points covered": f"{sum(named)} of {len(named)}",
-                    "strong answers": f"{sum(one.strong for one in answers)} of {len(answers)}",
+                    "strong answers": f"{sum(one.is_strong for one in answers)} of {len(answers)}",
                 }
         return Table(rows)
 
@@ -259,25 +259,25 @@ class Interview:
         summary = f"Key terms used: {len(self.terms) - len(missed)} of {len(self.terms)}."
         return f"{summary} Practice these: {', '.join(missed)}." if missed else summary
 
-    def work_on(self) -> list[Answer]:
+    def failed_answers(self) -> list[ScoredAnswer]:
         """The failed answers, lowest score first."""
-        failed = [answer for answer in self.answers if answer.share < GOOD]
-        return sorted(failed, key=lambda one: one.share)[:FIRST_MAX]
+        failed = [answer for answer in self.answers if answer.score < PASS_SCORE]
+        return sorted(failed, key=lambda one: one.score)[:REVIEW_MAX]
 
 
-def clock_face(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format a duration as minutes and seconds, such as `1:40`."""
     whole = max(0, round(seconds))
     return f"{whole // 60}:{whole % 60:02}"
 
 
-def _priority(before: Memory | None) -> tuple[int, float]:
+def _priority(before: ReviewState | None) -> tuple[int, float]:
     """A key that sorts due questions first, then new ones, then the rest."""
     if before is None:
         return 1, 0.0
-    return (0 if before.is_due() else 2), before.share
+    return (0 if before.is_due() else 2), before.score
 
 
-def due(in_days: int = 0) -> int:
+def due_count(in_days: int = 0) -> int:
     """The number of questions that will be due `in_days` days from today."""
-    return sum(before.is_due(in_days) for before in memories().values())
+    return sum(before.is_due(in_days) for before in review_states().values())

@@ -63,25 +63,25 @@ class TopicFile(TypedDict):
     questions: dict[str, QuestionEntry]
 
 
-class Asked(NamedTuple):
+class InterviewQuestion(NamedTuple):
     """An interview question with its model answer."""
 
     topic: str
     name: str
     level: str
-    ask: str
+    text: str
     points: tuple[str, ...]
     """The points of a good answer. The last one answers `probe` and marks a strong answer."""
     probe: str
     """The first follow-up, which the last of `points` answers."""
     mistake: str
-    then: tuple[tuple[str, str], ...]
+    follow_ups: tuple[tuple[str, str], ...]
     """The remaining follow-ups, as pairs of question and answer."""
-    run: str
+    experiment: str
     """The experiment that demonstrates the answer."""
     lab: str
     """The number of the lab that runs that experiment."""
-    sums: tuple[tuple[str, str, str], ...] = ()
+    calculations: tuple[tuple[str, str, str], ...] = ()
     """The calculations, each as a label, an expression and a result."""
     source: str = ""
     """The source of any number that is not calculated."""
@@ -93,7 +93,7 @@ class Asked(NamedTuple):
     @property
     def _answers(self) -> list[str]:
         """The model answer for each turn."""
-        return [" ".join(self.points[:-1]), self.points[-1], *(text for _, text in self.then)]
+        return [" ".join(self.points[:-1]), self.points[-1], *(text for _, text in self.follow_ups)]
 
     def terms_for(self, follow_up: int) -> tuple[str, ...]:
         """The key terms of one turn: 0 is the question, 1 the probe, and 2 onward the follow-ups.
@@ -116,17 +116,19 @@ class Asked(NamedTuple):
         def first_use(result: str) -> int | None:
             return next((turn for turn, used in enumerate(stated) if used & _numbers(result)), None)
 
-        return [_calculation(*item) for item in self.sums if first_use(item[2]) == follow_up]
+        return [
+            _calculation(*item) for item in self.calculations if first_use(item[2]) == follow_up
+        ]
 
     @property
-    def worked_out(self) -> list[str]:
+    def calculation_lines(self) -> list[str]:
         """One line for each calculation, followed by the source if there is one."""
         source = [f"Source: {self.source}"] if self.source else []
-        return [_calculation(*item) for item in self.sums] + source
+        return [_calculation(*item) for item in self.calculations] + source
 
 
 def _calculation(label: str, expression: str, result: str) -> str:
-    return f"{label}: {as_read(expression)} = {result}"
+    return f"{label}: {format_expression(expression)} = {result}"
 
 
 def _numbers(text: str) -> set[str]:
@@ -140,14 +142,14 @@ def topics() -> dict[str, str]:
 
 
 @cache
-def questions() -> dict[str, Asked]:
+def questions() -> dict[str, InterviewQuestion]:
     """All questions by name, in topic order."""
     return questions_in(_topic_files())
 
 
-def questions_in(files: dict[Path, TopicFile]) -> dict[str, Asked]:
+def questions_in(files: dict[Path, TopicFile]) -> dict[str, InterviewQuestion]:
     """The questions of these topic files. Raises ContentError if two have the same name."""
-    found: dict[str, Asked] = {}
+    found: dict[str, InterviewQuestion] = {}
     for path, topic in files.items():
         for name, entry in topic["questions"].items():
             if name in found:
@@ -157,19 +159,21 @@ def questions_in(files: dict[Path, TopicFile]) -> dict[str, Asked]:
     return found
 
 
-def _question(path: Path, name: str, entry: QuestionEntry) -> Asked:
-    question = Asked(
+def _question(path: Path, name: str, entry: QuestionEntry) -> InterviewQuestion:
+    question = InterviewQuestion(
         topic=_topic_name(path),
         name=name,
         level=entry["level"],
-        ask=entry["question"],
+        text=entry["question"],
         points=(*entry["points"], entry["probe"]["answer"]),
         probe=entry["probe"]["question"],
         mistake=entry["mistake"],
-        then=tuple((item["question"], item["answer"]) for item in entry.get("follow_ups", ())),
-        run=entry["experiment"],
+        follow_ups=tuple(
+            (item["question"], item["answer"]) for item in entry.get("follow_ups", ())
+        ),
+        experiment=entry["experiment"],
         lab=entry["lab"],
-        sums=tuple(
+        calculations=tuple(
             (item["label"], item["expression"], item["result"])
             for item in entry.get("calculations", ())
         ),
@@ -179,11 +183,11 @@ def _question(path: Path, name: str, entry: QuestionEntry) -> Asked:
     if "walkthrough" not in entry:
         return question
     where = f"questions.{name}.walkthrough"
-    walkthrough = read_walkthrough(entry["walkthrough"], question.worked_out, path, where)
+    walkthrough = read_walkthrough(entry["walkthrough"], question.calculation_lines, path, where)
     return question._replace(walkthrough=walkthrough)
 
 
-def chosen(name: str | None) -> list[Asked]:
+def select_questions(name: str | None) -> list[InterviewQuestion]:
     """Return the question with this name, or else the questions of this topic. None selects all."""
     if name is None:
         return [*questions().values()]
@@ -192,16 +196,16 @@ def chosen(name: str | None) -> list[Asked]:
     return in_topic(name)
 
 
-def in_topic(topic: str) -> list[Asked]:
+def in_topic(topic: str) -> list[InterviewQuestion]:
     """Return the questions of a topic. Raises UnknownName if there is no such topic."""
     check_name(topic, topics(), "topic")
     return [question for question in questions().values() if question.topic == topic]
 
 
-def as_read(sum_: str) -> str:
+def format_expression(sum_: str) -> str:
     """Format a Python expression in ordinary arithmetic notation.
 
-    >>> as_read("1_000_000 * 30 / 86_400")
+    >>> format_expression("1_000_000 * 30 / 86_400")
     '1,000,000 × 30 / 86,400'
     """
     return sum_.replace("_", ",").replace("**", "^").replace("*", "×")

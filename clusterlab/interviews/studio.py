@@ -16,7 +16,7 @@ from clusterlab.core.display.tables import Table
 from clusterlab.experiments import known, run_experiment
 from clusterlab.histories.verdict import pluralize
 from clusterlab.interviews.crash_tests import CRASH_TESTS, CrashTest, crash
-from clusterlab.interviews.mock import Answer, Interview, clock_face, due
+from clusterlab.interviews.mock import Interview, ScoredAnswer, due_count, format_duration
 from clusterlab.interviews.questions import LEVELS, questions, topics
 from clusterlab.views import show
 from clusterlab.views.cluster_view import Heard
@@ -30,7 +30,7 @@ EVENTS_MAX = 30_000
 """The largest trace that is drawn. A longer one would freeze the browser for seconds."""
 
 
-class Clock(Heard):
+class Stopwatch(Heard):
     """A widget that shows the time spent on this question and the time remaining."""
 
     _esm = script("stopwatch")
@@ -55,15 +55,15 @@ class Studio:
         self._rubric()
         self._crash_controls()
         self.result = widgets.HTML(layout=_wide())
-        self.again = self._button("Another interview", self._restart, "result")
+        self.restart_button = self._button("Another interview", self._restart, "result")
         buttons = widgets.HBox([self.next, self.see, self.end])
         self.steps = {
             "begin": widgets.VBox([self.first, self.length, self.level, *self.abouts, self.start]),
             "ask": widgets.VBox([self.clock, self.notes, widgets.HBox([self.done, self.end])]),
             "points": widgets.VBox(
-                [self.written, self.named, self.mistake, self.crash_test, buttons, self.seen]
+                [self.written, self.covered, self.mistake, self.crash_test, buttons, self.output]
             ),
-            "result": widgets.VBox([self.result, self.again]),
+            "result": widgets.VBox([self.result, self.restart_button]),
         }
         self.box = widgets.VBox([self.asked, *self.steps.values()])
         self.box.add_class("clusterlab-studio")
@@ -88,12 +88,12 @@ class Studio:
 
     def _question(self) -> None:
         self.asked = widgets.HTML(layout=_wide())
-        self.clock = Clock()
+        self.clock = Stopwatch()
         self.notes = widgets.Textarea(
             placeholder="Answer aloud, or type here to compare your answer with the model answer.",
             layout=widgets.Layout(width="auto", height="6em"),
         )
-        self.done = self._button("Done", self._judge, "ask", style="primary")
+        self.done = self._button("Done", self._show_rubric, "ask", style="primary")
         self.end = self._button("End the interview", self._end, "ask", "points")
 
     def _rubric(self) -> None:
@@ -108,11 +108,11 @@ class Studio:
                 widgets.Box(self.terms, layout=rows),
             ]
         )
-        self.named = widgets.VBox([self.took, *self.points, self.term_list])
+        self.covered = widgets.VBox([self.took, *self.points, self.term_list])
         self.mistake = widgets.HTML(layout=_wide())
         self.next = self._button("Continue", self._next, "points", style="primary")
-        self.see = self._button("Show me", self._show_me, "points")
-        self.seen = widgets.VBox()
+        self.see = self._button("Show me", self._show_experiment, "points")
+        self.output = widgets.VBox()
 
     def _crash_controls(self) -> None:
         self.crash_model = widgets.HTML(layout=_wide())
@@ -144,7 +144,7 @@ class Studio:
             _show_if(panel, name == step)
 
     def _begin(self) -> None:
-        again = due()
+        again = due_count()
         self.asked.value = ""
         report = f"We'll start with {pluralize(again, 'question')} due for review."
         self.first.value = report if again else ""
@@ -165,10 +165,10 @@ class Studio:
         if turn is None:
             self._show_results()
             return
-        where = f"{turn.number} · {topics()[turn.of.topic]} · {turn.of.level}"
+        where = f"{turn.number} · {topics()[turn.question.topic]} · {turn.question.level}"
         if turn.follow_up:
             where = f"{where} · follow-up"
-        self.asked.value = f"{escape(where)}<br><b>{escape(turn.ask)}</b>"
+        self.asked.value = f"{escape(where)}<br><b>{escape(turn.text)}</b>"
         self.notes.value = ""
         with self.clock.hold_sync():
             self.clock.turn += 1
@@ -176,25 +176,27 @@ class Studio:
         self._show_step("ask")
         self.notes.focus()
 
-    def _judge(self) -> None:
+    def _show_rubric(self) -> None:
         assert self.interview is not None
         assert self.interview.turn is not None
         self.interview.stop_clock()
         turn = self.interview.turn
-        took = clock_face(self.clock.left_s - self.interview.left_s)
+        took = format_duration(self.clock.left_s - self.interview.left_s)
         self.took.value = f"<b>You took {took}. Check the points you covered:</b>"
         self.written.value = f"<p class='written'>{escape(self.notes.value.strip())}</p>"
         _show_if(self.written, bool(self.notes.value.strip()))
         _fill(self.points, turn.points)
         _fill(self.terms, turn.terms)
         _show_if(self.term_list, bool(turn.terms))
-        sums = "".join(f"<li>{escape(line)}</li>" for line in turn.of.worked_out)
-        details = turn.of.walkthrough.html() if turn.of.walkthrough else f"<ul>{sums}</ul>"
-        debrief = f"{details}<p><b>Common mistake:</b> {escape(turn.of.mistake)}</p>"
+        sums = "".join(f"<li>{escape(line)}</li>" for line in turn.question.calculation_lines)
+        details = (
+            turn.question.walkthrough.html() if turn.question.walkthrough else f"<ul>{sums}</ul>"
+        )
+        debrief = f"{details}<p><b>Common mistake:</b> {escape(turn.question.mistake)}</p>"
         self.mistake.value = debrief if turn.is_last else ""
-        self._offer_crash_test(CRASH_TESTS.get(turn.of.name) if turn.is_last else None)
+        self._offer_crash_test(CRASH_TESTS.get(turn.question.name) if turn.is_last else None)
         self.see.disabled = False
-        self.seen.children = ()
+        self.output.children = ()
         self._show_step("points")
         self.points[0].focus()
 
@@ -203,13 +205,13 @@ class Studio:
         if test is not None:
             self.crash_model.value = f"<p><b>Test the estimate.</b> {escape(test.model)}</p>"
             self.crash_count.description = f"Number of {test.unit}"
-            self.crash_count.value, self.crash_count.max = 1, test.most
+            self.crash_count.value, self.crash_count.max = 1, test.max_count
             self.crash_result.value = ""
 
     def _crash(self) -> None:
         assert self.interview is not None
         assert self.interview.turn is not None
-        if (name := self.interview.turn.of.name) in CRASH_TESTS:
+        if (name := self.interview.turn.question.name) in CRASH_TESTS:
             self.crash_result.value = _as_html(crash(name, self.crash_count.value))
 
     def _next(self) -> None:
@@ -220,7 +222,7 @@ class Studio:
         assert self.interview is not None
         assert self.interview.turn is not None
         named = [box.value for box in self.points[: len(self.interview.turn.points)]]
-        self.interview.judge(named, [box.description for box in self.terms if box.value])
+        self.interview.record_answer(named, [box.description for box in self.terms if box.value])
 
     def _end(self) -> None:
         if self.step == "points":
@@ -235,31 +237,31 @@ class Studio:
             report = ["You didn't answer any questions."]
         if summary := self.interview.terms_summary():
             report.append(f"<p>{escape(summary)}</p>")
-        first = self.interview.work_on()
+        first = self.interview.failed_answers()
         if first:
             report.append("<p><b>Work on these first</b></p>")
-        report += [_to_work_on(answer) for answer in first]
+        report += [_review_item(answer) for answer in first]
         report += [
-            f"<details><summary>Walkthrough: {escape(answer.to.ask)}</summary>"
+            f"<details><summary>Walkthrough: {escape(answer.question.text)}</summary>"
             f"{full.html()}</details>"
             for answer in self.interview.answers
-            if (full := answer.to.walkthrough)
+            if (full := answer.question.walkthrough)
         ]
-        report.append(f"<p>Due tomorrow: {pluralize(due(1), 'question')}.</p>")
+        report.append(f"<p>Due tomorrow: {pluralize(due_count(1), 'question')}.</p>")
         if warning := save_pending():
             report.append(f"<p><b>{escape(warning)}</b></p>")
         self.result.value = "".join(report)
         self._show_step("result")
-        self.again.focus()
+        self.restart_button.focus()
 
-    def _show_me(self) -> None:
+    def _show_experiment(self) -> None:
         assert self.interview is not None
         assert self.interview.turn is not None
         if self.see.disabled:
             return
         self.next.focus()  # disabling the focused button would lose keyboard focus
         self.see.disabled = True
-        _show_run(self.interview.turn.of.run, self.seen)
+        _show_run(self.interview.turn.question.experiment, self.output)
 
 
 def _show_run(name: str, place: widgets.VBox) -> None:
@@ -285,11 +287,14 @@ def _show_run(name: str, place: widgets.VBox) -> None:
         place.children += (show(outcome.trace),)
 
 
-def _to_work_on(answer: Answer) -> str:
-    one, left_out = answer.to, "".join(f"<li>{escape(point)}</li>" for point in answer.left_out)
+def _review_item(answer: ScoredAnswer) -> str:
+    one, left_out = (
+        answer.question,
+        "".join(f"<li>{escape(point)}</li>" for point in answer.missed_points),
+    )
     return (
-        f"<p>{escape(one.ask)}<br>Lab {escape(one.lab)}, "
-        f"<code>clusterlab run {escape(one.run)}</code></p>"
+        f"<p>{escape(one.text)}<br>Lab {escape(one.lab)}, "
+        f"<code>clusterlab run {escape(one.experiment)}</code></p>"
         f"<details><summary>Points you missed</summary><ul>{left_out}</ul></details>"
     )
 

@@ -8,18 +8,18 @@ from rich.markup import escape
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.histories.verdict import pluralize
 from clusterlab.interviews.crash_tests import CRASH_TESTS, crash
-from clusterlab.interviews.mock import Interview, clock_face, due
-from clusterlab.interviews.questions import Asked, questions
+from clusterlab.interviews.mock import Interview, due_count, format_duration
+from clusterlab.interviews.questions import InterviewQuestion, questions
 
 
 def run(minutes: float, about: list[str], level: str) -> None:
     """Ask questions until time runs out or the user presses Ctrl-C, then print the results."""
     console = Console(highlight=False)
-    due_now = due()
+    due_now = due_count()
     interview = Interview(minutes, about, level)
     console.print(
-        f"You have {clock_face(60 * minutes)} on the clock. Answer each question aloud, then press "
-        "Enter. Press Ctrl-C to finish early."
+        f"You have {format_duration(60 * minutes)} on the clock. Answer each question aloud, then "
+        "press Enter. Press Ctrl-C to finish early."
     )
     if due_now:
         console.print(f"We'll start with {pluralize(due_now, 'question')} due for review.")
@@ -33,29 +33,34 @@ def run(minutes: float, about: list[str], level: str) -> None:
     console.print(f"\n{interview.table()!r}", markup=False, soft_wrap=True)
     if summary := interview.terms_summary():
         console.print(f"\n{summary}", markup=False)
-    if interview.work_on():
+    if interview.failed_answers():
         console.print("\nWork on these first:")
-    for one in interview.work_on():
-        console.print(f"  {escape(one.to.ask)}\n    lab {one.to.lab}, clusterlab run {one.to.run}")
+    for one in interview.failed_answers():
+        console.print(
+            f"  {escape(one.question.text)}\n    lab {one.question.lab}, clusterlab run "
+            f"{one.question.experiment}"
+        )
         console.print("    You missed:")
-        for point in one.left_out:
+        for point in one.missed_points:
             console.print(f"    - {escape(point)}")
-    if designs := [answer.to.name for answer in interview.answers if answer.to.walkthrough]:
+    if designs := [
+        answer.question.name for answer in interview.answers if answer.question.walkthrough
+    ]:
         console.print("\nTo review the full designs, run:")
         for name in designs:
             console.print(f"  clusterlab interview --walkthrough {name}")
-    console.print(f"\nDue tomorrow: {pluralize(due(1), 'question')}.")
+    console.print(f"\nDue tomorrow: {pluralize(due_count(1), 'question')}.")
 
 
 def _ask(console: Console, interview: Interview) -> None:
     turn = interview.turn
     assert turn is not None
     title = "Follow-up:" if turn.follow_up else f"\n{turn.number}."
-    console.print(f"{title} [bold]{escape(turn.ask)}[/]")
+    console.print(f"{title} [bold]{escape(turn.text)}[/]")
     left_s = interview.left_s
     console.input("")
     interview.stop_clock()
-    took = clock_face(left_s - interview.left_s)
+    took = format_duration(left_s - interview.left_s)
     console.print(f"You took {took}. Did you cover these points? Type y for yes, or Enter for no.")
     named = [
         console.input(escape(f"- {point} [y/N] ")).strip().lower().startswith("y")
@@ -64,10 +69,10 @@ def _ask(console: Console, interview: Interview) -> None:
     terms = _ask_terms(console, turn.terms)
     try:
         if turn.is_last:
-            _debrief(console, turn.of)
+            _debrief(console, turn.question)
     finally:  # the answer counts even if the user presses Ctrl-C during the debrief
-        interview.judge(named, terms)
-    console.print(f"[dim]{clock_face(interview.left_s)} left[/]")
+        interview.record_answer(named, terms)
+    console.print(f"[dim]{format_duration(interview.left_s)} left[/]")
 
 
 def show_walkthrough(name: str) -> None:
@@ -75,30 +80,32 @@ def show_walkthrough(name: str) -> None:
     designs = {key: question for key, question in questions().items() if question.walkthrough}
     check_name(name, designs, "design question")
     console = Console(highlight=False)
-    console.print(f"[bold]{escape(designs[name].ask)}[/]\n")
+    console.print(f"[bold]{escape(designs[name].text)}[/]\n")
     for point in designs[name].points[:-1]:
         console.print(f"- {point}", markup=False)
     with suppress(EOFError):
         _debrief(console, designs[name])
 
 
-def _debrief(console: Console, question: Asked) -> None:
+def _debrief(console: Console, question: InterviewQuestion) -> None:
     if question.walkthrough:
         console.print(f"\n{question.walkthrough.text()}\n", markup=False, emoji=False)
     else:
-        for line in question.worked_out:
+        for line in question.calculation_lines:
             console.print(f"  {escape(line)}", soft_wrap=True)
     console.print(f"Common mistake: {escape(question.mistake)}")
-    console.print(f"To learn more, see lab {question.lab} or try: clusterlab run {question.run}")
+    console.print(
+        f"To learn more, see lab {question.lab} or try: clusterlab run {question.experiment}"
+    )
     if test := CRASH_TESTS.get(question.name):
         console.print(f"\nYou can crash this design to test the estimate. {test.model}")
-        choices = {str(count): count for count in range(1, test.most + 1)}
-        prompt = f"Number of {test.unit} (1 to {test.most}, or Enter to move on): "
+        choices = {str(count): count for count in range(1, test.max_count + 1)}
+        prompt = f"Number of {test.unit} (1 to {test.max_count}, or Enter to move on): "
         while reply := console.input(prompt).strip():
             if reply in choices:
                 console.print(repr(crash(question.name, choices[reply])), markup=False)
             else:
-                console.print(f"Type a whole number from 1 to {test.most}.")
+                console.print(f"Type a whole number from 1 to {test.max_count}.")
 
 
 def _ask_terms(console: Console, terms: tuple[str, ...]) -> list[str]:

@@ -160,7 +160,7 @@ class LiveCluster(BaseCluster):
     def _start(self, nodes: list[Node], address: str | None, directory: str | Path | None) -> None:
         self._wire = Wire(vocabulary(nodes))  # it imports Ray, so the session must come first
         if session.directory is None:  # an external Ray cluster won't clean up our files
-            self._kept = temporary.Folder(PREFIX)
+            self._kept = temporary.TemporaryFolder(PREFIX)
         root = session.directory or self._kept.path
         self._directory = self._make_directory(directory, root)
         self._sockets = Path(tempfile.mkdtemp(prefix="mail-", dir=root))
@@ -317,7 +317,7 @@ class LiveCluster(BaseCluster):
 
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
             if not self._wait(holds, self.now_ms + limit_ms, wait):
-                raise wait.too_late(limit_ms)
+                raise wait.timeout_error(limit_ms)
 
     def _wait(self, condition: Callable[[], bool], end_ms: float, wait: Wait) -> bool:
         while True:
@@ -328,7 +328,7 @@ class LiveCluster(BaseCluster):
             left_s = self._clock.seconds(end_ms - self.now_ms)
             if left_s <= 0:
                 return False
-            wait.look()
+            wait.poll()
             with self._ticked:
                 self._ticked.wait(min(left_s, 0.05))
 
@@ -496,7 +496,7 @@ class LiveCluster(BaseCluster):
             self._remove_old_files(self._directory, node.id)
             process = self._create(node.id)
             with Wait(self, f"{node.id} to start") as wait:
-                self._processes.wait_until_ready((node.id,), wait.look)
+                self._processes.wait_until_ready((node.id,), wait.poll)
             self._collector.open(node.id, process.life, process.journal, self.now_ms)
             self._processes.where[node.id] = node.id
             self._health[node.id] = "up"
@@ -520,7 +520,7 @@ class LiveCluster(BaseCluster):
     def _start_client_process(self) -> None:
         process = self._create(CLIENTS)
         with Wait(self, "the clients to start") as wait:
-            self._processes.wait_until_ready((CLIENTS,), wait.look)
+            self._processes.wait_until_ready((CLIENTS,), wait.poll)
         self._collector.open(CLIENTS, process.life, process.journal, self.now_ms)
         self._processes.introduce(process)
         self._processes.begin({CLIENTS: []})
@@ -542,7 +542,7 @@ class LiveCluster(BaseCluster):
                         break
                     self._check_running()
                     self._raise_failure()
-                    wait.look()
+                    wait.poll()
             # No result will arrive, but waiting can still raise an error that explains the failure.
             left_ms = (end - time.monotonic()) * 1000 * self.speed
             self._wait(lambda: False, self.now_ms + left_ms, wait)
@@ -691,7 +691,7 @@ class LiveCluster(BaseCluster):
         node = old.name
         process = self._create(node)
         with Wait(self, f"{node} to start") as wait:
-            self._processes.wait_until_ready((node,), wait.look)
+            self._processes.wait_until_ready((node,), wait.poll)
         self._collector.open(node, process.life, process.journal, self.now_ms)
         self._log(process.name, fault)
         self._health[node] = "up"

@@ -77,7 +77,7 @@ class Caretaker:
     """
 
     def __init__(self) -> None:
-        self._folder = temporary.Folder(PREFIX)
+        self._folder = temporary.TemporaryFolder(PREFIX)
         self._asked_s = math.inf  # infinite until the first poll, which comes after all nodes start
         threading.Thread(target=self._watch, name="clusterlab-watch", daemon=True).start()
 

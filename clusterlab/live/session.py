@@ -89,7 +89,7 @@ class Session:
         self._abandoned = False  # whether an abandoned startup is still in progress
         self._startup: _Startup | None = None  # set until its result has been handled
         self._daemons: list[subprocess.Popen[bytes]] = []
-        self._folder: temporary.Folder | None = None
+        self._folder: temporary.TemporaryFolder | None = None
         self._gcs = ""
         self.failure: EngineUnavailable | None = None
         """Why Ray last failed on this machine, or None if it has worked since or was not tried."""
@@ -297,7 +297,7 @@ class Session:
         """Begin to start Ray on this machine, without waiting."""
         _sweep()
         try:
-            self._folder = temporary.Folder(f"{PREFIX}{os.getpid()}-")
+            self._folder = temporary.TemporaryFolder(f"{PREFIX}{os.getpid()}-")
         except OSError as error:
             raise EngineUnavailable(explain(error, None)) from error
         # On macOS, the resolved path begins with /private, which leaves too little for sockets.

@@ -14,7 +14,7 @@ from random import Random
 from typing import Any, ClassVar, TypeAlias, TypeVar
 
 from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
-from clusterlab._runtime.temporary import Folder
+from clusterlab._runtime.temporary import TemporaryFolder
 from clusterlab._runtime.waiting import Wait, bind
 from clusterlab.core import faults
 from clusterlab.core.cluster import OPERATION_LIMIT_MS, BaseCluster, Condition, Health
@@ -63,7 +63,7 @@ class _Engine:
     """The event loop, its thread and the nodes. It has no reference to the cluster."""
 
     def __init__(self) -> None:
-        self.folder = Folder("clusterlab-nodes-")
+        self.folder = TemporaryFolder("clusterlab-nodes-")
         self.nodes: Nodes | None = None
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._serve, name="maelstrom", daemon=True)
@@ -214,9 +214,9 @@ class ProgramCluster(BaseCluster):
             while not is_true():
                 self._check_running()
                 if self.now_ms > end_ms:
-                    raise waiting.too_late(limit_ms)
+                    raise waiting.timeout_error(limit_ms)
                 time.sleep(0.01)
-                waiting.look()
+                waiting.poll()
 
     # --- inspection ---
 

@@ -19,7 +19,7 @@ from random import Random
 from tempfile import TemporaryDirectory
 from typing import TypeVar
 
-from clusterlab._runtime.waiting import Line
+from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
@@ -154,7 +154,7 @@ class PlanShrinker:
         self, plan: Plan, scratch: Path, on_progress: ProgressCallback, deadline_s: float
     ) -> None:
         self._original = self._best = simplification.without_requirements(plan)
-        self._scratch, self._on_progress, self._status_line = scratch, on_progress, Line()
+        self._scratch, self._on_progress, self._status_line = scratch, on_progress, ProgressLine()
         self._kinds = next((k for k in _SAME_FAILURE if plan.failure in k), {plan.failure})
         workload = create_workload(plan.options, Random())
         has_wait = workload.has_final_phase or workload.has_probes
@@ -324,7 +324,7 @@ class PlanShrinker:
         """Run copies of a plan at the same time. They start one by one, to spread the load."""
         if deadline_s is not None and time.monotonic() > deadline_s:
             raise _OutOfTimeError
-        self._status_line.say(f"Rerun {self.runs + 1}: {_summary(plan)}")
+        self._status_line.show(f"Rerun {self.runs + 1}: {_summary(plan)}")
         runs, starting = [PlanRun(plan) for _ in range(copies)], threading.Lock()
 
         def execute(run: PlanRun, logs: Path) -> FailingRun | None:

@@ -26,11 +26,11 @@ from typing import Any
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab._runtime.waiting import ipython_shell, kernel_shell
 from clusterlab.core.errors import ClusterlabError, ClusterStopped, UnknownName
-from clusterlab.notebook.head_start import HeadStart
+from clusterlab.notebook.head_start import RayPrestarter
 
 QUESTIONS = ("predict(", "observe(")
 CHECK = re.compile(r"""check_exercise\(\s*["']([^"']+)""")
-SEVERAL = 3
+CELLS_LISTED_MAX = 3
 """The maximum number of cells that a hint lists individually."""
 
 
@@ -39,9 +39,9 @@ class Cell:
     """A code cell, with the names that it defines and reads."""
 
     source: str
-    makes: frozenset[str]
+    defines: frozenset[str]
     reads: frozenset[str]
-    things: frozenset[str]
+    mutable_names: frozenset[str]
     """The variables that the cell defines and that other cells may mutate.
 
     Imports, functions and classes are excluded.
@@ -100,7 +100,7 @@ def _code_cells(path: Path) -> list[Cell]:
 
 
 @cache
-def _released() -> frozenset[str]:
+def _released_cells() -> frozenset[str]:
     """The source of every code cell in the labs, as they are distributed."""
     from clusterlab.workspace.my_labs import labs_folder  # noqa: PLC0415 - only after an error
 
@@ -121,7 +121,7 @@ def exercise_ahead(source: str, value: Any) -> str:
     return next((found[1] for one in near if (found := CHECK.search(one))), "")
 
 
-def _get_ready(name: str) -> None:
+def _prepare_check(name: str) -> None:
     from clusterlab.exercises.subprocess_check import get_ready  # noqa: PLC0415 - heavy
 
     with suppress(ClusterlabError, OSError):  # the check itself reports the error
@@ -136,16 +136,16 @@ class Guide:
         self._ran: dict[str, int] = {}
         self._count = 0
 
-    def note(self, result: Any) -> None:
+    def record_run(self, result: Any) -> None:
         """Record that a cell has run, and start preparing the next exercise check."""
         if result.success:
             self._count += 1
             self._ran[result.info.raw_cell] = self._count
             name = "" if IN_BROWSER else exercise_ahead(result.info.raw_cell, result.result)
             if name:
-                threading.Thread(target=_get_ready, args=(name,), daemon=True).start()
+                threading.Thread(target=_prepare_check, args=(name,), daemon=True).start()
 
-    def sentence(self, source: str, error: BaseException) -> str | None:
+    def hint(self, source: str, error: BaseException) -> str | None:
         """Return a hint for an error in a cell, or None if the error is clear enough by itself."""
         if isinstance(error, KeyboardInterrupt):
             ours = any(name.startswith("clusterlab.") for name in _modules(error.__traceback__))
@@ -161,36 +161,40 @@ class Guide:
         cells = [*cells[:place], cell, *cells[place + 1 :]]
         if isinstance(error, ClusterStopped):
             names = {name for name, value in self._shell.user_ns.items() if value is error.cluster}
-            made = [one for one in cells[:place] if one.makes & names]
-            again = f"{_run(made[-1:])} again, and continue from there." if made else None
+            made = [one for one in cells[:place] if one.defines & names]
+            again = (
+                f"{_run_instruction(made[-1:])} again, and continue from there." if made else None
+            )
             return again and f"This cluster has been stopped. {again}"
         is_clear = isinstance(error, ClusterlabError) and not isinstance(error, UnknownName)
-        if is_clear or (not missing and (source not in _released() or "YOUR CODE HERE" in source)):
+        if is_clear or (
+            not missing and (source not in _released_cells() or "YOUR CODE HERE" in source)
+        ):
             return None
-        before = [cells[i] for i in sorted(self._before(cells, place, set()))]
+        before = [cells[i] for i in sorted(self._missing_cells(cells, place, set()))]
         if not before:
             return None
         name = f"`{missing}` isn't defined yet" if missing else "This cell depends on earlier ones"
-        return f"{name}. {_run(before)} first."
+        return f"{name}. {_run_instruction(before)} first."
 
-    def _before(self, cells: list[Cell], place: int, found: set[int]) -> set[int]:
+    def _missing_cells(self, cells: list[Cell], place: int, found: set[int]) -> set[int]:
         """Find the earlier cells that this cell depends on and that still need to be run.
 
         A variable may be changed by any cell between its definition and this cell.
         """
         for name in cells[place].reads:
-            made = next((i for i in reversed(range(place)) if name in cells[i].makes), None)
+            made = next((i for i in reversed(range(place)) if name in cells[i].defines), None)
             if made is None:
                 continue
             there = name in self._shell.user_ns
             since = self._ran.get(cells[made].source, 0) if there else sys.maxsize
-            between = range(made + 1, place) if name in cells[made].things else ()
+            between = range(made + 1, place) if name in cells[made].mutable_names else ()
             for one in (*(() if there else (made,)), *between):
                 cell = cells[one]
                 uses = one == made or (name in cell.reads and not cell.source.startswith(QUESTIONS))
                 if uses and one not in found and self._ran.get(cell.source, -1) < since:
                     found.add(one)
-                    self._before(cells, one, found)
+                    self._missing_cells(cells, one, found)
         return found
 
 
@@ -200,11 +204,11 @@ def _modules(traceback: TracebackType | None) -> Iterator[str]:
         traceback = traceback.tb_next
 
 
-def _run(cells: list[Cell]) -> str:
+def _run_instruction(cells: list[Cell]) -> str:
     """Return an instruction to run these cells, without the final period."""
     if len(cells) == 1:
         return f"Run the cell that begins with {cells[0].beginning}"
-    if len(cells) <= SEVERAL:
+    if len(cells) <= CELLS_LISTED_MAX:
         *most, last = (one.beginning for one in cells)
         return f"Run the cells that begin with {', '.join(most)} and {last}"
     return f"Run the cells above this one, starting at {cells[0].beginning},"
@@ -212,7 +216,7 @@ def _run(cells: list[Cell]) -> str:
 
 def _start_ray_in_advance(shell: Any, notebook: Path) -> None:
     """Look ahead for cells that need Ray, both now and after each cell."""
-    head_start = HeadStart()
+    head_start = RayPrestarter()
 
     def look_ahead(result: Any = None) -> None:
         cells = [one.source for one in _code_cells(notebook)]
@@ -233,7 +237,7 @@ def load_ipython_extension(shell: Any) -> None:
     guide, show = Guide(shell), shell.showtraceback
 
     def help_with(error: Any, source: str) -> None:
-        sentence = guide.sentence(source, error)
+        sentence = guide.hint(source, error)
         if sentence is not None:
             error._render_traceback_ = lambda: [f"{type(error).__name__}: {sentence}"]
 
@@ -248,7 +252,7 @@ def load_ipython_extension(shell: Any) -> None:
         show((kind, error, traceback), tb_offset=tb_offset)
 
     if IN_BROWSER:
-        keep_nothing()
+        send_none_as_null()
 
     def shown_by_a_widget(*given: Any, **options: Any) -> None:
         """Add a hint to an error in a widget's callback. ipywidgets displays such errors itself."""
@@ -261,17 +265,17 @@ def load_ipython_extension(shell: Any) -> None:
         show(*given, **options)
 
     shell.showtraceback = shown_by_a_widget
-    shell.events.register("post_run_cell", guide.note)
+    shell.events.register("post_run_cell", guide.record_run)
     shell.set_custom_exc((Exception, KeyboardInterrupt), show_with_hint)
 
 
-def help_here() -> None:
+def load_in_current_kernel() -> None:
     """Load this extension into the current kernel, if there is one."""
     if (here := ipython_shell()) is not None:
         load_ipython_extension(here)
 
 
-def keep_nothing() -> None:
+def send_none_as_null() -> None:
     """Send None to widgets as `null`. Pyodide would send `undefined`, which widgets ignore."""
     from pyodide.ffi import jsnull  # noqa: PLC0415 - both exist in a browser only
     from pyodide_kernel.comm import Comm  # noqa: PLC0415

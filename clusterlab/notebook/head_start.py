@@ -59,7 +59,7 @@ def needs_ray(cells: Sequence[str], start: int) -> bool:
     return any(map(starts_live_cluster, cells[start : start + CELLS_AHEAD]))
 
 
-class HeadStart:
+class RayPrestarter:
     """Prepares one kernel for its next live cluster."""
 
     def __init__(self) -> None:

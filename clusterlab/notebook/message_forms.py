@@ -24,7 +24,7 @@ SUGGESTIONS_MAX = 3
 _MAY_BE_SCALAR = re.compile(r"\b(Any|object|str|int|float|NodeId)\b")
 
 
-class Field(NamedTuple):
+class FormField(NamedTuple):
     """One editable value in a message."""
 
     path: tuple[str, ...]
@@ -65,7 +65,7 @@ class Field(NamedTuple):
         return number
 
 
-def fields_of(message: Any) -> list[Field]:
+def fields_of(message: Any) -> list[FormField]:
     """Return the editable fields of a message.
 
     >>> from clusterlab.protocols.client import Request
@@ -73,9 +73,9 @@ def fields_of(message: Any) -> list[Field]:
     >>> [field.label for field in fields_of(Request(1, Put("x", 2)))]
     ['serial', 'operation.key', 'operation.value']
     """
-    found: list[Field] = []
+    found: list[FormField] = []
 
-    def collect(field: Field) -> Any:
+    def collect(field: FormField) -> Any:
         found.append(field)
         return field.value
 
@@ -83,7 +83,7 @@ def fields_of(message: Any) -> list[Field]:
     return found[:FIELDS_MAX]
 
 
-def filled_in(message: Any, texts: object) -> Any:
+def with_field_values(message: Any, texts: object) -> Any:
     """Return a message with new values, given as one string per field.
 
     Raises:
@@ -126,20 +126,20 @@ def _text(value: Any) -> str:
 
 
 def _rebuild(
-    value: Any, path: tuple[str, ...], visit: Callable[[Field], Any], declared: Any = None
+    value: Any, path: tuple[str, ...], visit: Callable[[FormField], Any], declared: Any = None
 ) -> Any:
     """Return a copy of `value` in which `visit` has replaced each editable value."""
     if isinstance(value, bool):
-        return visit(Field(path, value, (True, False)))
+        return visit(FormField(path, value, (True, False)))
     if isinstance(value, Enum):
-        return visit(Field(path, value, tuple(type(value))))
+        return visit(FormField(path, value, tuple(type(value))))
     if value is None and not _MAY_BE_SCALAR.search(str(declared or "Any")):
         return None  # text can't stand in for a missing object
     if value is None or isinstance(value, str | int | float):
         choices = get_args(declared) if get_origin(declared) is Literal else ()
-        return visit(Field(path, value, choices))
+        return visit(FormField(path, value, choices))
     if isinstance(value, Signed):  # whether a signature is forged is not for the traitor to say
-        signer = visit(Field((*path, "signer"), value.signer))
+        signer = visit(FormField((*path, "signer"), value.signer))
         return Signed(signer, _rebuild(value.message, path, visit))
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         changes = {

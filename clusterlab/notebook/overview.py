@@ -13,8 +13,8 @@ from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import WAYS, asked_in, exercises
 from clusterlab.workspace.lab_list import ListedLab, listed_labs
-from clusterlab.workspace.my_labs import PROJECT, desk_around, labs_folder, lay_out
-from clusterlab.workspace.progress import chosen_options, newest, save_pending
+from clusterlab.workspace.my_labs import PROJECT, copy_lab, labs_folder, workspace_around
+from clusterlab.workspace.progress import chosen_options, latest_values, save_pending
 
 _CELL = "padding:2px 8px;text-align:left;vertical-align:top"
 _HEADINGS = ("Lab", "Minutes", "Prerequisites", "Predictions", "Exercises", "Status")
@@ -50,7 +50,7 @@ def progress() -> Table:
     """
     if warning := save_pending():
         sys.stderr.write(f"{warning}\n")
-    guessed, saw, passed = chosen_options("guessed"), chosen_options("saw"), newest("passed")
+    guessed, saw, passed = chosen_options("guessed"), chosen_options("saw"), latest_values("passed")
     labs = {}
     for lab in listed_labs():
         asked, given = asked_in(lab.number), exercises(lab.number)
@@ -134,10 +134,10 @@ def _url_of(path: Path) -> str:
     if IN_BROWSER:  # the site has all of the files
         return f"../{path.as_posix()}"
     with suppress(OSError, ScenarioError):
-        desk = desk_around(Path.cwd())
+        desk = workspace_around(Path.cwd())
         target = (desk or Path.cwd().parent) / path
         if desk is not None and path.suffix == ".ipynb":
-            lay_out(path.stem, to=desk)  # this also copies the pages that labs link to
+            copy_lab(path.stem, to=desk)  # this also copies the pages that labs link to
         if target.exists():
             return Path(os.path.relpath(target)).as_posix()
     return ""

@@ -20,7 +20,7 @@ import traitlets
 from IPython import get_ipython
 
 from clusterlab.core.files.content import ContentError
-from clusterlab.core.naming.aliases import experiment_name
+from clusterlab.core.naming.aliases import aliases, experiment_name
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
@@ -30,7 +30,9 @@ from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import retired_options
 
-NOT_YET = "This run doesn't show the answer yet. Follow the steps above, then run this cell again."
+NO_ANSWER_YET = (
+    "This run doesn't show the answer yet. Follow the steps above, then run this cell again."
+)
 HINT = "Not quite. Look at the result of your run and try again."
 
 
@@ -58,7 +60,7 @@ def option_texts(name: str) -> dict[str, str]:
     return dict(zip(question.option_names, question.options, strict=True)) | retired_options(name)
 
 
-def order(name: str) -> list[int]:
+def option_order(name: str) -> list[int]:
     """Return the order in which to show a question's options.
 
     The order is shuffled, but is the same every time.
@@ -74,7 +76,7 @@ def order(name: str) -> list[int]:
     return places
 
 
-class Asked(Heard):
+class QuestionWidget(Heard):
     """A question with its options, as a widget."""
 
     _esm = script("question")
@@ -91,21 +93,21 @@ class Asked(Heard):
 
     def __init__(self, name: str, before: Any = None, asked: str = "") -> None:
         self.name, self.question = name, find_question(name)
-        self._order = order(name)
+        self._order = option_order(name)
         super().__init__(
             asked=f"{asked}{self.question.question}",
             options=[self.question.options[index] for index in self._order],
             chosen=self._order.index(before) if before in self._order else -1,
         )
-        self._place = LastPicture(self._repr_mimebundle_, self._still)
+        self._fallback = LastPicture(self._repr_mimebundle_, self._static_html)
         self.observe(lambda _: self._answered(self._order[self.chosen]), names="chosen")
 
     def _ipython_display_(self) -> None:
         """Display the question, along with a static copy that is saved in the notebook."""
-        self._place.show()
-        self.observe(lambda _: self._place.refresh(), names=["said"])
+        self._fallback.show()
+        self.observe(lambda _: self._fallback.refresh(), names=["said"])
 
-    def _still(self) -> str:
+    def _static_html(self) -> str:
         """The question with its answer, in HTML."""
         options = [escape(option) for option in self.options]
         if self.chosen >= 0:
@@ -133,65 +135,66 @@ class Asked(Heard):
         """
         option = self.question.option_names[index]
         if progress.chosen_options(kind).get(self.name) != option:
-            progress.note(kind, self.name, option)
+            progress.add_record(kind, self.name, option)
         warning = progress.save_pending()
         return _paragraph(escape(warning)) if warning else ""
 
 
-class Guess(Asked):
+class PredictionWidget(QuestionWidget):
     """A question that is asked before a run."""
 
     def __init__(self, name: str) -> None:
         before = find_question(name).index_of(progress.chosen_options("guessed").get(name))
         self._ran = False
         super().__init__(name, before)
-        _after_the_next_cell(self._tell_unobserved)
+        _after_the_next_cell(self._reveal_unobserved)
         if before is not None:
             self._answered(before)
 
     def _answered(self, index: int) -> None:
         warning = self._save("guessed", index)
         if self._ran:
-            self._tell_unobserved()
+            self._reveal_unobserved()
             self.said += warning
         else:
             self.said = warning or _paragraph("Your prediction is saved. Run the next cell.")
 
-    def _tell_unobserved(self) -> None:
+    def _reveal_unobserved(self) -> None:
         """Show the answer in notebooks that do not call `observe`."""
         self._ran = True
         if self.chosen >= 0:
             answer, guess = self.question.answer, self._order[self.chosen]
             prediction = self.question.options[guess]
-            self.said = _compared(self.question, answer, prediction, right=guess == answer)
+            self.said = _comparison_html(self.question, answer, prediction, right=guess == answer)
 
 
-class Sight(Asked):
+@aliases(tell="reveal")
+class ObservationWidget(QuestionWidget):
     """A question that is asked after a run. The run determines the correct answer."""
 
     # Every choice is marked, so passing over an option must not count as a try.
     arrows_choose = traitlets.Bool(False).tag(sync=True)
 
     def __init__(self, name: str, run: Any) -> None:
-        shown = _shown_by(find_question(name), run)
+        shown = _observed_option(find_question(name), run)
         saved = find_question(name).index_of(progress.chosen_options("saw").get(name))
         is_answered = shown is not None and saved == shown
         super().__init__(name, shown if is_answered else None, "What did you see? ")
         self._shown, self._tries = shown, 0
         self._findings = run.findings if isinstance(run, Outcome) else ""
-        self.on_msg(lambda *_: self.tell())
+        self.on_msg(lambda *_: self.reveal())
         if shown is None:
-            self.said = _paragraph(NOT_YET)
+            self.said = _paragraph(NO_ANSWER_YET)
         elif is_answered:
-            self.tell()
+            self.reveal()
 
     def _answered(self, index: int) -> None:
         self._tries += 1
         self._save_first_answer(index)
         if self._shown is None:
-            self.said = _paragraph(NOT_YET)
+            self.said = _paragraph(NO_ANSWER_YET)
         elif index == self._shown or self._tries > 1:
-            self.tell()
+            self.reveal()
         else:
             # An option's hint assumes the usual result, so it would mislead after an unusual run.
             is_usual = self._shown == self.question.answer
@@ -203,18 +206,22 @@ class Sight(Asked):
 
     def _save_first_answer(self, index: int) -> None:
         """Record the answer for the class summary, unless a hint or the result came before it."""
-        is_first = all(progress.last(kind, self.name) is None for kind in ("reported", "saw"))
+        is_first = all(
+            progress.latest_value(kind, self.name) is None for kind in ("reported", "saw")
+        )
         if is_first and self._shown is not None:
-            progress.note("reported", self.name, self.question.option_names[index])
+            progress.add_record("reported", self.name, self.question.option_names[index])
 
-    def tell(self) -> None:
+    def reveal(self) -> None:
         """Show the result of the run, its explanation and the earlier prediction."""
         if self._shown is None:
             return
         warning = self._save("saw", self._shown)
         right = self.chosen == self._order.index(self._shown)
         guess = option_texts(self.name).get(progress.chosen_options("guessed").get(self.name, ""))
-        self.said = _compared(self.question, self._shown, guess, right=right) + self._measurements()
+        self.said = (
+            _comparison_html(self.question, self._shown, guess, right=right) + self._measurements()
+        )
         self.said += warning
         self.hinted = False
 
@@ -225,7 +232,7 @@ class Sight(Asked):
         return f"<details>{title}<ul>{lines}</ul></details>" if lines else ""
 
 
-def predict(name: str) -> Guess:
+def predict(name: str) -> PredictionWidget:
     """Ask the learner to predict the outcome of the next run, and save the prediction.
 
     Args:
@@ -234,21 +241,21 @@ def predict(name: str) -> Guess:
     Raises:
         ScenarioError: There is no question with that name.
     """
-    return Guess(experiment_name(name))
+    return PredictionWidget(experiment_name(name))
 
 
-def observe(name: str, run: Any) -> Sight:
+def observe(name: str, run: Any) -> ObservationWidget:
     """Ask the learner what the run showed, then explain the result next to their prediction.
 
     Args:
         name: The question that `predict` asked.
         run: The cluster, report or experiment outcome that determines the correct answer.
     """
-    return Sight(experiment_name(name), run)
+    return ObservationWidget(experiment_name(name), run)
 
 
 def _after_the_next_cell(tell: Callable[[], None]) -> None:
-    """Call `tell` after the next cell, in notebooks that do not call `observe`."""
+    """Call `reveal` after the next cell, in notebooks that do not call `observe`."""
     shell = get_ipython()
     if shell is None or "observe" in shell.user_ns or "clusterlab" in shell.user_ns:
         return
@@ -262,7 +269,7 @@ def _after_the_next_cell(tell: Callable[[], None]) -> None:
     shell.events.register("post_run_cell", ran)
 
 
-def _shown_by(question: Question, run: Any) -> int | None:
+def _observed_option(question: Question, run: Any) -> int | None:
     """Return the index of the option that a run demonstrates, or None if no option matches."""
     try:
         return question.shown_by(run)
@@ -272,7 +279,7 @@ def _shown_by(question: Question, run: Any) -> int | None:
         return None
 
 
-def _compared(question: Question, shown: int, guess: str | None, *, right: bool) -> str:
+def _comparison_html(question: Question, shown: int, guess: str | None, *, right: bool) -> str:
     happened = escape(question.options[shown])
     lines = [f"<b>Correct:</b> {happened}" if right else f"<b>The run showed:</b> {happened}"]
     if guess == question.options[shown]:

@@ -42,8 +42,8 @@ class AnswerRun:
 
         from clusterlab.views.cluster_view import before_display  # noqa: PLC0415 - slow to load
 
-        if _make_room not in before_display:
-            before_display.append(_make_room)
+        if _stop_previous_run not in before_display:
+            before_display.append(_stop_previous_run)
         html = f"<p style='max-width:56em;line-height:1.45'>{escape(self.message)}</p>"
         data: dict[str, Any] = {"text/plain": self.message, "text/html": html}
         display(data, raw=True)  # type: ignore[no-untyped-call]
@@ -51,7 +51,7 @@ class AnswerRun:
             display(watch(self.cluster))  # type: ignore[no-untyped-call]
 
 
-def _make_room(shown: Trace) -> None:
+def _stop_previous_run(shown: Trace) -> None:
     """Stop the answer's cluster, which closes its side panel, if `shown` is a different run."""
     if _started and run_of(shown) != run_of(_started[-1].trace):
         _started.pop().stop()

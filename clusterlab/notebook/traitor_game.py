@@ -39,7 +39,7 @@ LISTED_MAX = 12
 TEXT_MAX, OUTCOME_MAX = 240, 400
 
 
-class Lie(NamedTuple):
+class SendMove(NamedTuple):
     """A move that sends a message in a traitor's name."""
 
     src: NodeId
@@ -47,7 +47,7 @@ class Lie(NamedTuple):
     message: Message
 
 
-class Wait(NamedTuple):
+class WaitMove(NamedTuple):
     """A move that lets time pass."""
 
 
@@ -101,7 +101,7 @@ class _TurnSimulation(MonitoredSimulation):
                 raise
 
 
-class TraitorGame(Game[Lie | Wait]):
+class TraitorGame(Game[SendMove | WaitMove]):
     """A cluster in which you control the traitors. Create one with `be_the_traitor`.
 
     In a notebook, the game is displayed as an interactive view. Its methods make the same moves as
@@ -148,10 +148,10 @@ class TraitorGame(Game[Lie | Wait]):
         super().__init__(description or " ".join(map(describe_goal, self._goals)))
 
     @property
-    def drafts(self) -> list[Lie]:
+    def drafts(self) -> list[SendMove]:
         """The messages that the traitors' honest code has wanted to send, oldest first."""
         return [
-            Lie(name, dst, message)
+            SendMove(name, dst, message)
             for name in self.traitors
             for dst, message in self._sim.state(name).get("drafts", ())
         ]
@@ -181,11 +181,11 @@ class TraitorGame(Game[Lie | Wait]):
             if not _has_handler(self._sim.node(dst), src, message):
                 kind = type(message).__name__
                 raise ScenarioError(f"{dst} doesn't understand {kind}. Choose another receiver.")
-            self._play(Lie(src, dst, message))
+            self._play(SendMove(src, dst, message))
 
     def wait(self) -> None:
         """Let time pass, so that timeouts can fire."""
-        self._play(Wait())
+        self._play(WaitMove())
 
     # --- the interface that GameView uses ---
 
@@ -231,7 +231,7 @@ class TraitorGame(Game[Lie | Wait]):
                 ):
                     message = self._numbered[number - 1]
                     if "values" in rest:
-                        message = message_forms.filled_in(message, rest["values"])
+                        message = message_forms.with_field_values(message, rest["values"])
                     self.send(dst, message, src)
                 case _:
                     raise ScenarioError("That move isn't available. Choose another one.")
@@ -248,7 +248,7 @@ class TraitorGame(Game[Lie | Wait]):
     def _listed_others(self) -> Iterator[tuple[Message, dict[str, Any]]]:
         """Yield the earlier lies, the received messages and the examples, each newest first."""
         known = {draft.message for draft in self.drafts}
-        lies = [(lie.message, "your lie") for lie in self.moves if isinstance(lie, Lie)]
+        lies = [(lie.message, "your lie") for lie in self.moves if isinstance(lie, SendMove)]
         received = [(signed.message, f"from {signed.signer}") for signed in self.received]
         examples = [(message, "an example") for message in self._examples]
         for message, origin in (*examples, *reversed(lies), *reversed(received)):
@@ -258,7 +258,7 @@ class TraitorGame(Game[Lie | Wait]):
 
     # --- moves ---
 
-    def _play(self, move: Lie | Wait) -> None:
+    def _play(self, move: SendMove | WaitMove) -> None:
         with self.lock:
             if len(self.moves) >= MOVES_MAX:
                 raise ScenarioError(f"A game is limited to {MOVES_MAX} moves. Undo or start over.")
@@ -269,7 +269,7 @@ class TraitorGame(Game[Lie | Wait]):
                 raise
             self._notify()
 
-    def _replay(self, moves: list[Lie | Wait]) -> None:
+    def _replay(self, moves: list[SendMove | WaitMove]) -> None:
         self._sim = sim = _TurnSimulation(self._nodes, self._seed)
         self.moves, self.outcome = [], ""
         if self._setup is not None:
@@ -285,12 +285,12 @@ class TraitorGame(Game[Lie | Wait]):
         for move in moves:
             self._make(move)
 
-    def _make(self, move: Lie | Wait) -> None:
+    def _make(self, move: SendMove | WaitMove) -> None:
         sim, start = self._sim, len(self.trace)
         self._since_ms = sim.now_ms
         honest = (name for name in sim.servers + sim.clients if name not in self.traitors)
         before = {name: sim.node(name).copy() for name in honest}
-        if isinstance(move, Lie):
+        if isinstance(move, SendMove):
             seen = {signed for one in self.received for signed in signatures_in(one)}
             genuine = {signed for signed in seen if not signed.forged}
             message = mark_forgeries(move.message, self.traitors, genuine)
@@ -318,9 +318,9 @@ class TraitorGame(Game[Lie | Wait]):
             own = [event for event in events if event.node == name]
             phrases = [*_changes(old, self._sim.node(name)), *filter(None, map(_remark, own))]
             if phrases:
-                by_text.setdefault(_listed(list(dict.fromkeys(phrases))), []).append(name)
+                by_text.setdefault(_join_items(list(dict.fromkeys(phrases))), []).append(name)
         return " ".join(
-            f"{'Each of ' * (len(names) > 1)}{_listed(names)} {text}."
+            f"{'Each of ' * (len(names) > 1)}{_join_items(names)} {text}."
             for text, names in by_text.items()
         )
 
@@ -334,7 +334,7 @@ def _has_handler(node: Node, src: NodeId, message: Message) -> bool:
     return True
 
 
-def _listed(items: Sequence[str]) -> str:
+def _join_items(items: Sequence[str]) -> str:
     *most, last = items
     return f"{', '.join(most)}{',' * (len(most) > 1)} and {last}" if most else last
 

@@ -207,7 +207,7 @@ class ServerCluster(BaseCluster):
             while (left_ms := until_ms - self.now_ms) > 0:
                 self._check_running()
                 time.sleep(min(left_ms / 1000, 0.2))
-                wait.look()
+                wait.poll()
 
     def run_until(
         self,
@@ -224,9 +224,9 @@ class ServerCluster(BaseCluster):
             while not is_true():
                 self._check_running()
                 if self.now_ms > end_ms:
-                    raise wait.too_late(limit_ms)
+                    raise wait.timeout_error(limit_ms)
                 time.sleep(0.01)
-                wait.look()
+                wait.poll()
 
     # --- inspection ---
 

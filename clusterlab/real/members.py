@@ -31,7 +31,7 @@ class Members:
     """
 
     def __init__(self, names: Iterable[NodeId]) -> None:
-        self._temporary = temporary.Folder(PREFIX)
+        self._temporary = temporary.TemporaryFolder(PREFIX)
         self.root = self._temporary.path
         self.folder = {name: self.root / name for name in names}
         for folder in self.folder.values():

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import Any
 
-from clusterlab._runtime.background import Background, rest
+from clusterlab._runtime.background import BackgroundTask, cooperative_sleep
 from clusterlab._runtime.debugging import skipping_breakpoints
 
 TICK_S = 1 / 60
@@ -32,7 +32,7 @@ class Pacer:
         self._finished = False
         self._error: Exception | None = None
         self._last = time.monotonic()
-        Background(self._tick, TICK_S, "clusterlab-pace")
+        BackgroundTask(self._tick, TICK_S, "clusterlab-pace")
 
     @property
     def failed(self) -> bool:
@@ -53,7 +53,7 @@ class Pacer:
                 raise self._error
             if self._finished:
                 return False
-            rest(TICK_S)
+            cooperative_sleep(TICK_S)
         return True
 
     def stop(self) -> None:

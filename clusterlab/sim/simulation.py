@@ -201,7 +201,7 @@ class Simulation(BaseCluster):
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
             if not self._run_until_true(is_true, limit_ms, wait):
                 quiet = "" if self._pending_entries() else ", and no messages or timers are pending"
-                raise wait.too_late(limit_ms, quiet)
+                raise wait.timeout_error(limit_ms, quiet)
 
     def _run_until_true(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
         """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
@@ -298,7 +298,7 @@ class Simulation(BaseCluster):
         if pace is None:
             return False
         try:
-            return pace.wait(over, wait.look)
+            return pace.wait(over, wait.poll)
         except Exception:
             if self._pacer is pace and pace.failed:
                 self.halt()

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from clusterlab._runtime.background import Background
+from clusterlab._runtime.background import BackgroundTask
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.faults import Fault
@@ -93,7 +93,7 @@ class Feed:
         self._sent_at = 0.0
         self._before = State(cluster.servers, cluster.clients)
         self._stopping = False
-        self._background: Background | None = None
+        self._background: BackgroundTask | None = None
 
     @property
     def running(self) -> bool:
@@ -126,7 +126,7 @@ class Feed:
             self._gone.discard(view)
             self._send_history(None if returning else view, self._sent, fresh=fresh)
             if not self.running and not self._stopping:
-                self._background = Background(self._turn, self._period_s, "clusterlab-view")
+                self._background = BackgroundTask(self._turn, self._period_s, "clusterlab-view")
 
     def leave(self, view: str) -> None:
         """Unregister a view that was closed. Streaming stops when no views are left."""

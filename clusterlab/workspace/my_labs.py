@@ -22,8 +22,8 @@ from typing import NoReturn
 
 from clusterlab.core.errors import ScenarioError
 
-DESK = "my-labs"
-RELEASED = ".released"
+WORKSPACE_NAME = "my-labs"
+DIGEST_FILE = ".released"
 """The file that stores the digest of the original lab. Each copy has such a file next to it."""
 FIGURES = "figures/*.svg"
 """The figures that a lab shows, relative to the lab's folder."""
@@ -35,7 +35,7 @@ MANAGERS = [f"{kind}FileManager" for kind in ("Large", "AsyncLarge")]
 MANAGERS += [f"{kind}ContentsManager" for kind in ("File", "AsyncFile")]
 FOLDERS = ("root_dir", "preferred_dir")
 """The Jupyter settings that could make JupyterLab open a different folder."""
-WORKSPACES = ".workspaces"
+JUPYTER_WORKSPACES = ".workspaces"
 
 
 def labs_folder() -> Path:
@@ -57,18 +57,18 @@ def _labs(folder: Path) -> list[Path]:
     return [path for path in sorted(folder.glob("*/*.ipynb")) if path.stem == path.parent.name]
 
 
-def desk_around(folder: Path) -> Path | None:
+def workspace_around(folder: Path) -> Path | None:
     """Return the `my-labs` folder that contains this folder.
 
     If this folder is itself `my-labs`, return it.
     """
-    return next((one for one in (folder, *folder.parents) if one.name == DESK), None)
+    return next((one for one in (folder, *folder.parents) if one.name == WORKSPACE_NAME), None)
 
 
-def _desk(labs: Path) -> Path:
+def _workspace(labs: Path) -> Path:
     """Return the folder for the learner's copies, creating it if necessary."""
     tried = []
-    for place in _places(labs):
+    for place in _workspace_locations(labs):
         tried.append(str(place))
         with suppress(OSError):
             place.mkdir(parents=True, exist_ok=True)
@@ -80,23 +80,23 @@ def _desk(labs: Path) -> Path:
     )
 
 
-def own_desk() -> Path | None:
+def existing_workspace() -> Path | None:
     """Return the folder that holds the learner's copies, or None if it doesn't exist yet."""
     with suppress(OSError, ScenarioError):
-        known = (desk_around(Path.cwd()), *_places(labs_folder()))
+        known = (workspace_around(Path.cwd()), *_workspace_locations(labs_folder()))
         return next((one for one in known if one is not None and one.is_dir()), None)
     return None
 
 
-def _places(labs: Path) -> Iterator[Path]:
+def _workspace_locations(labs: Path) -> Iterator[Path]:
     """Yield the possible locations of `my-labs`, in order of preference."""
     if labs.parent != Path(__file__).resolve().parents[1]:
-        yield labs.parent / DESK
+        yield labs.parent / WORKSPACE_NAME
     else:
         with suppress(OSError):  # the current folder may have been removed
-            yield desk_around(Path.cwd()) or Path.cwd() / DESK
+            yield workspace_around(Path.cwd()) or Path.cwd() / WORKSPACE_NAME
     with suppress(RuntimeError):  # there may be no home
-        yield Path.home() / DESK
+        yield Path.home() / WORKSPACE_NAME
 
 
 def find_lab(labs: Path, name: str) -> Path:
@@ -110,12 +110,12 @@ def find_lab(labs: Path, name: str) -> Path:
     return found[0]
 
 
-def names() -> list[str]:
+def lab_names() -> list[str]:
     """The names of all labs."""
     return [path.stem for path in _labs(labs_folder())]
 
 
-def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
+def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     """Return the learner's copy of a lab, creating it if necessary.
 
     Args:
@@ -125,7 +125,11 @@ def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     """
     labs = labs_folder()
     lab = find_lab(labs, name)
-    desk = _desk(labs) if to is None else desk_around(to.resolve()) or to.resolve() / DESK
+    desk = (
+        _workspace(labs)
+        if to is None
+        else workspace_around(to.resolve()) or to.resolve() / WORKSPACE_NAME
+    )
     copy = desk / lab.relative_to(labs)
     # A full disk can leave an empty file behind. Such a file doesn't count as a copy.
     exists = copy.exists() and copy.stat().st_size > 0
@@ -136,7 +140,7 @@ def lay_out(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     try:
         copy.parent.mkdir(parents=True, exist_ok=True)
         _copy_linked_files(lab, desk, update=True)
-        _write(copy.parent / RELEASED, _digest(lab))
+        _write(copy.parent / DIGEST_FILE, _digest(lab))
         _write(copy, lab.read_bytes(), keep=exists)
     except OSError as error:
         raise ScenarioError(
@@ -182,7 +186,7 @@ def _digest(lab: Path) -> bytes:
     return sha256(lab.read_bytes()).hexdigest().encode()
 
 
-def of_another_version(*copies: Path) -> str:
+def outdated_notice(*copies: Path) -> str:
     """Return a notice that lists the outdated copies, or "" if there are none.
 
     A copy is outdated if the original lab has changed since the copy was made.
@@ -201,7 +205,7 @@ def _has_changed(copy: Path) -> bool:
     if not lab.exists():  # the learner created this notebook
         return False
     try:
-        return (copy.parent / RELEASED).read_bytes() != _digest(lab)
+        return (copy.parent / DIGEST_FILE).read_bytes() != _digest(lab)
     except OSError:  # copied by hand, or by a version that kept no digest
         return copy.read_bytes() != lab.read_bytes()
 
@@ -213,7 +217,7 @@ def open_lab(notebook: Path, *, port: int | None = None, browser: bool = True) -
     command = jupyter_command(notebook, port=port, browser=browser)
     Console(highlight=False).print(
         f"Opening [bold]{notebook.stem}[/] in {notebook.parent}. Press Ctrl-C to stop JupyterLab.",
-        of_another_version(notebook),
+        outdated_notice(notebook),
     )
     os.execve(command[0], command, jupyter_environment(notebook.parents[1]))
 
@@ -229,13 +233,13 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
             "JupyterLab is not installed. Run `make setup` or `pip install jupyterlab`."
         )
     desk = notebook.parents[1]
-    workspace = _open_beside_all(desk, notebook.relative_to(desk).as_posix())
+    workspace = _write_jupyter_layout(desk, notebook.relative_to(desk).as_posix())
     command = [sys.executable, "-m", "jupyter", "lab", "--ServerApp.ip=127.0.0.1"]
     command += [  # override the learner's own Jupyter settings
         f"--ServerApp.root_dir={desk}",
         *(f"--{manager}.{option}={desk}" for manager in MANAGERS for option in FOLDERS),
         f"--LabApp.default_url=/lab/workspaces/{workspace}",
-        f"--LabApp.workspaces_dir={desk / WORKSPACES}",
+        f"--LabApp.workspaces_dir={desk / JUPYTER_WORKSPACES}",
     ]
     command.append("--LabApp.extension_manager=readonly")  # the default manager goes online
     if (files := Path(sys.prefix, "share", "jupyter", "lab")).is_dir():
@@ -260,7 +264,7 @@ def _is_wsl() -> bool:
     return "WSL_DISTRO_NAME" in os.environ or "microsoft" in platform.release().lower()
 
 
-def _open_beside_all(desk: Path, path: str) -> str:
+def _write_jupyter_layout(desk: Path, path: str) -> str:
     """Write a JupyterLab workspace that shows this notebook and the folder of all labs.
 
     Opening the notebook by its URL would show only that notebook's folder. Each notebook gets its
@@ -280,7 +284,7 @@ def _open_beside_all(desk: Path, path: str) -> str:
     }
     name = f"clusterlab-{sha256(path.encode()).hexdigest()[:8]}"
     workspace = json.dumps({"data": begin, "metadata": {"id": name}})
-    WorkspacesManager(str(desk / WORKSPACES)).save(name, workspace)
+    WorkspacesManager(str(desk / JUPYTER_WORKSPACES)).save(name, workspace)
     return name
 
 

@@ -27,14 +27,14 @@ from typing import Any, Literal, TypeAlias
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.aliases import experiment_name
-from clusterlab.workspace.my_labs import DESK, own_desk
+from clusterlab.workspace.my_labs import WORKSPACE_NAME, existing_workspace
 from clusterlab.workspace.old_progress import CHOICES, option_name, with_options
 
 VARIABLE = "CLUSTERLAB_PROGRESS"
 FILE = "progress.jsonl"
 BROWSER_DRIVE = Path("/drive")
 """Where JupyterLite mounts the browser's storage. All other folders are lost on a reload."""
-FIRST = datetime(2025, 1, 1, tzinfo=UTC)
+EARLIEST_TIME = datetime(2025, 1, 1, tzinfo=UTC)
 """The earliest valid time for a record. clusterlab didn't exist before this time."""
 Kind: TypeAlias = Literal["guessed", "reported", "saw", "passed", "answered", "incident"]
 
@@ -42,13 +42,13 @@ _unsaved: list[dict[str, Any]] = []
 """Records that couldn't be written to the file. They are kept in memory instead."""
 
 
-def file() -> Path:
+def progress_path() -> Path:
     """The path of the progress file."""
     if named := os.environ.get(VARIABLE):
         return Path(named)
     if IN_BROWSER:
-        return BROWSER_DRIVE / DESK / FILE
-    return (own_desk() or _home()) / FILE
+        return BROWSER_DRIVE / WORKSPACE_NAME / FILE
+    return (existing_workspace() or _home()) / FILE
 
 
 def _home() -> Path:
@@ -56,7 +56,7 @@ def _home() -> Path:
     return Path.home() / ".clusterlab"
 
 
-def note(kind: Kind, name: str, value: Any = None) -> None:
+def add_record(kind: Kind, name: str, value: Any = None) -> None:
     """Append a record to the progress file. If that fails, print a warning to standard error.
 
     Args:
@@ -88,7 +88,7 @@ def save_pending() -> str:
         else:
             fix = f"Free some disk space, or set {VARIABLE} to a file that you can write to."
         return (
-            f"Your progress could not be saved to {file()} ({error.strerror}), "
+            f"Your progress could not be saved to {progress_path()} ({error.strerror}), "
             f"so your latest results will be lost when this session ends. {fix}"
         )
     return ""
@@ -96,7 +96,7 @@ def save_pending() -> str:
 
 def _append(record: dict[str, Any]) -> None:
     """Append one line to the progress file, or raise `OSError`."""
-    path, line = file(), json.dumps(record).encode() + b"\n"
+    path, line = progress_path(), json.dumps(record).encode() + b"\n"
     # If the browser's storage isn't mounted, creating its folder would hide the problem.
     path.parent.mkdir(parents=not IN_BROWSER, exist_ok=True)
     with path.open("ab+") as lines:
@@ -110,38 +110,38 @@ def _append(record: dict[str, Any]) -> None:
 
 def chosen_options(kind: Literal["guessed", "saw"]) -> dict[str, str]:
     """For each question, the name of the option that was last predicted or observed."""
-    records = (record for _, record in _done() if record["did"] == kind)
+    records = (record for _, record in _all_records() if record["did"] == kind)
     return {record["name"]: record["option"] for record in records if record["option"]}
 
 
-def last(kind: Kind, name: str) -> Any:
+def latest_value(kind: Kind, name: str) -> Any:
     """Return the latest value recorded for this kind and name, or None."""
-    return newest(kind).get(experiment_name(name))
+    return latest_values(kind).get(experiment_name(name))
 
 
-def newest(kind: Kind) -> dict[str, Any]:
+def latest_values(kind: Kind) -> dict[str, Any]:
     """Return the latest value of this kind for each name."""
-    return {name: value for _, name, value in every(kind)}
+    return {name: value for _, name, value in records_of(kind)}
 
 
-def every(kind: Kind) -> list[tuple[datetime, str, Any]]:
+def records_of(kind: Kind) -> list[tuple[datetime, str, Any]]:
     """The time, name and value of each record of this kind, oldest first.
 
     Options are given as their positions in release b263d25. Use `chosen_options` to get names.
     """
-    return [(at, one["name"], one["value"]) for at, one in _done() if one["did"] == kind]
+    return [(at, one["name"], one["value"]) for at, one in _all_records() if one["did"] == kind]
 
 
-def _done() -> list[tuple[datetime, dict[str, Any]]]:
+def _all_records() -> list[tuple[datetime, dict[str, Any]]]:
     """Return all records with their times, oldest first."""
-    own = file()
+    own = progress_path()
     copies = sorted(own.parent.glob("progress*.jsonl")) if own.name == FILE else []
     if not os.environ.get(VARIABLE):
         copies.append(_home() / FILE)
     found: list[tuple[datetime, dict[str, Any]]] = []
     for path in dict.fromkeys([own, *copies]):
         try:
-            notes = _timed(list(done_in(read_text(path, errors="replace"))))
+            notes = _with_times(list(parse_records(read_text(path, errors="replace"))))
         except (FileNotFoundError, NotADirectoryError):
             continue
         except OSError as error:
@@ -155,7 +155,7 @@ def _done() -> list[tuple[datetime, dict[str, Any]]]:
     return [*sorted(found, key=itemgetter(0)), *((now, one) for one in with_options(_unsaved))]
 
 
-def _timed(notes: list[dict[str, Any]]) -> list[tuple[datetime, dict[str, Any]]]:
+def _with_times(notes: list[dict[str, Any]]) -> list[tuple[datetime, dict[str, Any]]]:
     """Pair each record with its time. If a time is implausible, use the next record's time instead.
 
     Otherwise, a question that was answered "in 2099" wouldn't come up for review until that year.
@@ -166,12 +166,12 @@ def _timed(notes: list[dict[str, Any]]) -> list[tuple[datetime, dict[str, Any]]]
             at = datetime.fromisoformat(str(one.get("at"))).astimezone(UTC)
         except (OverflowError, ValueError):
             at = later
-        later = at if FIRST <= at <= later else later
+        later = at if EARLIEST_TIME <= at <= later else later
         found.append((later, one))
     return found[::-1]
 
 
-def done_in(text: str) -> Iterator[dict[str, Any]]:
+def parse_records(text: str) -> Iterator[dict[str, Any]]:
     """Parse the records in the text of a progress file, skipping invalid lines.
 
     Predictions and observations have the name of their option under the key `option`.

@@ -131,7 +131,7 @@ def test_the_class_summary_counts_the_first_answer_after_the_run():
     observe("14/second-wish", None).choose(0)  # nothing has run yet
     for index in (2, question.answer):
         observe("14/second-wish", "red").choose(index)
-    files = {"ann": progress.file().read_text(encoding="utf-8")}
+    files = {"ann": progress.progress_path().read_text(encoding="utf-8")}
     names = question.option_names
     assert class_summary.read_predictions(files) == {
         "14/second-wish": {"ann": (names[0], names[2])}

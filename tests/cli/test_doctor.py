@@ -10,9 +10,9 @@ import pytest
 from rich.console import Console
 
 from clusterlab.cli import system_checks as doctor
-from clusterlab.cli.system_checks import Finding, Machine, Process
+from clusterlab.cli.system_checks import CheckResult, MachineFacts, ProcessInfo
 
-SOUND = Machine(
+SOUND = MachineFacts(
     python=(3, 12, 4),
     packages={
         "ray": "2.60.0",
@@ -33,7 +33,7 @@ SOUND = Machine(
 )
 
 
-def amiss(**changes: object) -> list[Finding]:
+def amiss(**changes: object) -> list[CheckResult]:
     """The findings that are not ok, for a healthy machine with these changes."""
     machine = dataclasses.replace(SOUND, **changes)
     return [finding for finding in doctor.diagnose(machine) if finding.status != "ok"]
@@ -47,7 +47,7 @@ def test_a_sound_machine_has_nothing_to_mend() -> None:
     findings = doctor.diagnose(SOUND)
     assert len(findings) == 13
     assert {finding.status for finding in findings} == {"ok"}
-    assert not any(finding.mend for finding in findings)
+    assert not any(finding.fix for finding in findings)
     assert amiss(shared_memory_free_mib=None) == [], "some systems have none"
 
 
@@ -80,27 +80,27 @@ def test_each_fault_is_the_one_finding_and_has_a_mend(
 ) -> None:
     [finding] = amiss(**changes)
     assert (finding.name, finding.status) == (name, status)
-    assert mend in finding.mend
-    assert finding.mend.endswith(".")
+    assert mend in finding.fix
+    assert finding.fix.endswith(".")
 
 
 def test_a_class_is_bounded_by_memory_and_live_clusters_by_processors_too() -> None:
     for memory_mib, processors, live in (
-        (16_000, 2, 2 / doctor.LIVE_PROCESSOR),
+        (16_000, 2, 2 / doctor.LIVE_CPU_CORES),
         (1_600, 8, 1_600 // doctor.LIVE_LEARNER_MIB),
     ):
-        seen = dataclasses.replace(SOUND, memory_free_mib=memory_mib, processors=processors)
+        seen = dataclasses.replace(SOUND, memory_free_mib=memory_mib, cpu_cores=processors)
         (room,) = [one for one in doctor.diagnose(seen) if one.name == "Class capacity"]
-        assert room.found.startswith(f"{memory_mib // doctor.LEARNER_MIB} learners")
-        assert f"or {live:.0f} with live" in room.found
+        assert room.detail.startswith(f"{memory_mib // doctor.LEARNER_MIB} learners")
+        assert f"or {live:.0f} with live" in room.detail
 
 
 # ---- left-over Ray processes ---------------------------------------------------------------------
 
-INIT = Process(1, 0, "systemd", "/sbin/init")
-OF_USER = Process(40, 1, "systemd", "/lib/systemd/systemd --user")
-LAB = Process(50, 1, "python", "python -m jupyterlab")
-KERNEL = Process(60, 50, "python", "python -m ipykernel_launcher")
+INIT = ProcessInfo(1, 0, "systemd", "/sbin/init")
+OF_USER = ProcessInfo(40, 1, "systemd", "/lib/systemd/systemd --user")
+LAB = ProcessInfo(50, 1, "python", "python -m jupyterlab")
+KERNEL = ProcessInfo(60, 50, "python", "python -m ipykernel_launcher")
 
 
 @pytest.mark.parametrize(
@@ -108,23 +108,21 @@ KERNEL = Process(60, 50, "python", "python -m ipykernel_launcher")
     [
         ([INIT, LAB, KERNEL], 60, False),
         ([INIT], 1, True),
-        ([Process(1, 0, "sleep", "sleep infinity")], 1, True),
-        ([Process(1, 0, "tini", "tini -- python -m jupyterlab")], 1, True),
+        ([ProcessInfo(1, 0, "sleep", "sleep infinity")], 1, True),
+        ([ProcessInfo(1, 0, "tini", "tini -- python -m jupyterlab")], 1, True),
         ([INIT, OF_USER], 40, True),
         ([], 66, True),
-        ([Process(1, 0, "python3", "python3 -m ipykernel_launcher")], 1, False),
+        ([ProcessInfo(1, 0, "python3", "python3 -m ipykernel_launcher")], 1, False),
     ],
     ids=["in use", "init", "sleep", "tini", "init of a user", "unknown", "driver of a container"],
 )
 def test_a_ray_is_left_over_if_nobody_uses_it(
-    others: list[Process], parent: int, is_left: bool
+    others: list[ProcessInfo], parent: int, is_left: bool
 ) -> None:
-    raylet = Process(70, parent, "raylet", "/x/raylet --node_ip_address=127.0.0.1")
-    processes = (*others, raylet, Process(80, 70, "python", "ray::NodeHost"))
+    raylet = ProcessInfo(70, parent, "raylet", "/x/raylet --node_ip_address=127.0.0.1")
+    processes = (*others, raylet, ProcessInfo(80, 70, "python", "ray::NodeHost"))
     assert doctor.orphans(processes) == ([70, 80] if is_left else [])
-    told = [
-        (finding.status, "kill 70 80" in finding.mend) for finding in amiss(processes=processes)
-    ]
+    told = [(finding.status, "kill 70 80" in finding.fix) for finding in amiss(processes=processes)]
     assert told == ([("warn", True)] if is_left else [])
 
 
@@ -141,7 +139,7 @@ def test_this_process_is_seen() -> None:
 # ---- the table -----------------------------------------------------------------------------------
 
 
-def shown(findings: list[Finding]) -> str:
+def shown(findings: list[CheckResult]) -> str:
     out = io.StringIO()
     Console(file=out, width=100, color_system=None).print(doctor.render(findings))
     return out.getvalue()
@@ -155,4 +153,4 @@ def test_the_table_says_the_state_in_words_and_the_mends_below() -> None:
     assert [line.split(":")[0] for line in closing] == ["Memory", "Browser"]
     assert shown(doctor.diagnose(SOUND)).rstrip().endswith("All checks passed.")
     assert "Some checks failed:" in shown([*amiss(python=(3, 9, 0)), *amiss(browser=None)])
-    assert "[red]" in shown([Finding("Browser", "ok", "/opt/[red]/chromium")]), "it is text"
+    assert "[red]" in shown([CheckResult("Browser", "ok", "/opt/[red]/chromium")]), "it is text"

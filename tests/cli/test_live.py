@@ -15,7 +15,7 @@ def test_the_doctor_tries_what_a_live_cluster_needs(monkeypatch):
     assert doctor.try_live().status == "ok"
     monkeypatch.setattr("clusterlab.live.LiveCluster", broken)
     found = doctor.try_live()
-    assert (found.status, found.mend) == (
+    assert (found.status, found.fix) == (
         "fail",
         'OSError: read-only file system. Until that is fixed, use engine="sim".',
     )

@@ -137,7 +137,7 @@ def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):
     told = typed("hunt", "3", "7", "1", "5")
     assert "Run A" not in told
     assert "5 of 5 runs solved, 4 of them on the first try." in told
-    assert progress.newest("passed").keys() >= {"21/runs"}
+    assert progress.latest_values("passed").keys() >= {"21/runs"}
 
 
 def test_a_story_without_the_bug_is_shown():

@@ -49,7 +49,7 @@ def test_empty_methods_reruns_and_comments_are_not_attempts():
 def test_help_reaches_neither_a_graders_message_nor_the_progress_file():
     feedback = [attempt(f"self.current_term = {n}") for n in range(3)][-1]
     assert str(feedback) == "✗ 15/step-down: not passed yet.\nWrong."
-    assert not progress.file().exists()
+    assert not progress.progress_path().exists()
 
 
 def test_hints_and_solutions_stay_text():

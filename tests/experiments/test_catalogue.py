@@ -71,7 +71,7 @@ def test_a_quiet_run_shows_the_elapsed_time(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("clusterlab._runtime.waiting.ipython_shell", object)
-    monkeypatch.setattr("clusterlab._runtime.waiting.SOON_S", -1.0)
+    monkeypatch.setattr("clusterlab._runtime.waiting.QUIET_S", -1.0)
     run_experiment("delivery-timeout", engine="sim", say=None)
     *said, last = capsys.readouterr().out.split("\r")
     assert "Running delivery-timeout: 0 s so far." in said

@@ -32,15 +32,17 @@ def test_every_design_question_has_a_walkthrough_and_key_terms():
     for question in in_topic("design"):
         assert question.walkthrough, question.name
         assert len(question.terms_for(0)) >= 3, question.name
-        answers = " ".join([*question.points, *(answer for _, answer in question.then)]).lower()
+        answers = " ".join(
+            [*question.points, *(answer for _, answer in question.follow_ups)]
+        ).lower()
         assert [term for term in question.terms if term.lower() not in answers] == []
 
 
 def test_estimates_use_only_numbers_that_the_interviewer_gave():
     for question in in_topic("design"):
-        asked = [question.ask, question.probe, *(ask for ask, _ in question.then)]
+        asked = [question.text, question.probe, *(ask for ask, _ in question.follow_ups)]
         known = digits(" ".join([*asked, UNIT_CONVERSIONS]))
-        for label, expression, result in question.sums:
+        for label, expression, result in question.calculations:
             assert digits(expression.replace("** 0.5", "")) <= known, (question.name, label)
             known |= digits(result)
 

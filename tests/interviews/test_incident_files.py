@@ -7,7 +7,7 @@ import pytest
 from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import COURSE
 from clusterlab.interviews.incidents.incident import Incident
-from clusterlab.interviews.incidents.play import Play, begun, incidents
+from clusterlab.interviews.incidents.play import IncidentAttempt, incidents, unfinished
 from clusterlab.workspace import old_progress, progress
 
 TEXT = (COURSE / "incidents" / "sold_twice.toml").read_text(encoding="utf-8")
@@ -22,9 +22,9 @@ def loaded(tmp_path, text, actions=ACTIONS):
 def test_reordering_options_changes_neither_the_answer_nor_any_action(tmp_path):
     head, *fixes = re.split(r"^(?=\[fix\.options)", TEXT, flags=re.MULTILINE)
     before, after = loaded(tmp_path, TEXT), loaded(tmp_path, head + "".join(reversed(fixes)))
-    assert after.cures != before.cures
-    assert after.cures[0] == before.cures[0]
-    assert set(after.cures) == set(before.cures)
+    assert after.fixes != before.fixes
+    assert after.fixes[0] == before.fixes[0]
+    assert set(after.fixes) == set(before.fixes)
 
 
 @pytest.mark.parametrize(
@@ -47,8 +47,8 @@ def test_an_unused_action_is_rejected(tmp_path):
 
 
 def test_steps_saved_by_position_resume_with_the_same_choices():
-    progress.note("incident", "half-fail", {"steps": ["first 0", "cause 2"], "over": False})
-    play = Play("half-fail", begun()["half-fail"])
+    progress.add_record("incident", "half-fail", {"steps": ["first 0", "cause 2"], "over": False})
+    play = IncidentAttempt("half-fail", unfinished()["half-fail"])
     assert play.steps == ["first drain-n3", "cause overload"]
     assert play.stage == "cure"
 
@@ -61,5 +61,5 @@ def test_every_option_that_old_progress_files_refer_to_still_exists():
 
 def test_the_text_format_of_earlier_releases_still_loads():
     text = "Alarm: a\nFirst: b\nCause: c\nCure: d\n  e\nModel: f https://example.org\nLab: 06, g"
-    incident = Incident.told(text, first=[None], cures=[None], scene=None, pager_ms=0)
-    assert (incident.page, incident.cures[0].says, incident.question) == ("a", "d e", "g")
+    incident = Incident.from_text(text, first=[None], cures=[None], scene=None, pager_ms=0)
+    assert (incident.alert, incident.fixes[0].label, incident.question) == ("a", "d e", "g")

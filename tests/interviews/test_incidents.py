@@ -8,8 +8,8 @@ import pytest
 from clusterlab import interview
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import FAULT_KINDS
-from clusterlab.interviews.incidents.play import Play, begun, incidents
-from clusterlab.interviews.incidents.widgets import Desk
+from clusterlab.interviews.incidents.play import IncidentAttempt, incidents, unfinished
+from clusterlab.interviews.incidents.widgets import IncidentPanel
 from clusterlab.interviews.questions import questions
 from clusterlab.workspace import progress
 
@@ -20,88 +20,101 @@ SEEDS = range(5 if os.environ.get("CLUSTERLAB_THOROUGH") else 1)
 @pytest.mark.parametrize("name", incidents())
 def test_the_correct_first_action_helps_most_and_only_the_correct_fix_holds(name, seed):
     incident = incidents()[name]
-    alarm = Play(name, seed=seed).scene
-    (before, after), *others = [incident.act(alarm.fork(), move) for move in incident.first]
-    assert (after.wrong, -after.share) < (before.wrong, -before.share), (before, after)
-    assert all((after.wrong, -after.share) < (one.wrong, -one.share) for _, one in others), others
-    incident.act(alarm, incident.first[0])
-    cured = [incident.cure(alarm.fork(), move) for move in incident.cures]
-    assert [incident.holds(one) for one in cured] == [True] + [False] * (len(cured) - 1), cured
+    alarm = IncidentAttempt(name, seed=seed).scene
+    (before, after), *others = [
+        incident.mitigate(alarm.fork(), move) for move in incident.mitigations
+    ]
+    assert (after.incorrect, -after.share) < (before.incorrect, -before.share), (before, after)
+    assert all(
+        (after.incorrect, -after.share) < (one.incorrect, -one.share) for _, one in others
+    ), others
+    incident.mitigate(alarm, incident.mitigations[0])
+    cured = [incident.apply_fix(alarm.fork(), move) for move in incident.fixes]
+    assert [incident.is_fixed(one) for one in cured] == [True] + [False] * (len(cured) - 1), cured
 
 
 def test_every_incident_has_its_question_its_lab_and_its_source():
     for name, incident in incidents().items():
         assert incident.question in questions(), name
         assert re.fullmatch(r"\d\d", incident.lab), name
-        assert incident.model.url.startswith("https://"), name
-        assert min(len(incident.first), len(incident.causes), len(incident.cures)) >= 3, name
-        for text in (incident.page, incident.system, incident.why, incident.model.happened):
+        assert incident.postmortem.url.startswith("https://"), name
+        assert min(len(incident.mitigations), len(incident.causes), len(incident.fixes)) >= 3, name
+        for text in (
+            incident.alert,
+            incident.system,
+            incident.explanation,
+            incident.postmortem.summary,
+        ):
             assert re.match(r"^\w.*\.$", text), text
 
 
 def test_every_incident_explains_its_key_terms_and_how_it_differs_from_its_source():
     for name, incident in incidents().items():
         assert len(incident.terms) >= 3, name
-        assert [term for term in incident.terms if term.lower() not in incident.why.lower()] == []
+        assert [
+            term for term in incident.terms if term.lower() not in incident.explanation.lower()
+        ] == []
         assert incident.differences, name
 
 
-@pytest.mark.parametrize("name", [name for name, one in incidents().items() if "%" in one.page])
+@pytest.mark.parametrize("name", [name for name, one in incidents().items() if "%" in one.alert])
 def test_the_failure_rate_in_an_alert_matches_the_simulation(name):
-    play = Play(name)
+    play = IncidentAttempt(name)
     end_ms = play.scene.now_ms - play.incident.within_ms
     measured = 1 - play.incident.served(play.scene, end_ms - 3_000, end_ms).share
-    claimed = int(re.search(r"(\d+)%", play.incident.page)[1]) / 100
+    claimed = int(re.search(r"(\d+)%", play.incident.alert)[1]) / 100
     assert measured == pytest.approx(claimed, rel=0.2)
 
 
 def test_the_terminal_ignores_bad_input_and_resumes_after_quitting(typed):
     def steps():
-        return progress.newest("incident")["half-fail"]["steps"]
+        return progress.latest_values("incident")["half-fail"]["steps"]
 
     command = "incident half-fail"
     output = typed(command, "users", "x", "", "99", "[/]", "machines", "n1", "messages")
     for word in ("p99", "500 Internal Server Error", "started", "CheckHealth", "Progress saved"):
         assert word in output
     assert steps() == ["users", "machines", "n1", "messages"]
-    right = Play("half-fail").options.index(incidents()["half-fail"].first[0].says)
+    right = IncidentAttempt("half-fail").options.index(
+        incidents()["half-fail"].mitigations[0].label
+    )
     assert "Resuming" in typed(command, str(right + 1))
     assert steps()[-1] == "first drain-n3"
     assert "half-fail in progress" in typed("incident")
     with pytest.raises(ScenarioError, match="Did you mean 'half-fail'"):
-        Play("half-fial")
+        IncidentAttempt("half-fial")
 
 
 def test_in_a_notebook_a_double_click_chooses_once_and_the_debrief_links_to_the_source():
-    desk = Desk("every-release")
-    for look in desk.looks.children[:4]:
+    desk = IncidentPanel("every-release")
+    for look in desk.checks.children[:4]:
         look.click()
-        assert desk.seen.children
-    assert not desk.play.scene.film(100).of(*FAULT_KINDS), "symptoms only"
+        assert desk.output.children
+    assert not desk.play.scene.record_messages(100).of(*FAULT_KINDS), "symptoms only"
     incident = desk.play.incident
-    for right in (incident.first[0].says, incident.causes[0], incident.cures[0].says):
+    for right in (incident.mitigations[0].label, incident.causes[0], incident.fixes[0].label):
         (button,) = [one for one in desk.choices.children if one.description == right]
         button.click()
         button.click()
     assert [*desk.play.tries.values()] == [1, 1, 1]
-    assert incident.model.url in desk.choices.children[0].value
+    assert incident.postmortem.url in desk.choices.children[0].value
     assert incident.terms[0] in desk.choices.children[0].value
-    assert not begun()
+    assert not unfinished()
     assert "solved" in repr(interview.incidents())
 
 
 def test_invalid_saved_steps_are_ignored():
     for value in (None, 3, {"steps": 7}):
-        progress.note("incident", "up-and-silent", value)
-        assert not begun()
+        progress.add_record("incident", "up-and-silent", value)
+        assert not unfinished()
     odd = ["nonsense", "cure 0", "first 9", 7, "users"]
-    progress.note("incident", "up-and-silent", {"steps": odd})
-    assert Play("up-and-silent", begun()["up-and-silent"]).steps == ["users"]
+    progress.add_record("incident", "up-and-silent", {"steps": odd})
+    assert IncidentAttempt("up-and-silent", unfinished()["up-and-silent"]).steps == ["users"]
 
 
 def test_the_longest_option_is_not_usually_the_correct_one():
     cases = incidents().values()
     causes = [one.causes for one in cases]
-    cures = [[move.says for move in one.cures] for one in cases]
+    cures = [[move.label for move in one.fixes] for one in cases]
     for lists in (causes, cures):
         assert sum(max(some, key=len) == some[0] for some in lists) <= len(cases) / 2

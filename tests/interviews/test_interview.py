@@ -17,7 +17,7 @@ from clusterlab.experiments import CATALOGUE, known
 from clusterlab.experiments.real.recorded import RUNS
 from clusterlab.interviews import mock
 from clusterlab.interviews.deck import write_deck
-from clusterlab.interviews.mock import Interview, due, memories
+from clusterlab.interviews.mock import Interview, due_count, review_states
 from clusterlab.interviews.questions import LEVELS, questions, topics
 from clusterlab.interviews.studio import Studio
 from clusterlab.workspace import progress
@@ -31,18 +31,22 @@ ROOT = Path(__file__).parents[2]
 def test_every_question_has_its_run_in_its_lab_and_points_to_judge_by():
     labs = {path.name[:2]: path.read_text("utf-8") for path in ROOT.glob("solutions/*/*.ipynb")}
     for one in questions().values():
-        assert one.run in labs[one.lab], f"{one.name}: let lab {one.lab} run {one.run}"
-        assert one.run in known(), one.name
-        assert one.run in CATALOGUE or (RUNS / f"{one.run}.json.gz").exists(), one.name
+        assert one.experiment in labs[one.lab], (
+            f"{one.name}: let lab {one.lab} run {one.experiment}"
+        )
+        assert one.experiment in known(), one.name
+        assert one.experiment in CATALOGUE or (RUNS / f"{one.experiment}.json.gz").exists(), (
+            one.name
+        )
         assert one.level in LEVELS, one.name
         assert 3 <= len(one.points) <= 5, one.name
-        assert 1 <= len(one.then) <= 3, one.name
+        assert 1 <= len(one.follow_ups) <= 3, one.name
         for text in (
-            one.ask,
+            one.text,
             one.probe,
             *one.points,
             one.mistake,
-            *(text for both in one.then for text in both),
+            *(text for both in one.follow_ups for text in both),
         ):
             assert re.match(r"^['A-Z0-9].*[.?]$", text), text
 
@@ -59,8 +63,8 @@ def figures(text):
 
 def test_every_figure_is_worked_out_or_has_a_source():
     for one in questions().values():
-        known_figures = set(figures(one.ask))
-        for what, how, comes_to in one.sums:
+        known_figures = set(figures(one.text))
+        for what, how, comes_to in one.calculations:
             (stated, *_) = re.findall(r"\d[\d,]*(?:\.\d+)?", comes_to)
             value = eval(how, {"__builtins__": {}})
             assert value == pytest.approx(float(stated.replace(",", "")), rel=0.05), (
@@ -69,8 +73,8 @@ def test_every_figure_is_worked_out_or_has_a_source():
             )
             known_figures |= figures(f"{what} {how.replace('_', '')} {comes_to}")
         known_figures |= {100 * number for number in known_figures if number < 1}
-        answered = [*one.points, *(answer for _, answer in one.then)]
-        asked = figures(" ".join(ask for ask, _ in one.then))
+        answered = [*one.points, *(answer for _, answer in one.follow_ups)]
+        asked = figures(" ".join(ask for ask, _ in one.follow_ups))
         missing = figures(" ".join(answered)) - known_figures - asked
         assert not missing or one.source, (one.name, missing)
 
@@ -79,8 +83,8 @@ def test_there_are_enough_and_no_two_are_the_same():
     assert len(questions()) >= 100
     by_topic = Counter(one.topic for one in questions().values())
     assert min(by_topic[topic] for topic in topics()) >= 5
-    assert max(Counter(one.run for one in questions().values()).values()) <= 3
-    asked = [one.ask for one in questions().values()]
+    assert max(Counter(one.experiment for one in questions().values()).values()) <= 3
+    asked = [one.text for one in questions().values()]
     for path in (ROOT / "solutions").glob("*/*.ipynb"):  # labs end with further questions
         text = "".join("".join(cell["source"]) for cell in json.loads(path.read_text())["cells"])
         asked += re.findall(r"<summary>\d\. (.*?)</summary>", text)
@@ -89,8 +93,8 @@ def test_there_are_enough_and_no_two_are_the_same():
 
 
 def test_they_are_shown_as_text_and_never_as_html(monkeypatch):
-    one = questions()["fencing"]._replace(ask="Is <b> 'fencing'?", points=("<script>", "<i>"))
-    html = interview.Questions([one, one])._repr_mimebundle_()["text/html"]
+    one = questions()["fencing"]._replace(text="Is <b> 'fencing'?", points=("<script>", "<i>"))
+    html = interview.QuestionList([one, one])._repr_mimebundle_()["text/html"]
     assert "&lt;script&gt;" in html
     assert "Is &lt;b&gt;" in html
     assert escape(one.probe) in html  # the last point answers it
@@ -109,8 +113,8 @@ def answered(under_way: Interview, share: float) -> str:
     assert turn is not None
     while under_way.turn and under_way.turn.number == turn.number:
         points = len(under_way.turn.points)
-        under_way.judge([number < share * points for number in range(points)])
-    return turn.of.name
+        under_way.record_answer([number < share * points for number in range(points)])
+    return turn.question.name
 
 
 def test_the_topics_take_turns_at_the_level_that_was_chosen():
@@ -124,8 +128,8 @@ def test_what_went_badly_comes_first_the_next_time_and_what_went_well_last():
     first = Interview(60, ["cap"])
     well = [answered(first, 1), answered(first, 1)]
     badly = answered(first, 0)
-    assert [one.to.name for one in first.work_on()] == [badly]
-    assert due() == 1
+    assert [one.question.name for one in first.failed_answers()] == [badly]
+    assert due_count() == 1
 
     second = Interview(60, ["cap"])
     order = []
@@ -134,7 +138,7 @@ def test_what_went_badly_comes_first_the_next_time_and_what_went_well_last():
     assert order[0] == badly
     assert {*order[-2:]} == {*well}
     assert len(order) == len(set(order)) == 7
-    assert due() == 0
+    assert due_count() == 0
 
 
 def test_only_answering_takes_time_and_the_last_answer_is_judged():
@@ -143,16 +147,16 @@ def test_only_answering_takes_time_and_the_last_answer_is_judged():
     assert under_way.left_s == 250
     under_way.stop_clock()
     assert under_way.left_s == under_way.left_s == 200, "it stands while somebody reads"
-    under_way.judge([False] + [True] * (len(under_way.turn.points) - 1))
+    under_way.record_answer([False] + [True] * (len(under_way.turn.points) - 1))
     assert under_way.turn.follow_up == 1
     assert under_way.left_s == 150
     for _ in range(3):
         under_way.left_s  # noqa: B018 - reads the clock
-    under_way.judge([True])
+    under_way.record_answer([True])
     assert under_way.turn is None
     (answer,) = under_way.answers
-    assert answer.strong
-    assert answer.share < 1
+    assert answer.is_strong
+    assert answer.score < 1
     assert "1 of 1" in repr(under_way.table())
 
 
@@ -170,7 +174,9 @@ def test_a_double_click_judges_no_question_that_was_not_read():
     for _ in range(2):
         studio.next.click()
     assert studio.interview.turn.follow_up == 1
-    assert len(studio.interview.answers[0].named) == len(studio.interview.turn.of.points) - 1
+    assert (
+        len(studio.interview.answers[0].covered) == len(studio.interview.turn.question.points) - 1
+    )
     for _ in range(2):
         studio.end.click()
     assert "Work on these first" in studio.result.value
@@ -179,7 +185,7 @@ def test_a_double_click_judges_no_question_that_was_not_read():
 def test_what_was_written_is_seen_beside_the_points_and_what_was_left_out_at_the_end():
     studio = Studio()
     studio.start.click()
-    of = studio.interview.turn.of
+    of = studio.interview.turn.question
     studio.notes.value = "a < b"
     studio.done.click()
     assert "a &lt; b" in studio.written.value
@@ -196,9 +202,9 @@ def test_a_broken_progress_file_stops_no_interview():
         json.dumps({"did": "answered", "name": name, "value": value})
         for name, value in {"22/cap": "x", "22/fencing": [0, 0], "22/ecs": [1, 4]}.items()
     ]
-    progress.file().write_bytes("\n".join(lines).encode() + b"\n\xff\xfe")
-    assert due() == 1
-    assert Interview(about=["systems"]).turn.of.name == "ecs"
+    progress.progress_path().write_bytes("\n".join(lines).encode() + b"\n\xff\xfe")
+    assert due_count() == 1
+    assert Interview(about=["systems"]).turn.question.name == "ecs"
 
 
 def test_in_a_terminal_it_is_the_same_interview(monkeypatch, typed):
@@ -231,8 +237,8 @@ def test_a_question_comes_back_later_each_time_that_it_goes_well():
             }
             for day, value in days
         ]
-        progress.file().write_text("\n".join(map(json.dumps, lines)))
-        return memories()["cap"].due.day
+        progress.progress_path().write_text("\n".join(map(json.dumps, lines)))
+        return review_states()["cap"].due.day
 
     once = asked_on((1, [3, 4]))
     assert 1 < once < asked_on((1, [3, 4]), (once, [3, 4])) - once
@@ -241,16 +247,16 @@ def test_a_question_comes_back_later_each_time_that_it_goes_well():
 
 def test_no_answer_is_shown_before_it_is_asked_for():
     under_way = Interview(60, ["cap"], level="junior")
-    one = under_way.turn.of
+    one = under_way.turn.question
     assert under_way.turn.points == one.points[:-1]
-    under_way.judge([True] * (len(one.points) - 1))
-    assert not under_way.answers[0].strong, "it was not asked for yet"
-    assert under_way.turn.ask == one.probe
+    under_way.record_answer([True] * (len(one.points) - 1))
+    assert not under_way.answers[0].is_strong, "it was not asked for yet"
+    assert under_way.turn.text == one.probe
     assert one.points[-1] in under_way.turn.points[0]
     assert not under_way.turn.is_last
-    under_way.judge([True])
-    assert under_way.answers[0].left_out == []
-    assert under_way.answers[0].strong
+    under_way.record_answer([True])
+    assert under_way.answers[0].missed_points == []
+    assert under_way.answers[0].is_strong
 
 
 def test_the_same_questions_give_the_same_deck(tmp_path):
@@ -261,7 +267,7 @@ def test_the_same_questions_give_the_same_deck(tmp_path):
     assert first == second
     with zipfile.ZipFile(tmp_path / "1.apkg") as deck:
         media = json.loads(deck.read("media"))
-        runs = {one.run for one in questions().values() if one.topic == "election"}
+        runs = {one.experiment for one in questions().values() if one.topic == "election"}
         assert len(media) == len(runs)
         assert all(b"<svg" in deck.read(name) for name in media)
     with pytest.raises(ScenarioError, match="doesn't exist"):

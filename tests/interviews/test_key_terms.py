@@ -8,7 +8,7 @@ from clusterlab.interviews.questions import questions
 QUESTION = questions()["fencing"]._replace(
     level="mid-level",
     points=("Use a Lease.", "Add a fencing token."),
-    then=(("And then?", "Use a lease and STONITH."),),
+    follow_ups=(("And then?", "Use a lease and STONITH."),),
     terms=("lease", "epoch", "fencing token", "STONITH"),
 )
 

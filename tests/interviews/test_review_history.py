@@ -8,8 +8,8 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from clusterlab.interviews.deck import LONG_AGO, write_deck
-from clusterlab.interviews.mock import memories
+from clusterlab.interviews.deck import FIRST_RELEASE_TIMESTAMP, write_deck
+from clusterlab.interviews.mock import review_states
 from clusterlab.interviews.questions import questions
 from clusterlab.workspace import progress
 
@@ -33,12 +33,12 @@ def test_a_new_deck_updates_the_notes_of_release_b263d25(deck):
     model = models["1734902202"]
     assert [field["name"] for field in model["flds"]] == ["question", "topic", "answer", "picture"]
     assert [template["name"] for template in model["tmpls"]] == ["question"]
-    assert notes[f"clusterlab-{NAME}"][0] > LONG_AGO
+    assert notes[f"clusterlab-{NAME}"][0] > FIRST_RELEASE_TIMESTAMP
 
 
 def test_each_follow_up_has_a_card_with_only_its_own_calculations(deck):
     _, notes = deck
-    assert len(notes) == 2 + len(questions()[NAME].then)
+    assert len(notes) == 2 + len(questions()[NAME].follow_ups)
     cards = [guid for guid, (_, fields) in notes.items() if "3,900 / 10" in fields]
     assert cards == [f"clusterlab-{NAME}/4"]
 
@@ -51,8 +51,8 @@ def due_after(*records):
         | {"name": "22/cap", "value": score}
         for minutes, score in records
     ]
-    progress.file().write_text("\n".join(map(json.dumps, lines)))
-    return memories()["cap"].due
+    progress.progress_path().write_text("\n".join(map(json.dumps, lines)))
+    return review_states()["cap"].due
 
 
 def test_any_failed_answer_counts_as_forgotten():

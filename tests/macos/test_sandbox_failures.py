@@ -77,8 +77,8 @@ def test_check_exercise_raises_instead_of_failing_the_answer(reason):
 
 def test_the_doctor_names_the_reason(reason):
     finding = try_exercise()
-    assert (finding.status, finding.found) == ("fail", "a correct answer fails in a notebook")
-    assert reason in finding.mend
+    assert (finding.status, finding.detail) == ("fail", "a correct answer fails in a notebook")
+    assert reason in finding.fix
 
 
 def test_project_test_saves_no_result(reason, tmp_path, command):

@@ -33,8 +33,8 @@ class Shell:
         try:
             exec(source, self.user_ns)  # noqa: S102 - as a kernel does
         except BaseException as error:  # noqa: BLE001 - as a kernel does
-            return self.guide.sentence(source, error)
-        self.guide.note(self)
+            return self.guide.hint(source, error)
+        self.guide.record_run(self)
         return None
 
 
@@ -55,7 +55,7 @@ def shell(tmp_path, monkeypatch):
     written = {"cells": [{"cell_type": "code", "source": [one]} for one in cells]}
     (tmp_path / "lab.ipynb").write_text(json.dumps(written))
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("clusterlab.notebook.guide._released", lambda: frozenset(cells))
+    monkeypatch.setattr("clusterlab.notebook.guide._released_cells", lambda: frozenset(cells))
     return Shell()
 
 

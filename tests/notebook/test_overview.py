@@ -19,7 +19,7 @@ def own_progress(monkeypatch, tmp_path):
 @pytest.fixture
 def copy(monkeypatch, tmp_path):
     """The learner's only copy of a lab. Its folder is the current one."""
-    notebook = my_labs.lay_out("15", to=tmp_path)
+    notebook = my_labs.copy_lab("15", to=tmp_path)
     monkeypatch.chdir(notebook.parent)
     return notebook
 
@@ -34,7 +34,7 @@ def row_of(number):
 
 def test_every_lab_has_a_link_that_leads_to_a_copy(copy):
     targets = [copy.parent / url for url in re.findall(r"href='([^']+\.ipynb)'", shown())]
-    assert {target.stem for target in targets} == set(my_labs.names())
+    assert {target.stem for target in targets} == set(my_labs.lab_names())
     assert all(target.exists() for target in targets)
 
 
@@ -54,10 +54,10 @@ def test_outside_the_labs_the_map_creates_nothing_and_names_the_command(monkeypa
 
 def test_a_lab_is_done_when_all_predictions_are_made_and_all_exercises_pass():
     for name in catalog.exercises("15"):
-        progress.note("passed", name)
+        progress.add_record("passed", name)
     assert "started" in row_of("15")
     for name in catalog.asked_in("15"):
-        progress.note("guessed", name, "any")
+        progress.add_record("guessed", name, "any")
     assert "✓ done" in row_of("15")
 
 

@@ -8,7 +8,7 @@ from clusterlab import Client, Cluster, Raft, counting_writes
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments import known
-from clusterlab.notebook.questions import observe, order, predict
+from clusterlab.notebook.questions import observe, option_order, predict
 from clusterlab.workspace import progress
 
 ROOT = Path(__file__).parents[2]
@@ -45,10 +45,14 @@ def test_a_question_stands_in_a_cell_of_its_own():
 
 
 def test_the_right_option_is_not_always_in_the_same_place():
-    first = [order(name)[0] == question.answer for name, question in questions().items()]
+    first = [option_order(name)[0] == question.answer for name, question in questions().items()]
     assert 0.2 < sum(first) / len(first) < 0.5
-    assert order("09/the-cable") == order("09/the-cable") != order("09/the-witness")
-    assert order("task-size") != sorted(order("task-size"))
+    assert (
+        option_order("09/the-cable")
+        == option_order("09/the-cable")
+        != option_order("09/the-witness")
+    )
+    assert option_order("task-size") != sorted(option_order("task-size"))
 
 
 def test_nothing_is_said_about_a_guess_and_the_reason_comes_with_what_was_seen():
@@ -65,7 +69,7 @@ def test_nothing_is_said_about_a_guess_and_the_reason_comes_with_what_was_seen()
     seen.choose(question.answer)
     for text in ("<b>Correct:</b>", question.options[0], question.because[:20]):
         assert text in seen.said
-    assert progress.last("saw", "14/second-wish") == question.answer
+    assert progress.latest_value("saw", "14/second-wish") == question.answer
 
 
 def test_what_was_answered_is_there_when_the_cell_is_run_again():
@@ -82,9 +86,9 @@ def test_what_was_answered_is_there_when_the_cell_is_run_again():
 
 def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
     question = questions()["14/second-wish"]
-    for go_on in (lambda seen: seen.choose(2), lambda seen: seen.tell()):
+    for go_on in (lambda seen: seen.choose(2), lambda seen: seen.reveal()):
         seen = observe("14/second-wish", "red")
-        progress.file().unlink(missing_ok=True)
+        progress.progress_path().unlink(missing_ok=True)
         seen.choose(0)
         assert question.hint_for(question.options[0]) in seen.said
         assert "Not quite" in seen.said
@@ -93,7 +97,7 @@ def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
         go_on(seen)
         assert "<b>The run showed:</b>" in seen.said
         assert question.because[:20] in seen.said
-        progress.file().unlink()
+        progress.progress_path().unlink()
 
 
 def test_the_run_decides_and_not_what_happens_as_a_rule():
@@ -112,7 +116,7 @@ def test_a_run_that_does_not_show_it_says_so_and_counts_as_nothing():
     assert "doesn't show the answer yet" in seen.said, "before anything is chosen"
     seen.choose(1)
     assert "doesn't show the answer yet" in seen.said
-    assert progress.last("saw", "14/second-wish") is None
+    assert progress.latest_value("saw", "14/second-wish") is None
 
 
 def test_a_misspelt_question_is_a_sentence():

@@ -31,7 +31,7 @@ class Metronome(Node):
 def browser(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Behave as in a browser whose event loop does not run while Python sleeps."""
     monkeypatch.setattr(background, "IN_BROWSER", True)
-    monkeypatch.setattr(background, "_sleeps_aside", lambda: False)
+    monkeypatch.setattr(background, "_loop_runs_during_sleep", lambda: False)
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     yield
@@ -46,10 +46,10 @@ def test_a_simulation_plays_without_threads() -> None:
     sim.play(20)
     assert threading.active_count() <= threads, "those of other tests may end meanwhile"
     sim.run_until(lambda: sim.state("n1")["beats"] > 20)
-    assert len(background._turning) == 1
+    assert len(background._running_tasks) == 1
     sim.stop()
-    background.rest(0)
-    assert background._turning == []
+    background.cooperative_sleep(0)
+    assert background._running_tasks == []
 
 
 def test_an_interrupt_in_the_background_reaches_the_cell_that_rests(
@@ -59,4 +59,4 @@ def test_an_interrupt_in_the_background_reaches_the_cell_that_rests(
         background.time, "sleep", lambda _: background._interrupt(signal.SIGINT, None)
     )
     with pytest.raises(KeyboardInterrupt):
-        background.rest(0.1)
+        background.cooperative_sleep(0.1)

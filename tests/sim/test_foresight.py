@@ -75,8 +75,8 @@ def test_waits_fail_early_and_print_progress_during_playback(
     five: BaseCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     said: list[str] = []
-    monkeypatch.setattr(waiting, "SOON_S", 0.0)
-    monkeypatch.setattr(waiting.Line, "say", lambda _, text: said.append(text))
+    monkeypatch.setattr(waiting, "QUIET_S", 0.0)
+    monkeypatch.setattr(waiting.ProgressLine, "say", lambda _, text: said.append(text))
     five.play(1)
     try:
         five.run(30)

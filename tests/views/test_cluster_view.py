@@ -6,8 +6,8 @@ import comm
 import pytest
 
 from clusterlab import Message, Node, Timer, show, watch
-from clusterlab.interviews.studio import Clock
-from clusterlab.notebook.questions import Asked
+from clusterlab.interviews.studio import Stopwatch
+from clusterlab.notebook.questions import QuestionWidget
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_view import ClusterView
 from tests.views.conftest import FakeCluster, Hello, Story
@@ -147,7 +147,7 @@ def test_a_script_knows_its_widget_from_the_beginning(
 
     monkeypatch.setattr(comm, "create_comm", remember)
     opened(show(story.trace))
-    for other in (Asked("00/try-three-dead"), Clock()):
+    for other in (QuestionWidget("00/try-three-dead"), Stopwatch()):
         other.close()
     begun = [one for one in created if "_widget" in one["data"]["state"]]
     assert len(begun) == 3

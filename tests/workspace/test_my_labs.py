@@ -25,10 +25,10 @@ def project(tmp_path, monkeypatch):
 
 
 def test_a_lab_is_copied_once_and_never_overwritten(project):
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     assert copy == project / "my-labs" / "00_start_here" / "00_start_here.ipynb"
     copy.write_text("my own work")
-    assert my_labs.lay_out("00") == copy
+    assert my_labs.copy_lab("00") == copy
     assert copy.read_text() == "my own work"
     assert (
         project / "labs" / "00_start_here" / "00_start_here.ipynb"
@@ -54,10 +54,10 @@ def test_labs_are_copied_into_a_folder_that_is_named(project, capsys):
 
 
 def test_fresh_keeps_every_old_copy_beside_the_new_even_within_a_second(project):
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     for work in ("one", "two", "three"):
         copy.write_text(work)
-        my_labs.lay_out("00", fresh=True)
+        my_labs.copy_lab("00", fresh=True)
     texts = sorted(path.read_text() for path in copy.parent.glob("*.ipynb"))
     assert texts == ["00_start_here", "one", "three", "two"]
 
@@ -71,9 +71,9 @@ def test_labs_of_somebody_else_and_copies_beside_ours_are_left_alone(project, mo
     (labs / "00_start_here" / "00_start_here-Copy1.ipynb").write_text("a copy")
     shutil.copytree(labs / "09_split", labs / "09_split copy")
     assert my_labs.labs_folder() == labs
-    assert my_labs.lay_out("00").name == "00_start_here.ipynb"
-    assert my_labs.names() == ["00_start_here", "01_how", "09_split"]
-    assert my_labs.lay_out("9").stem == "09_split"
+    assert my_labs.copy_lab("00").name == "00_start_here.ipynb"
+    assert my_labs.lab_names() == ["00_start_here", "01_how", "09_split"]
+    assert my_labs.copy_lab("9").stem == "09_split"
 
 
 def test_a_copy_of_another_version_is_told(project, monkeypatch, capsys):
@@ -90,15 +90,15 @@ def test_a_copy_of_another_version_is_told(project, monkeypatch, capsys):
     assert "unchanged: 09_split. Run `clusterlab lab 09 --fresh`" in told()
     assert "another version" not in told("--fresh")
     copy = project / "my-labs" / "09_split" / "09_split.ipynb"
-    (copy.parent / my_labs.RELEASED).unlink()  # as of before versions were written down
-    assert not my_labs.of_another_version(copy)
+    (copy.parent / my_labs.DIGEST_FILE).unlink()  # as of before versions were written down
+    assert not my_labs.outdated_notice(copy)
     copy.write_text("an old lab")
-    assert my_labs.of_another_version(copy)
+    assert my_labs.outdated_notice(copy)
 
 
 @pytest.mark.parametrize("fresh", [False, True])
 def test_a_full_disk_leaves_no_half_of_a_lab_and_loses_nothing(project, monkeypatch, fresh):
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     copy.write_text("my own work" if fresh else "")  # older versions left empty files
 
     def full(path, content):
@@ -108,10 +108,10 @@ def test_a_full_disk_leaves_no_half_of_a_lab_and_loses_nothing(project, monkeypa
     with monkeypatch.context() as patched:
         patched.setattr(Path, "write_bytes", full)
         with pytest.raises(ScenarioError, match=r"No space left on device\. Free some"):
-            my_labs.lay_out("00", fresh=fresh)
+            my_labs.copy_lab("00", fresh=fresh)
     assert [path.name for path in copy.parent.glob("*.ipynb")] == ["00_start_here.ipynb"]
     assert copy.read_text() == ("my own work" if fresh else "")
-    assert my_labs.lay_out("00").read_text() == ("my own work" if fresh else "00_start_here")
+    assert my_labs.copy_lab("00").read_text() == ("my own work" if fresh else "00_start_here")
 
 
 @pytest.mark.parametrize(
@@ -123,11 +123,11 @@ def test_a_full_disk_leaves_no_half_of_a_lab_and_loses_nothing(project, monkeypa
 )
 def test_a_name_that_fits_no_lab_or_several_is_a_sentence(project, name, sentence):
     with pytest.raises(ScenarioError, match=sentence):
-        my_labs.lay_out(name)
+        my_labs.copy_lab(name)
 
 
 def test_a_port_that_is_taken_or_cannot_be_is_a_sentence(project):
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         with pytest.raises(ScenarioError, match=f"Port {port} is in use by another program"):
@@ -139,11 +139,11 @@ def test_a_port_that_is_taken_or_cannot_be_is_a_sentence(project):
 def test_two_labs_that_are_opened_at_the_same_moment_are_both_there(project):
     opened = {}
     for lab in ("00", "09"):
-        copy = my_labs.lay_out(lab)
+        copy = my_labs.copy_lab(lab)
         (address,) = [w for w in my_labs.jupyter_command(copy) if "default_url" in w]
         opened[address.rpartition("/")[2]] = copy.stem
     assert len(opened) == 2
-    files = (project / "my-labs" / my_labs.WORKSPACES).iterdir()
+    files = (project / "my-labs" / my_labs.JUPYTER_WORKSPACES).iterdir()
     begun = {
         one["metadata"]["id"]: str(one["data"])
         for one in map(json.loads, map(Path.read_text, files))
@@ -162,16 +162,16 @@ def test_jupyterlab_asks_for_no_news_and_keeps_its_other_configuration(monkeypat
 def test_a_missing_jupyterlab_and_missing_labs_are_a_sentence(project, monkeypatch):
     monkeypatch.setattr(my_labs, "find_spec", lambda name: None)
     with pytest.raises(ScenarioError, match="JupyterLab is not installed"):
-        my_labs.jupyter_command(my_labs.lay_out("00"))
+        my_labs.jupyter_command(my_labs.copy_lab("00"))
     shutil.rmtree(project / "labs")
     with pytest.raises(ScenarioError, match="Reinstall clusterlab, or clone the whole project"):
-        my_labs.lay_out("00")
+        my_labs.copy_lab("00")
 
 
 def test_settings_of_another_jupyter_do_not_hide_the_lab(project, monkeypatch):
     monkeypatch.setenv("JUPYTERLAB_DIR", "elsewhere")
     monkeypatch.setenv("HOME", "/dev/null/home")
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     found = my_labs.jupyter_environment(copy.parents[1])
     assert "JUPYTERLAB_DIR" not in found
     assert found["HOME"] == str(project / "my-labs" / ".home")
@@ -193,7 +193,7 @@ def test_only_wsl_passes_the_http_url_to_the_browser(
     if distribution:
         monkeypatch.setenv("WSL_DISTRO_NAME", distribution)
     monkeypatch.setattr(my_labs.platform, "release", lambda: kernel)
-    command = my_labs.jupyter_command(my_labs.lay_out("00"), browser=True)
+    command = my_labs.jupyter_command(my_labs.copy_lab("00"), browser=True)
     assert ("--ServerApp.use_redirect_file=False" in command) == is_wsl
 
 
@@ -206,7 +206,7 @@ def test_a_kit_that_one_may_not_write_to_gives_copies_in_the_home_folder(
     monkeypatch.setattr(
         my_labs.os, "access", lambda path, mode: home in Path(path).parents and writable(path, mode)
     )
-    assert my_labs.lay_out("00") == home / "my-labs" / "00_start_here" / "00_start_here.ipynb"
+    assert my_labs.copy_lab("00") == home / "my-labs" / "00_start_here" / "00_start_here.ipynb"
 
 
 def test_an_installed_kit_gives_copies_in_the_current_folder(project, monkeypatch):
@@ -214,10 +214,10 @@ def test_an_installed_kit_gives_copies_in_the_current_folder(project, monkeypatc
     mine = project / "mine"
     mine.mkdir()
     monkeypatch.chdir(mine)
-    copy = my_labs.lay_out("00")
+    copy = my_labs.copy_lab("00")
     assert copy == mine / "my-labs" / "00_start_here" / "00_start_here.ipynb"
     monkeypatch.chdir(copy.parent)
-    assert my_labs.lay_out("01").parents[1] == mine / "my-labs"
+    assert my_labs.copy_lab("01").parents[1] == mine / "my-labs"
 
 
 def test_a_copy_gets_its_figures_and_keeps_those_that_the_learner_changed(project):
@@ -225,11 +225,11 @@ def test_a_copy_gets_its_figures_and_keeps_those_that_the_learner_changed(projec
     figure.parent.mkdir()
     figure.write_text("original")
     (project / "labs" / "glossary.md").write_text("terms")
-    mine = my_labs.lay_out("00").parent / "figures" / "a.svg"
+    mine = my_labs.copy_lab("00").parent / "figures" / "a.svg"
     assert (mine.parents[2] / "glossary.md").read_text() == "terms"
     mine.write_text("changed")
-    my_labs.lay_out("00")
+    my_labs.copy_lab("00")
     assert mine.read_text() == "changed"
-    my_labs.lay_out("00", fresh=True)
+    my_labs.copy_lab("00", fresh=True)
     assert mine.read_text() == "original"
     assert {file.read_text() for file in mine.parent.iterdir()} == {"original", "changed"}

@@ -16,15 +16,15 @@ BEFORE_B263D25, AFTER_B263D25 = "2026-12-23T20:00:00", "2026-12-25T09:00:00"
 def write(*records):
     lines = [dict(zip(("at", "did", "name", "value"), row, strict=True)) for row in records]
     text = "".join(json.dumps(line) + "\n" for line in lines)
-    progress.file().parent.mkdir(parents=True, exist_ok=True)
-    progress.file().write_text(text, encoding="utf-8")
+    progress.progress_path().parent.mkdir(parents=True, exist_ok=True)
+    progress.progress_path().write_text(text, encoding="utf-8")
     return text
 
 
 def test_predictions_and_observations_are_stored_by_name():
     predict("14/second-wish").choose(0)
     observe("14/second-wish", "red").choose(1)
-    lines = progress.file().read_text(encoding="utf-8").splitlines()
+    lines = progress.progress_path().read_text(encoding="utf-8").splitlines()
     assert [json.loads(line)["value"] for line in lines] == ["green", "red", "red"]
 
 
@@ -36,7 +36,7 @@ def test_a_stored_prediction_survives_rewording_and_reordering(monkeypatch, valu
     monkeypatch.setattr("clusterlab.notebook.questions.find_question", lambda _: rewritten)
     widget = predict("14/second-wish")
     assert widget.options[widget.chosen] == "Green!"
-    assert progress.file().read_text(encoding="utf-8") == text
+    assert progress.progress_path().read_text(encoding="utf-8") == text
 
 
 @pytest.mark.parametrize(
@@ -73,13 +73,13 @@ def test_a_record_that_follows_an_incident_is_not_from_213a389():
 def test_a_value_that_is_not_an_option_is_ignored_but_kept(value):
     write((AFTER_B263D25, "guessed", "14/duel", value))
     assert progress.chosen_options("guessed") == {}
-    assert progress.last("guessed", "14/duel") == value
+    assert progress.latest_value("guessed", "14/duel") == value
 
 
 def test_existing_programs_still_write_and_read_positions():
-    progress.note("guessed", "14/duel", 2)
-    assert '"livelock"' in progress.file().read_text(encoding="utf-8")
-    assert progress.last("guessed", "14/duel") == 2
+    progress.add_record("guessed", "14/duel", 2)
+    assert '"livelock"' in progress.progress_path().read_text(encoding="utf-8")
+    assert progress.latest_value("guessed", "14/duel") == 2
 
 
 def test_the_class_page_counts_positions_names_and_retired_options():

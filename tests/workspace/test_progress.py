@@ -21,10 +21,10 @@ def file(tmp_path, monkeypatch):
 
 
 def test_what_was_done_stands_beside_the_learner_s_labs_and_is_counted(file):
-    progress.note("guessed", "14/second-wish", 0)
-    progress.note("guessed", "14/second-wish", 1)
-    progress.note("saw", "14/second-wish", 1)
-    progress.note("passed", "14/acceptor")
+    progress.add_record("guessed", "14/second-wish", 0)
+    progress.add_record("guessed", "14/second-wish", 1)
+    progress.add_record("saw", "14/second-wish", 1)
+    progress.add_record("passed", "14/acceptor")
     assert len(file.read_text().splitlines()) == 4
     row = clusterlab.progress().rows["lab 14"]
     assert row["guessed"].startswith("1 of ")
@@ -34,32 +34,32 @@ def test_what_was_done_stands_beside_the_learner_s_labs_and_is_counted(file):
 
 def test_a_terminal_beside_the_labs_knows_what_was_done_in_them(file, monkeypatch, tmp_path):
     """Without labs it is in the home folder, and still counts when there are some."""
-    monkeypatch.setattr(my_labs, "_places", lambda _: iter([Path.cwd() / "my-labs"]))
+    monkeypatch.setattr(my_labs, "_workspace_locations", lambda _: iter([Path.cwd() / "my-labs"]))
     (tmp_path / "before").mkdir()
     monkeypatch.chdir(tmp_path / "before")
-    assert progress.file() == tmp_path / "home" / ".clusterlab" / "progress.jsonl"
-    progress.note("passed", "14/acceptor")
+    assert progress.progress_path() == tmp_path / "home" / ".clusterlab" / "progress.jsonl"
+    progress.add_record("passed", "14/acceptor")
     monkeypatch.chdir(tmp_path)
-    assert progress.file() == file
-    assert progress.newest("passed") == {"14/acceptor": None}
+    assert progress.progress_path() == file
+    assert progress.latest_values("passed") == {"14/acceptor": None}
 
 
 def test_a_line_that_was_cut_short_spoils_nothing(file):
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     file.write_text('{"did": "gue\nnull\n' + file.read_text())
-    progress.note("passed", "14/slots")
+    progress.add_record("passed", "14/slots")
     assert clusterlab.progress().rows["lab 14"]["exercises passed"].startswith("2 of ")
 
 
 def test_where_nothing_can_be_written_it_is_kept_for_the_session(file, monkeypatch):
     monkeypatch.setenv(progress.VARIABLE, "/dev/null/progress.jsonl")
-    progress.note("guessed", "14/duel", 2)
-    assert progress.last("guessed", "14/duel") == 2
+    progress.add_record("guessed", "14/duel", 2)
+    assert progress.latest_value("guessed", "14/duel") == 2
 
 
 def test_a_record_that_cannot_be_saved_is_reported(file, monkeypatch, capsys):
     monkeypatch.setenv(progress.VARIABLE, "/dev/null/progress.jsonl")
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     assert "could not be saved to /dev/null/progress.jsonl" in capsys.readouterr().err
     clusterlab.progress()
     assert "could not be saved" in capsys.readouterr().err
@@ -75,19 +75,19 @@ def test_a_prediction_that_cannot_be_saved_is_reported_in_its_widget(file, monke
 
 def test_unsaved_records_are_written_once_the_file_is_writable_again(file):
     file.mkdir()
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     file.rmdir()
-    progress.note("passed", "14/slots")
-    assert [one["name"] for one in progress.done_in(file.read_text())] == [
+    progress.add_record("passed", "14/slots")
+    assert [one["name"] for one in progress.parse_records(file.read_text())] == [
         "14/acceptor",
         "14/slots",
     ]
-    assert len(progress.every("passed")) == 2
+    assert len(progress.records_of("passed")) == 2
 
 
 def test_a_progress_file_that_cannot_be_read_is_reported(file, capsys):
     file.mkdir()
-    assert progress.every("passed") == []
+    assert progress.records_of("passed") == []
     assert "could not be read" in capsys.readouterr().err
 
 
@@ -101,13 +101,13 @@ def drive(file, tmp_path, monkeypatch):
 
 def test_a_browser_saves_to_its_storage_from_any_folder(drive, capsys):
     drive.mkdir()
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     assert "14/acceptor" in (drive / "my-labs" / "progress.jsonl").read_text()
     assert not capsys.readouterr().err
 
 
 def test_a_browser_without_storage_warns_instead_of_saving_to_memory(drive, tmp_path, capsys):
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     assert "could not be saved" in capsys.readouterr().err
     assert not list(tmp_path.rglob("progress.jsonl"))
 
@@ -115,21 +115,21 @@ def test_a_browser_without_storage_warns_instead_of_saving_to_memory(drive, tmp_
 def test_a_write_that_the_browser_drops_is_reported(drive, capsys):
     (drive / "my-labs").mkdir(parents=True)
     (drive / "my-labs" / "progress.jsonl").symlink_to("/dev/null")
-    progress.note("passed", "14/acceptor")
+    progress.add_record("passed", "14/acceptor")
     assert "could not be saved" in capsys.readouterr().err
 
 
 def test_copies_from_another_machine_count_and_the_newest_note_wins(file):
-    progress.note("guessed", "14/duel", 0)
+    progress.add_record("guessed", "14/duel", 0)
     both = file.read_text()
-    progress.note("guessed", "14/duel", 1)
-    progress.note("guessed", "14/duel", 0)
+    progress.add_record("guessed", "14/duel", 1)
+    progress.add_record("guessed", "14/duel", 0)
     later = '{"at": "2026-01-02T10:00:00", "did": "guessed", "name": "15/log", "value": 2}\n'
     earlier = later.replace("02T", "01T").replace("2}", "1}")
     file.with_name("progress (Ann's laptop).jsonl").write_text(both + later)
     file.with_name("progress-usb.jsonl").write_text(earlier)
-    assert progress.newest("guessed") == {"14/duel": 0, "15/log": 2}
-    assert len(progress.every("guessed")) == 5
+    assert progress.latest_values("guessed") == {"14/duel": 0, "15/log": 2}
+    assert len(progress.records_of("guessed")) == 5
 
 
 def test_a_clock_that_was_wrong_moves_no_note_out_of_sight(file):
@@ -137,7 +137,7 @@ def test_a_clock_that_was_wrong_moves_no_note_out_of_sight(file):
     written = ["1970-01-01", "2126-12-24", "2026-01-05T10:00:00+00:00", "9999-12-31", "0001-01-01"]
     notes = [{"at": at, "did": "answered", "name": "x", "value": at} for at in written]
     file.write_text("\n".join(map(json.dumps, notes)))
-    *before, _, _ = found = progress.every("answered")
+    *before, _, _ = found = progress.records_of("answered")
     assert [value for *_, value in found] == written
     assert {at for at, *_ in before} == {datetime(2026, 1, 5, 10, tzinfo=UTC)}
     assert found[-1][0] <= datetime.now(UTC)

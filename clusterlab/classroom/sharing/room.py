@@ -12,7 +12,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
 from clusterlab.notebook.games import Game
-from clusterlab.notebook.questions import find_question, order
+from clusterlab.notebook.questions import find_question, option_order
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
 from clusterlab.views.feed import Feed, let_time_pass
 from clusterlab.views.game_feed import GameFeed, make_move
@@ -436,7 +436,7 @@ def _named_vote(name: str) -> Vote:
             f"{error} For a question from your own course, call use_course(folder) first. "
             "For a new question, also pass a list of options."
         ) from error
-    places = order(name)
+    places = option_order(name)
     options = tuple(found.options[place] for place in places)
     answer = places.index(found.answer)
     return Vote(found.question, options, name, answer=answer, explanation=found.because)

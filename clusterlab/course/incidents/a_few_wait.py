@@ -3,7 +3,13 @@
 from collections import Counter
 from itertools import takewhile
 
-from clusterlab.interviews.incidents.building_blocks import both, change, door, restart, web
+from clusterlab.interviews.incidents.building_blocks import (
+    both,
+    change,
+    restart,
+    web,
+    with_shedding,
+)
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.balancer import Drain
@@ -14,30 +20,30 @@ THREAD = 1
 """The ID of the popular thread."""
 
 
-def count(now: Scene) -> None:
+def log_hot_threads(scene: Scene) -> None:
     """Log the three most requested threads once per second."""
-    now.later([(1_000, count)])
+    scene.later([(1_000, log_hot_threads)])
     newest = takewhile(
-        lambda event: event.at_ms > now.now_ms - 1_000, reversed(now.cluster.trace.events)
+        lambda event: event.at_ms > scene.now_ms - 1_000, reversed(scene.cluster.trace.events)
     )
     recent = [event.data["operation"] for event in newest if event.kind == "invoke"]
     most = Counter(getattr(work, "key", None) for work in recent).most_common(3)
     top = ", ".join(f"thread {key} ({times})" for key, times in most)
-    now.log("lb", f"{len(recent)} req/s; top keys: {top}")
+    scene.log("lb", f"{len(recent)} req/s; top keys: {top}")
 
 
 def scene(seed: int) -> Scene:
     servers = {"servers": 5, "service_ms": (20, 40)}
-    plan = [(1_000, count), (3_000, change("users", popular=0.3))]
+    plan = [(1_000, log_hot_threads), (3_000, change("users", popular=0.3))]
     return web(seed, plan, {"per_s": 110, "keys": 60}, servers, ConsistentHashing)
 
 
-def without_busiest(now: Scene) -> None:
-    in_flight = now.cluster.state("lb")["in_flight"]
-    now.cluster.submit("lb", Drain(max(in_flight, key=in_flight.get)))
+def remove_busiest_server(scene: Scene) -> None:
+    in_flight = scene.cluster.state("lb")["in_flight"]
+    scene.cluster.submit("lb", Drain(max(in_flight, key=in_flight.get)))
 
 
-OPEN = change("lb", closed_to=())
+ADMIT_ALL = change("lb", closed_to=())
 INCIDENT = Incident.from_toml(
     __file__,
     scene=scene,
@@ -50,12 +56,12 @@ INCIDENT = Incident.from_toml(
             change("lb", closed_to=(2,)), restart("lb", *SERVERS, after_ms=200)
         ),
         "shed_half": change("lb", admits=0.5),
-        "remove_busiest": without_busiest,
-        "bounded_loads": both(change("lb", kind=door(BoundedLoads)), OPEN),
-        "rehash": both(change("lb", kind=door(HashModulo)), OPEN),
-        "more_retries": both(change("users", attempts=3), OPEN),
+        "remove_busiest": remove_busiest_server,
+        "bounded_loads": both(change("lb", kind=with_shedding(BoundedLoads)), ADMIT_ALL),
+        "rehash": both(change("lb", kind=with_shedding(HashModulo)), ADMIT_ALL),
+        "more_retries": both(change("users", attempts=3), ADMIT_ALL),
     },
-    first_ms=10_000,
+    mitigation_ms=10_000,
     settle_ms=3_000,
-    lasts_ms=9_000,
+    measure_until_ms=9_000,
 )

@@ -4,7 +4,7 @@ from functools import partial
 
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.network import Network
-from clusterlab.interviews.incidents.building_blocks import change, customers, restart, switched
+from clusterlab.interviews.incidents.building_blocks import change, customers, restart, set_flags
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.raft import Raft
@@ -17,35 +17,35 @@ TOGETHER, APART = (("n1", "n2"), ("n3",)), (("n1",), ("n2",), ("n3",))
 PATCHED = "shutting down: host is rebooting for patching"
 
 
-def patch(now: Scene) -> None:
+def patch(scene: Scene) -> None:
     """Reboot the hosts one at a time. Flags in `stopped` select the placement and the downtime."""
-    hosts = APART if "apart" in now.stopped else TOGETHER
-    away_ms = 2_000 if "quick" in now.stopped else 3_000
+    hosts = APART if "apart" in scene.stopped else TOGETHER
+    away_ms = 2_000 if "quick" in scene.stopped else 3_000
     for number, servers in enumerate(hosts):
         begin_ms = number * (away_ms + 500)
-        now.later([(begin_ms, partial(down, servers=servers, away_ms=away_ms))])
+        scene.later([(begin_ms, partial(reboot, servers=servers, away_ms=away_ms))])
 
 
-def stuck(now: Scene) -> None:
+def hang_reboot(scene: Scene) -> None:
     for name in TOGETHER[0]:
-        now.log(name, PATCHED)
-        now.do(Kill(name))
+        scene.log(name, PATCHED)
+        scene.do(Kill(name))
 
 
-def down(now: Scene, servers: tuple[str, ...], away_ms: float) -> None:
+def reboot(scene: Scene, servers: tuple[str, ...], away_ms: float) -> None:
     for name in servers:
-        now.log(name, PATCHED)
-        restart(name, after_ms=away_ms)(now)
+        scene.log(name, PATCHED)
+        restart(name, after_ms=away_ms)(scene)
 
 
 def scene(seed: int) -> Scene:
     users = customers("c", SERVERS, 4, every_ms=(60, 100), retry_ms=60, give_up_ms=200)
-    return Scene(Raft.group(3), users, [(3_000, stuck)], Network(delay_ms=(2, 6)), seed)
+    return Scene(Raft.group(3), users, [(3_000, hang_reboot)], Network(delay_ms=(2, 6)), seed)
 
 
-def bring_back(now: Scene) -> None:
+def bring_back(scene: Scene) -> None:
     for name in SERVERS:
-        now.do(Restart(name))
+        scene.do(Restart(name))
 
 
 INCIDENT = Incident.from_toml(
@@ -56,12 +56,12 @@ INCIDENT = Incident.from_toml(
         "start_n1_and_n2": bring_back,
         "restart_n3": restart("n3", after_ms=300),
         "use_only_n3": change(*USERS, servers=("n3",)),
-        "separate_hosts": switched("apart"),
-        "faster_patch": switched("quick"),
-        "resume_patch": switched(),
+        "separate_hosts": set_flags("apart"),
+        "faster_patch": set_flags("quick"),
+        "resume_patch": set_flags(),
     },
-    again=((1_000, patch),),
+    recurrence=((1_000, patch),),
     settle_ms=1_000,
-    lasts_ms=12_000,
-    enough=0.97,
+    measure_until_ms=12_000,
+    min_success_rate=0.97,
 )

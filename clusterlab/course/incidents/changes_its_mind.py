@@ -16,11 +16,11 @@ def scene(seed: int) -> Scene:
         2, manager_options=manager_options, service_ms=20, cold_ms=50, cache_requests=50
     )
     users = customers("c", ("n1", "n2"), 6, every_ms=(60, 180), retry_ms=400)
-    plan = [(3_000 + at_ms, what) for at_ms, what in HICCUP]
+    plan = [(3_000 + at_ms, action) for at_ms, action in HICCUP]
     return Scene(servers, users, plan, Network(delay_ms=(1, 4)), seed)
 
 
-USUAL = {"timeout_ms": 100, "failure_timeout_ms": 250}
+DEFAULTS = {"timeout_ms": 100, "failure_timeout_ms": 250}
 INCIDENT = Incident.from_toml(
     __file__,
     scene=scene,
@@ -29,10 +29,10 @@ INCIDENT = Incident.from_toml(
         "freeze_failover": change("m", timeout_ms=None, failure_timeout_ms=60_000),
         "restart_n1": restart("n1", after_ms=300),
         "shorter_timeout": change("m", timeout_ms=50),
-        "hold_down": change("m", **USUAL, hold_down_ms=4_000),
+        "hold_down": change("m", **DEFAULTS, hold_down_ms=4_000),
         "resume_with_shorter_timeout": change("m", timeout_ms=50, failure_timeout_ms=250),
-        "resume_failover": change("m", **USUAL),
+        "resume_failover": change("m", **DEFAULTS),
     },
-    again=tuple((3_000 + at_ms, what) for at_ms, what in HICCUP),
+    recurrence=tuple((3_000 + at_ms, action) for at_ms, action in HICCUP),
     within_ms=300,
 )

@@ -4,7 +4,7 @@ from functools import partial
 
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import NodeId
-from clusterlab.interviews.incidents.building_blocks import both, change, restart, switched, web
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, set_flags, web
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.deployments import Install, Version, Versioned
@@ -29,22 +29,22 @@ class Configured(Versioned):
         self.runs = self.installed
 
 
-def publish(now: Scene) -> None:
+def publish(scene: Scene) -> None:
     """Push a new file to all servers periodically. Two of the four databases make it too large."""
-    now.later([(EVERY_MS, publish)])
-    if "files" in now.stopped:
+    scene.later([(EVERY_MS, publish)])
+    if "files" in scene.stopped:
         return
-    number = round(now.now_ms / EVERY_MS)
-    doubled = number % 4 in (2, 3) or "half" in now.stopped
+    number = round(scene.now_ms / EVERY_MS)
+    doubled = number % 4 in (2, 3) or "half" in scene.stopped
     lines = LINES_DOUBLED if doubled else LINES
-    give(now, Version(number, broken=lines > LINES_MAX))
+    push_config(scene, Version(number, broken=lines > LINES_MAX))
     for name in SERVERS:
-        now.log(name, f"received config v{number} from db{number % 4 + 1} ({lines} rules)")
+        scene.log(name, f"received config v{number} from db{number % 4 + 1} ({lines} rules)")
 
 
-def give(now: Scene, file: Version) -> None:
+def push_config(scene: Scene, file: Version) -> None:
     for name in SERVERS:
-        now.cluster.submit(name, Install(file))
+        scene.cluster.submit(name, Install(file))
 
 
 def scene(seed: int) -> Scene:
@@ -57,12 +57,12 @@ INCIDENT = Incident.from_toml(
     scene=scene,
     pager_ms=16_500,
     actions={
-        "roll_back_file": both(switched("files"), partial(give, file=Version(0))),
+        "roll_back_file": both(set_flags("files"), partial(push_config, file=Version(0))),
         "restart_servers": restart(*SERVERS, after_ms=500),
         "shed_load": change("lb", admits=0.33),
-        "keep_last_good_file": both(change(*SERVERS, careful=True), switched()),
-        "upgrade_databases": switched("half"),
-        "publish_again": switched(),
+        "keep_last_good_file": both(change(*SERVERS, careful=True), set_flags()),
+        "upgrade_databases": set_flags("half"),
+        "publish_again": set_flags(),
     },
     settle_ms=2_000,
 )

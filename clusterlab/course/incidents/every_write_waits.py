@@ -10,12 +10,12 @@ from clusterlab.protocols.raft import ElectionTimeout, HeartbeatDue
 from clusterlab.protocols.raft.async_disk import AsyncDisk, DiskDone
 
 SERVERS = ("n1", "n2", "n3")
-USUAL_MS, LATER_MS = (150, 300), (600, 900)
+SHORT_TIMEOUT_MS, LONG_TIMEOUT_MS = (150, 300), (600, 900)
 """Election timeouts. n2 and n3 start with the longer one, so that n1 becomes the leader."""
 QUICK_MS, SLOW_MS = (1, 10), (600, 900)
 
 
-class Logs(AsyncDisk):
+class SlowWriteLogger(AsyncDisk):
     """A Raft server that logs slow disk writes."""
 
     began_ms: int = volatile(0)
@@ -37,7 +37,7 @@ class Logs(AsyncDisk):
         return self.writing > 0 and self.now_ms - self.began_ms > 100
 
 
-class Honest(Logs):
+class StepsDownWhenSlow(SlowWriteLogger):
     """A server that steps down and stays out of elections while its disk is slow."""
 
     def on_heartbeat_due(self, t: HeartbeatDue) -> None:
@@ -57,15 +57,19 @@ class Honest(Logs):
             super().on_election_timeout(t)
 
 
-def slow_disk(now: Scene) -> None:
+def slow_disk(scene: Scene) -> None:
     """Slow down the leader's disk."""
-    now.change(*SERVERS, election_timeout_ms=USUAL_MS)
-    now.change(now.cluster.leader() or "n1", sync_ms=SLOW_MS)
+    scene.change(*SERVERS, election_timeout_ms=SHORT_TIMEOUT_MS)
+    scene.change(scene.cluster.leader() or "n1", sync_ms=SLOW_MS)
 
 
 def scene(seed: int) -> Scene:
     servers = [
-        Logs(name, members=SERVERS, election_timeout_ms=USUAL_MS if name == "n1" else LATER_MS)
+        SlowWriteLogger(
+            name,
+            members=SERVERS,
+            election_timeout_ms=SHORT_TIMEOUT_MS if name == "n1" else LONG_TIMEOUT_MS,
+        )
         for name in SERVERS
     ]
     users = customers("c", SERVERS, 4, every_ms=(60, 100), retry_ms=1_000, give_up_ms=4_000)
@@ -81,13 +85,13 @@ INCIDENT = Incident.from_toml(
         "stop_n1": Kill("n1"),
         "restart_followers": both(
             restart("n2", after_ms=500),
-            lambda now: now.later([(1_500, restart("n3", after_ms=500))]),
+            lambda scene: scene.later([(1_500, restart("n3", after_ms=500))]),
         ),
         "retry_elsewhere": change("c1", "c2", "c3", "c4", retry_ms=100),
-        "slow_leader_steps_down": both(REPAIRED, change(*SERVERS, kind=Honest)),
+        "slow_leader_steps_down": both(REPAIRED, change(*SERVERS, kind=StepsDownWhenSlow)),
         "shorter_election_timeout": both(REPAIRED, change(*SERVERS, election_timeout_ms=(75, 150))),
         "replace_disk_only": REPAIRED,
     },
-    again=((2_000, slow_disk),),
+    recurrence=((2_000, slow_disk),),
     within_ms=300,
 )

@@ -14,10 +14,10 @@ def scene(seed: int) -> Scene:
     return web(seed, plan, {"per_s": 60}, servers, LeastConnections)
 
 
-def back(now: Scene) -> None:
+def repair_n3(scene: Scene) -> None:
     """Repair n3 and put it back in rotation."""
-    now.change("n3", kind=Server)
-    now.cluster.submit("lb", Admit("n3"))
+    scene.change("n3", kind=Server)
+    scene.cluster.submit("lb", Admit("n3"))
 
 
 INCIDENT = Incident.from_toml(
@@ -25,14 +25,14 @@ INCIDENT = Incident.from_toml(
     scene=scene,
     pager_ms=8_000,
     actions={
-        "drain_n3": lambda now: now.cluster.submit("lb", Drain("n3")),
-        "drain_n1": lambda now: now.cluster.submit("lb", Drain("n1")),
+        "drain_n3": lambda scene: scene.cluster.submit("lb", Drain("n3")),
+        "drain_n1": lambda scene: scene.cluster.submit("lb", Drain("n1")),
         "shed_half": change("lb", admits=0.5),
-        "eject_outliers": both(back, change("lb", eject_after=5, eject_ms=20_000)),
-        "faster_checks": both(back, change("lb", check_ms=25)),
-        "restart_others": both(back, restart("n1", "n2", "n4")),
+        "eject_outliers": both(repair_n3, change("lb", eject_after=5, eject_ms=20_000)),
+        "faster_checks": both(repair_n3, change("lb", check_ms=25)),
+        "restart_others": both(repair_n3, restart("n1", "n2", "n4")),
     },
-    again=((3_000, change("n2", kind=FailsFast)),),
+    recurrence=((3_000, change("n2", kind=FailsFast)),),
     settle_ms=4_000,
-    lasts_ms=10_000,
+    measure_until_ms=10_000,
 )

@@ -17,7 +17,7 @@ USERS, ALL = ("u1", "u2", "u3", "u4"), ("n1", "n2", "n3")
 BEHIND_MS = (4_500.0, 4_500.0)
 
 
-def saves_and_looks(user: str) -> Workload:
+def save_then_read(user: str) -> Workload:
     """A workload in which a user saves a profile and then reads it twice."""
 
     def work(serial: int) -> Message:
@@ -26,11 +26,11 @@ def saves_and_looks(user: str) -> Workload:
     return work
 
 
-def old_values(now: Scene) -> Collection[Operation]:
+def stale_reads(scene: Scene) -> Collection[Operation]:
     """Find the reads that didn't return the user's own latest write."""
     saved: dict[str, object] = {}
     found = []
-    for one in now.history:
+    for one in scene.history:
         if isinstance(one.call, Put):
             saved[one.client] = one.call.value
         elif one.outcome == "ok" and one.value != saved.get(one.client):
@@ -39,12 +39,12 @@ def old_values(now: Scene) -> Collection[Operation]:
 
 
 def scene(seed: int) -> Scene:
-    users = customers("u", ALL, 4, ReadsAnywhere, saves_and_looks, every_ms=(60, 100))
+    users = customers("u", ALL, 4, ReadsAnywhere, save_then_read, every_ms=(60, 100))
     plan = [(3_000, Link("n1", "n3", delay_ms=BEHIND_MS))]
     return Scene(ReadReplicas.group(3), users, plan, Network(delay_ms=(1, 3)), seed)
 
 
-BACK = both(Heal(), change(*USERS, servers=ALL))
+RESTORE = both(Heal(), change(*USERS, servers=ALL))
 INCIDENT = Incident.from_toml(
     __file__,
     scene=scene,
@@ -53,11 +53,11 @@ INCIDENT = Incident.from_toml(
         "avoid_n3": change(*USERS, servers=("n1", "n2")),
         "avoid_n2": change(*USERS, servers=("n1", "n3")),
         "restart_n3": restart("n3", after_ms=300),
-        "session_token": both(BACK, change(*USERS, kind=WithToken)),
-        "repair_only": BACK,
-        "read_replicas_only": both(BACK, change(*USERS, servers=("n2", "n3"))),
+        "session_token": both(RESTORE, change(*USERS, kind=WithToken)),
+        "repair_only": RESTORE,
+        "read_replicas_only": both(RESTORE, change(*USERS, servers=("n2", "n3"))),
     },
-    again=((1_000, Link("n1", "n2", delay_ms=BEHIND_MS)),),
-    wrong=old_values,
-    wrongs="stale reads",
+    recurrence=((1_000, Link("n1", "n2", delay_ms=BEHIND_MS)),),
+    find_incorrect=stale_reads,
+    incorrect_name="stale reads",
 )

@@ -17,71 +17,71 @@ EVERY_MS, KEPT, LATE_MS = 500, 3, 2_750.0
 """The interval between plans, the number of plans to keep, and the slow worker's delay."""
 
 
-def looks_up(_: str) -> Workload:
+def lookups(_: str) -> Workload:
     """A workload that repeatedly looks up the address."""
     return lambda serial: Get(KEY)  # noqa: ARG005 - every request is the same
 
 
-def address(now: Scene) -> int | None:
+def address(scene: Scene) -> int | None:
     """The number of the active plan, or None if that plan has been deleted."""
-    machine = now.cluster.state(now.cluster.leader() or "n1").get("machine") or {}
+    machine = scene.cluster.state(scene.cluster.leader() or "n1").get("machine") or {}
     found: int | None = machine.get(KEY)
     return found
 
 
-def newest(now: Scene) -> int:
-    return int(now.now_ms // EVERY_MS)
+def newest(scene: Scene) -> int:
+    return int(scene.now_ms // EVERY_MS)
 
 
 def work(worker: str) -> Callable[[Scene], None]:
     """Return a worker's loop: check that the latest plan is newer, then write it after a delay."""
 
-    def apply(now: Scene) -> None:
-        now.later([(2 * EVERY_MS, apply)])
-        seen, plan = address(now), newest(now)
-        if "workers" in now.stopped:
+    def apply(scene: Scene) -> None:
+        scene.later([(2 * EVERY_MS, apply)])
+        seen, plan = address(scene), newest(scene)
+        if "workers" in scene.stopped:
             return
         if seen is None:
-            now.log(worker, "update skipped: no active plan to compare against")
+            scene.log(worker, "update skipped: no active plan to compare against")
         elif plan > seen:
-            late_ms = LATE_MS if f"{worker} is late" in now.stopped else 20.0
-            now.stopped.discard(f"{worker} is late")
-            now.later([(late_ms, lambda scene: write(scene, worker, seen, plan))])
+            late_ms = LATE_MS if f"{worker} is late" in scene.stopped else 20.0
+            scene.stopped.discard(f"{worker} is late")
+            scene.later([(late_ms, lambda scene: write(scene, worker, seen, plan))])
 
     return apply
 
 
-def write(now: Scene, worker: str, seen: int, plan: int) -> None:
+def write(scene: Scene, worker: str, seen: int, plan: int) -> None:
     """Write the plan to the record, and schedule the cleanup of old plans."""
-    if "workers" in now.stopped:
+    if "workers" in scene.stopped:
         return
-    careful = "condition" in now.stopped
+    careful = "condition" in scene.stopped
     operation: Message = CompareAndSet(KEY, seen, plan) if careful else Put(KEY, plan)
-    now.cluster.submit(worker, operation)
-    now.log(worker, f"applying plan {plan}; deleting plans older than {newest(now) - KEPT}")
-    now.later([(40, clean_up)])
+    scene.cluster.submit(worker, operation)
+    scene.log(worker, f"applying plan {plan}; deleting plans older than {newest(scene) - KEPT}")
+    scene.later([(40, clean_up)])
 
 
-def clean_up(now: Scene) -> None:
-    used = address(now)
-    if used is not None and used < newest(now) - KEPT:
-        now.cluster.submit("w1", Put(KEY, None))
+def clean_up(scene: Scene) -> None:
+    used = address(scene)
+    if used is not None and used < newest(scene) - KEPT:
+        scene.cluster.submit("w1", Put(KEY, None))
 
 
-def empty(now: Scene) -> Collection[Operation]:
+def empty_lookups(scene: Scene) -> Collection[Operation]:
     """Find the lookups that returned no address."""
-    return [one for one in now.history if isinstance(one.call, Get) and one.value is None]
+    return [one for one in scene.history if isinstance(one.call, Get) and one.value is None]
 
 
 def late(worker: str) -> Callable[[Scene], None]:
-    return lambda now: now.stopped.add(f"{worker} is late")
+    return lambda scene: scene.stopped.add(f"{worker} is late")
 
 
 def scene(seed: int) -> Scene:
-    users = customers("c", SERVERS, 3, work=looks_up, every_ms=(80, 120))
+    users = customers("c", SERVERS, 3, work=lookups, every_ms=(80, 120))
     workers = [Client(name, servers=SERVERS) for name in WORKERS]
     plan = [
-        (900, lambda now: now.cluster.submit("w1", Put(KEY, newest(now)))),
+        (900, lambda scene: scene.cluster.submit("w1", Put(KEY, newest(scene)))),
         (1_200, work("w1")),
         (1_700, work("w2")),
         (4_000, late("w2")),
@@ -89,22 +89,22 @@ def scene(seed: int) -> Scene:
     return Scene([*Raft.group(3), *workers], users, plan, Network(delay_ms=(1, 3)), seed)
 
 
-def one_by_one(now: Scene) -> None:
-    now.later([(1_000 * at, restart(name, after_ms=300)) for at, name in enumerate(SERVERS)])
+def serialize_workers(scene: Scene) -> None:
+    scene.later([(1_000 * at, restart(name, after_ms=300)) for at, name in enumerate(SERVERS)])
 
 
-def by_hand(now: Scene) -> None:
-    now.stopped.add("workers")
-    now.cluster.submit("w1", Put(KEY, newest(now)))
+def repair_manually(scene: Scene) -> None:
+    scene.stopped.add("workers")
+    scene.cluster.submit("w1", Put(KEY, newest(scene)))
 
 
 def workers_on(*words: str) -> Callable[[Scene], None]:
     """Return an action that writes the latest plan and re-enables the workers with these flags."""
 
-    def happens(now: Scene) -> None:
-        now.cluster.submit("w1", Put(KEY, newest(now)))
-        now.later([(100, lambda scene: scene.stopped.clear())])
-        now.later([(110, lambda scene: scene.stopped.update(words))])
+    def happens(scene: Scene) -> None:
+        scene.cluster.submit("w1", Put(KEY, newest(scene)))
+        scene.later([(100, lambda scene: scene.stopped.clear())])
+        scene.later([(110, lambda scene: scene.stopped.update(words))])
 
     return happens
 
@@ -114,14 +114,14 @@ INCIDENT = Incident.from_toml(
     scene=scene,
     pager_ms=11_000,
     actions={
-        "write_plan_by_hand": by_hand,
+        "write_plan_by_hand": repair_manually,
         "restart_workers": restart(*WORKERS, after_ms=300),
-        "restart_store": one_by_one,
+        "restart_store": serialize_workers,
         "conditional_write": workers_on("condition"),
         "faster_worker": workers_on(),
         "check_again": workers_on("looks twice"),
     },
-    again=((2_000, late("w1")),),
-    wrong=empty,
-    wrongs="empty DNS responses",
+    recurrence=((2_000, late("w1")),),
+    find_incorrect=empty_lookups,
+    incorrect_name="empty DNS responses",
 )

@@ -10,38 +10,42 @@ from clusterlab.protocols.raft.check_quorum import CheckQuorum
 from clusterlab.protocols.raft.prevote import PreVote
 
 SERVERS = ("n1", "n2", "n3")
-USUAL_MS, LATER_MS = (150, 300), (600, 900)
+SHORT_TIMEOUT_MS, LONG_TIMEOUT_MS = (150, 300), (600, 900)
 """Election timeouts. n3 starts with the longer one, so that another node becomes the leader."""
-HASTY = change(*SERVERS, election_timeout_ms=(75, 150))
+SHORT_TIMEOUTS = change(*SERVERS, election_timeout_ms=(75, 150))
 
 
-class Steady(PreVote, CheckQuorum):
+class StableRaft(PreVote, CheckQuorum):
     """Raft with PreVote and CheckQuorum."""
 
 
-def break_switch(now: Scene) -> None:
+def break_switch(scene: Scene) -> None:
     """Block messages to n3, but not messages from it."""
-    now.change("n3", election_timeout_ms=USUAL_MS)
+    scene.change("n3", election_timeout_ms=SHORT_TIMEOUT_MS)
     for name in ("n1", "n2"):
-        now.do(Link(name, "n3", block=True))
+        scene.do(Link(name, "n3", block=True))
 
 
 def scene(seed: int) -> Scene:
     servers = [
-        Raft(name, members=SERVERS, election_timeout_ms=LATER_MS if name == "n3" else USUAL_MS)
+        Raft(
+            name,
+            members=SERVERS,
+            election_timeout_ms=LONG_TIMEOUT_MS if name == "n3" else SHORT_TIMEOUT_MS,
+        )
         for name in SERVERS
     ]
     users = customers("c", SERVERS, count=4, every_ms=(60, 100))
     return Scene(servers, users, [(3_000, break_switch)], Network(delay_ms=(2, 6)), seed)
 
 
-def whole(now: Scene) -> None:
-    now.do(Heal())
-    now.do(Restart("n3"))
+def heal_network(scene: Scene) -> None:
+    scene.do(Heal())
+    scene.do(Restart("n3"))
 
 
-def restart_leader(now: Scene) -> None:
-    restart(now.cluster.leader() or "n1")(now)
+def restart_leader(scene: Scene) -> None:
+    restart(scene.cluster.leader() or "n1")(scene)
 
 
 INCIDENT = Incident.from_toml(
@@ -51,11 +55,11 @@ INCIDENT = Incident.from_toml(
     actions={
         "stop_n3": Kill("n3"),
         "restart_leader": restart_leader,
-        "shorter_election_timeout": HASTY,
-        "pre_vote": both(whole, change(*SERVERS, kind=Steady)),
-        "repair_with_shorter_election_timeout": both(whole, HASTY),
-        "replace_switch_only": whole,
+        "shorter_election_timeout": SHORT_TIMEOUTS,
+        "pre_vote": both(heal_network, change(*SERVERS, kind=StableRaft)),
+        "repair_with_shorter_election_timeout": both(heal_network, SHORT_TIMEOUTS),
+        "replace_switch_only": heal_network,
     },
-    again=((2_000, break_switch),),
+    recurrence=((2_000, break_switch),),
     within_ms=100,
 )

@@ -28,7 +28,7 @@ INCIDENT = Incident.from_toml(
         "faster_checks": change("lb", panic=0.0, check_ms=100),
         "allow_more_misses": change("lb", panic=0.0, misses_max=5),
     },
-    again=((1_000, Resume("db")), (4_000, Pause("db")), (10_000, Resume("db"))),
+    recurrence=((1_000, Resume("db")), (4_000, Pause("db")), (10_000, Resume("db"))),
     settle_ms=3_000,
-    lasts_ms=10_000,
+    measure_until_ms=10_000,
 )

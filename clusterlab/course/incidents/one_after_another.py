@@ -12,7 +12,7 @@ SERVERS = tuple(f"n{number}" for number in range(1, 9))
 CUSTOMER = 17
 
 
-class Logs(Crashes):
+class LoggingServer(Crashes):
     """A server that crashes on one customer's requests, and logs the customer's ID."""
 
     poison: int | None = None
@@ -26,13 +26,13 @@ class Logs(Crashes):
 
 
 def scene(seed: int) -> Scene:
-    servers = {"servers": 8, "server": Logs, "service_ms": (5, 10), "repair_ms": 4_000}
+    servers = {"servers": 8, "server": LoggingServer, "service_ms": (5, 10), "repair_ms": 4_000}
     users = {"per_s": 100, "keys": 50, "timeout_ms": 200, "attempts": 4}
     plan = [(4_000, change(*SERVERS, poison=CUSTOMER))]
     return web(seed, plan, users, servers, RandomChoice)
 
 
-OPEN = change("lb", closed_to=())
+ADMIT_ALL = change("lb", closed_to=())
 INCIDENT = Incident.from_toml(
     __file__,
     scene=scene,
@@ -42,10 +42,10 @@ INCIDENT = Incident.from_toml(
         "block_customer_8": change("lb", closed_to=(8,)),
         "shed_half": change("lb", admits=0.5),
         "more_retries": change("users", attempts=6),
-        "roll_back": both(change(*SERVERS, poison=None), OPEN),
-        "faster_restarts": both(change(*SERVERS, repair_ms=2_000), OPEN),
-        "unblock_only": OPEN,
+        "roll_back": both(change(*SERVERS, poison=None), ADMIT_ALL),
+        "faster_restarts": both(change(*SERVERS, repair_ms=2_000), ADMIT_ALL),
+        "unblock_only": ADMIT_ALL,
     },
     settle_ms=3_000,
-    lasts_ms=10_000,
+    measure_until_ms=10_000,
 )

@@ -11,49 +11,49 @@ from clusterlab.protocols.load_balancing.messages import Rejected, Work
 from clusterlab.protocols.load_balancing.server import Server
 
 OLD, NEW = ("n1", "n2", "n3", "n4"), ("n5", "n6")
-THREADS, EACH = 100, 20
+THREADS, THREADS_PER_PEER = 100, 20
 
 
-class Front(Server):
-    """A server that runs `EACH` threads per fleet member, up to a limit of `threads_max`."""
+class FrontEndServer(Server):
+    """A server that runs some threads per fleet member, up to a limit of `threads_max`."""
 
     fleet: int = len(OLD)
     threads_max: int = THREADS
 
     def on_work(self, src: NodeId, m: Work) -> None:
         """Reject the request if the thread limit has been reached."""
-        if EACH * self.fleet >= self.threads_max:
+        if THREADS_PER_PEER * self.fleet >= self.threads_max:
             self.send(src, Rejected(m, "500 Internal Server Error: can't start new thread"))
         else:
             super().on_work(src, m)
 
     def gauges(self) -> dict[str, Any]:
         """Add the thread count to the server's metrics."""
-        return {**super().gauges(), "label": f"{EACH * self.fleet} threads"}
+        return {**super().gauges(), "label": f"{THREADS_PER_PEER * self.fleet} threads"}
 
 
-def grow(now: Scene) -> None:
+def grow(scene: Scene) -> None:
     """Add the new servers to the fleet and put them in rotation."""
-    now.change(*OLD, *NEW, fleet=len(OLD) + len(NEW))
+    scene.change(*OLD, *NEW, fleet=len(OLD) + len(NEW))
     for name in NEW:
-        now.log(name, "joined the fleet (scale-out for peak season)")
-        now.cluster.submit("lb", Admit(name))
+        scene.log(name, "joined the fleet (scale-out for peak season)")
+        scene.cluster.submit("lb", Admit(name))
 
 
-def shrink(now: Scene) -> None:
-    now.change(*OLD, *NEW, fleet=len(OLD))
+def shrink(scene: Scene) -> None:
+    scene.change(*OLD, *NEW, fleet=len(OLD))
     for name in NEW:
-        now.log(name, "removed from the fleet")
-        now.cluster.submit("lb", Drain(name))
+        scene.log(name, "removed from the fleet")
+        scene.cluster.submit("lb", Drain(name))
 
 
-def without_new(now: Scene) -> None:
+def without_new(scene: Scene) -> None:
     for name in NEW:
-        now.cluster.submit("lb", Drain(name))
+        scene.cluster.submit("lb", Drain(name))
 
 
 def scene(seed: int) -> Scene:
-    servers = {"servers": 6, "server": Front, "service_ms": (20, 40)}
+    servers = {"servers": 6, "server": FrontEndServer, "service_ms": (20, 40)}
     return web(seed, [(0, without_new), (4_000, grow)], {"per_s": 60}, servers)
 
 
@@ -66,12 +66,12 @@ INCIDENT = Incident.from_toml(
         "restart_servers": restart(*OLD, *NEW, after_ms=300),
         "shed_load": change("lb", admits=0.33),
         "raise_thread_limit": change(*OLD, *NEW, threads_max=4 * THREADS),
-        "restart_old_servers": lambda now: now.later([(4_000, restart(*OLD, after_ms=300))]),
+        "restart_old_servers": lambda scene: scene.later([(4_000, restart(*OLD, after_ms=300))]),
         "warm_up_slowly": both(
-            change("lb", admits=0.5), lambda now: now.later([(6_000, change("lb", admits=1.0))])
+            change("lb", admits=0.5), lambda scene: scene.later([(6_000, change("lb", admits=1.0))])
         ),
     },
-    again=((3_000, grow),),
+    recurrence=((3_000, grow),),
     settle_ms=5_000,
-    lasts_ms=10_000,
+    measure_until_ms=10_000,
 )

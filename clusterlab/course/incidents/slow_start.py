@@ -3,7 +3,7 @@
 from collections.abc import Hashable
 
 from clusterlab.core.node import NodeId, durable, volatile
-from clusterlab.interviews.incidents.building_blocks import both, change, restart, switched, web
+from clusterlab.interviews.incidents.building_blocks import both, change, restart, set_flags, web
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.scene import Scene
 from clusterlab.protocols.load_balancing.messages import Work
@@ -11,7 +11,7 @@ from clusterlab.protocols.load_balancing.policies import ConsistentHashing
 from clusterlab.protocols.load_balancing.server import Server, finished
 
 SERVERS = ("n1", "n2", "n3")
-EACH_MS, PAGES = 2_000, 240
+INTERVAL_MS, PAGES = 2_000, 240
 
 
 class Cached(Server):
@@ -54,13 +54,13 @@ class Cached(Server):
         return {**super().gauges(), "label": f"{len(self.warm)} pages cached"}
 
 
-def upgrade(now: Scene) -> None:
+def upgrade(scene: Scene) -> None:
     """Restart a server, and schedule the next restart."""
-    now.later([(EACH_MS / 2 if "fast" in now.stopped else EACH_MS, upgrade)])
-    if "upgrade" not in now.stopped:
-        name = SERVERS[round(now.now_ms / EACH_MS) % len(SERVERS)]
-        now.log(name, "rebooting to finish a monitoring agent upgrade")
-        restart(name, after_ms=100)(now)
+    scene.later([(INTERVAL_MS / 2 if "fast" in scene.stopped else INTERVAL_MS, upgrade)])
+    if "upgrade" not in scene.stopped:
+        name = SERVERS[round(scene.now_ms / INTERVAL_MS) % len(SERVERS)]
+        scene.log(name, "rebooting to finish a monitoring agent upgrade")
+        restart(name, after_ms=100)(scene)
 
 
 def scene(seed: int) -> Scene:
@@ -74,15 +74,15 @@ INCIDENT = Incident.from_toml(
     scene=scene,
     pager_ms=13_000,
     actions={
-        "stop_upgrade": switched("upgrade"),
+        "stop_upgrade": set_flags("upgrade"),
         "restart_servers": restart(*SERVERS, after_ms=300),
         "more_retries": change("users", attempts=6),
-        "persist_caches": both(change(*SERVERS, keeps=True), switched()),
-        "faster_upgrade": switched("fast"),
-        "resume_upgrade": switched(),
+        "persist_caches": both(change(*SERVERS, keeps=True), set_flags()),
+        "faster_upgrade": set_flags("fast"),
+        "resume_upgrade": set_flags(),
     },
-    first_ms=10_000,
+    mitigation_ms=10_000,
     settle_ms=4_000,
-    lasts_ms=14_000,
-    enough=0.9,
+    measure_until_ms=14_000,
+    min_success_rate=0.9,
 )

@@ -6,12 +6,12 @@ from clusterlab.interviews.incidents.building_blocks import both, change, restar
 from clusterlab.interviews.incidents.incident import Incident
 from clusterlab.interviews.incidents.scene import Scene
 
-OPEN = change("lb", admits=1.0)
-AWAY = ((0, Kill("n1")), (5_000, Restart("n1")))
+ADMIT_ALL = change("lb", admits=1.0)
+OUTAGE = ((0, Kill("n1")), (5_000, Restart("n1")))
 
 
 def scene(seed: int) -> Scene:
-    plan = [(3_000 + at_ms, what) for at_ms, what in AWAY]
+    plan = [(3_000 + at_ms, action) for at_ms, action in OUTAGE]
     servers = {"servers": 2, "service_ms": Exponential(20), "balancer": {"check_ms": 250}}
     return web(seed, plan, {"per_s": 80, "attempts": 4}, servers)
 
@@ -24,12 +24,12 @@ INCIDENT = Incident.from_toml(
         "shed_and_restart": both(change("lb", admits=0.33), restart("n1", "n2")),
         "restart_servers": restart("n1", "n2"),
         "stop_n1": Kill("n1"),
-        "retry_budget": both(OPEN, change("users", budget=0.1)),
-        "shorter_timeout": both(OPEN, change("users", timeout_ms=500)),
-        "more_retries": both(OPEN, change("users", attempts=5)),
+        "retry_budget": both(ADMIT_ALL, change("users", budget=0.1)),
+        "shorter_timeout": both(ADMIT_ALL, change("users", timeout_ms=500)),
+        "more_retries": both(ADMIT_ALL, change("users", attempts=5)),
     },
-    again=tuple((4_000 + at_ms, what) for at_ms, what in AWAY),
+    recurrence=tuple((4_000 + at_ms, action) for at_ms, action in OUTAGE),
     settle_ms=16_000,
-    lasts_ms=21_000,
-    enough=0.8,
+    measure_until_ms=21_000,
+    min_success_rate=0.8,
 )

@@ -31,8 +31,8 @@ def play(console: Console) -> None:
     console.print(f"\n{_score(found)}")
     if len(found) == len(RUNS):
         console.print("To continue with lab 21, run `clusterlab lab 21`.", markup=False)
-        if progress.last("passed", READ_RUNS.name) is None:
-            progress.note("passed", READ_RUNS.name)
+        if progress.latest_value("passed", READ_RUNS.name) is None:
+            progress.add_record("passed", READ_RUNS.name)
 
 
 def _ask(console: Console, name: str, run: Run) -> bool:
@@ -58,7 +58,7 @@ def _ask(console: Console, name: str, run: Run) -> bool:
         )
     console.print(f"Correct. Source: {run.bug.source}.", markup=False)
     if name not in _found():
-        progress.note("passed", f"{READ_RUNS.name}/{name}", tries)
+        progress.add_record("passed", f"{READ_RUNS.name}/{name}", tries)
     return True
 
 
@@ -73,7 +73,7 @@ def _numbered(lines: Iterable[object]) -> Table:
 
 def _found() -> dict[str, int]:
     """Return the number of attempts for each solved run."""
-    passed = progress.newest("passed")
+    passed = progress.latest_values("passed")
     names = {name: f"{READ_RUNS.name}/{name}" for name in RUNS}
     return {name: passed[key] for name, key in names.items() if key in passed}
 

@@ -8,7 +8,7 @@ from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Node, NodeId
 from clusterlab.histories.durability import missing_from_log
-from clusterlab.interviews.incidents.scene import NEAR, Happening, Plan, Scene
+from clusterlab.interviews.incidents.scene import DATA_CENTER_NETWORK, Action, Plan, Scene
 from clusterlab.protocols.client import Client, Workload, counting_writes, scramble
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.balancer import Balancer
@@ -16,8 +16,8 @@ from clusterlab.protocols.load_balancing.messages import Rejected, Work
 from clusterlab.protocols.load_balancing.policies import TwoChoices
 
 
-class Door(Balancer):
-    """A load balancer that can shed load and block keys. Use `door` to add a routing policy.
+class SheddingBalancer(Balancer):
+    """A load balancer that can shed load and block keys. `with_shedding` adds a routing policy.
 
     Args:
         admits: The fraction of requests to accept. Retries of a rejected request are also rejected.
@@ -35,9 +35,11 @@ class Door(Balancer):
             super().on_work(src, m)
 
 
-def door(policy: type[Balancer]) -> type[Balancer]:
+def with_shedding(policy: type[Balancer]) -> type[Balancer]:
     """Return a load balancer class that combines this routing policy with load shedding."""
-    return type(f"Door{policy.__name__}", (Door, policy), {"__module__": __name__})
+    return type(
+        f"SheddingBalancer{policy.__name__}", (SheddingBalancer, policy), {"__module__": __name__}
+    )
 
 
 def web(
@@ -52,41 +54,41 @@ def web(
 
     `users` holds the options for `Users`, and `servers` holds the options for `behind_balancer`.
     """
-    nodes = [*behind_balancer(door(policy), **servers), *others]
-    return Scene(nodes, [Users("users", to=("lb",), **users)], plan, NEAR, seed)
+    nodes = [*behind_balancer(with_shedding(policy), **servers), *others]
+    return Scene(nodes, [Users("users", to=("lb",), **users)], plan, DATA_CENTER_NETWORK, seed)
 
 
 def restart(*names: NodeId, after_ms: float = 1_000) -> Callable[[Scene], None]:
     """Return an action that kills these nodes and restarts them after `after_ms`."""
 
-    def action(now: Scene) -> None:
+    def action(scene: Scene) -> None:
         for name in names:
-            now.do(Kill(name))
-            now.later([(after_ms, Restart(name))])
+            scene.do(Kill(name))
+            scene.later([(after_ms, Restart(name))])
 
     return action
 
 
 def change(*names: NodeId, **options: Any) -> Callable[[Scene], None]:
     """Return an action that reconfigures these nodes. See `Scene.change`."""
-    return lambda now: now.change(*names, **options)
+    return lambda scene: scene.change(*names, **options)
 
 
-def switched(*words: str) -> Callable[[Scene], None]:
+def set_flags(*words: str) -> Callable[[Scene], None]:
     """Return an action that replaces the flags in `Scene.stopped` with these."""
 
-    def action(now: Scene) -> None:
-        now.stopped = {*words}
+    def action(scene: Scene) -> None:
+        scene.stopped = {*words}
 
     return action
 
 
-def both(*happenings: Happening) -> Callable[[Scene], None]:
+def both(*happenings: Action) -> Callable[[Scene], None]:
     """Return an action that performs several actions in order."""
 
-    def action(now: Scene) -> None:
+    def action(scene: Scene) -> None:
         for one in happenings:
-            now.do(one)
+            scene.do(one)
 
     return action
 
@@ -107,13 +109,13 @@ def customers(
     ]
 
 
-def lost(now: Scene) -> list[Operation]:
+def lost_writes(scene: Scene) -> list[Operation]:
     """Find the acknowledged writes that are missing from the newest leader's log."""
-    logs = {name: now.cluster.state(name).get("log", ()) for name in now.cluster.servers}
+    logs = {name: scene.cluster.state(name).get("log", ()) for name in scene.cluster.servers}
     epochs = {
-        name: now.cluster.status(name).get("epoch", 0)
+        name: scene.cluster.status(name).get("epoch", 0)
         for name in logs
-        if now.cluster.status(name).get("role") in LEADER_ROLES
+        if scene.cluster.status(name).get("role") in LEADER_ROLES
     }
     leader = max(epochs, key=lambda name: epochs[name], default=None)
-    return [] if leader is None else missing_from_log(logs[leader], now.history)
+    return [] if leader is None else missing_from_log(logs[leader], scene.history)

@@ -9,7 +9,7 @@ from clusterlab.histories.load import ServiceStats
 
 BARS, PLAIN_BARS = " ▁▂▃▄▅▆▇█", " .:-=+*#@"
 """Bar characters from empty to full. The second set is for terminals without Unicode."""
-LATELY_MS = 5_000
+RECENT_MS = 5_000
 LINES_MAX = 16
 """The number of recent log lines to show."""
 ERROR_TEXT = {
@@ -44,10 +44,10 @@ def users(trace: Trace, within_ms: float, width: int = 60, bars: str = BARS) -> 
             f"within {within_ms:,.0f} ms."
         )
     # Use a longer window for latency, because the slowest requests are still in flight.
-    recent = ServiceStats.of(history, since_ms=last * 1000 - LATELY_MS)
+    recent = ServiceStats.of(history, since_ms=last * 1000 - RECENT_MS)
     if recent.answered:
         lines.append(
-            f"Latency in the last {LATELY_MS // 1000} s: "
+            f"Latency in the last {RECENT_MS // 1000} s: "
             f"p50 {recent.median_ms:,.0f} ms, p99 {recent.p99_ms:,.0f} ms."
         )
     return "\n".join([*lines, errors(trace)])
@@ -60,13 +60,13 @@ def errors(trace: Trace) -> str:
     reasons = Counter(
         str(one.value or "no answer")
         for one in history
-        if one.outcome != "ok" and (one.returned_ms or 0) > end_ms - LATELY_MS
+        if one.outcome != "ok" and (one.returned_ms or 0) > end_ms - RECENT_MS
     )
     summary = ", ".join(
         f"{ERROR_TEXT.get(reason, reason)} ({count:,} {'request' if count == 1 else 'requests'})"
         for reason, count in reasons.most_common(4)
     )
-    return f"Errors in the last {LATELY_MS // 1000} s: {summary or 'none'}."
+    return f"Errors in the last {RECENT_MS // 1000} s: {summary or 'none'}."
 
 
 def _bar(count: int, most: int, bars: str) -> str:

@@ -12,91 +12,113 @@ from typing import Any, NamedTuple, Self
 from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.own_names import KeepsOwnNames
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.interviews.incidents.content import ActionStage, answer_first, load_incident
-from clusterlab.interviews.incidents.scene import Happening, Plan, Scene
+from clusterlab.interviews.incidents.scene import Action, Plan, Scene
 
-LATELY_MS = 3_000
+RECENT_MS = 3_000
 
 
-class Move(NamedTuple):
-    """An action that the learner can choose. `says` is its label."""
+@aliases(says="label", does="action")
+class Choice(NamedTuple):
+    """An action that the learner can choose."""
 
-    says: str
-    does: Happening | None = None
+    label: str
+    action: Action | None = None
     """The change to the cluster, or None to do nothing."""
 
 
+@aliases(happened="summary")
 class PostMortem(NamedTuple):
     """The published report that an incident is modeled on."""
 
     title: str
     url: str
-    happened: str
+    summary: str
     """A short summary of the real incident."""
 
 
-class Served(NamedTuple):
-    """Request counts for a time window. `asked` is the total."""
+@aliases(asked="total", well="succeeded", wrong="incorrect")
+class RequestCounts(NamedTuple):
+    """Request counts for a time window."""
 
-    asked: int
-    well: int
+    total: int
+    succeeded: int
     """The number of requests that got a correct response in time."""
-    wrong: int = 0
+    incorrect: int = 0
     """The number of requests that appeared to succeed, such as stale reads and lost writes."""
 
     @property
     def share(self) -> float:
         """The success rate, from 0 to 1. It is 1.0 if there were no requests."""
-        return self.well / self.asked if self.asked else 1.0
+        return self.succeeded / self.total if self.total else 1.0
 
     @property
     def failed(self) -> int:
         """The number of requests that failed, were too slow or got an incorrect result."""
-        return self.asked - self.well
+        return self.total - self.succeeded
 
-    def plus(self, other: Served) -> Served:
+    def plus(self, other: RequestCounts) -> RequestCounts:
         """Add the counts of two time windows."""
-        return Served(*(mine + yours for mine, yours in zip(self, other, strict=True)))
+        return RequestCounts(*(a + b for a, b in zip(self, other, strict=True)))
 
 
-def _nothing(scene: Scene) -> Collection[Operation]:  # noqa: ARG001 - implements `Incident.wrong`
+def _no_incorrect_results(_: Scene) -> Collection[Operation]:
     return ()
 
 
 def text_beside(file: str) -> str:
-    """Read the `.txt` file next to a module, for `Incident.told`."""
+    """Read the `.txt` file next to a module, for `Incident.from_text`."""
     return read_text(Path(file).with_suffix(".txt"))
 
 
-def _moves(says: Sequence[str], does: Sequence[Happening | None]) -> list[Move]:
-    return [Move(*both) for both in zip(says, does, strict=True)]
+def _choices(says: Sequence[str], does: Sequence[Action | None]) -> list[Choice]:
+    return [Choice(*both) for both in zip(says, does, strict=True)]
 
 
+@aliases(
+    page="alert",
+    cures="fixes",
+    again="recurrence",
+    enough="min_success_rate",
+    wrongs="incorrect_name",
+    why="explanation",
+    model="postmortem",
+    lasts_ms="measure_until_ms",
+    cure="apply_fix",
+    act="mitigate",
+    holds="is_fixed",
+    first_ms="mitigation_ms",
+    told="from_text",
+    first="mitigations",
+    wrong="find_incorrect",
+)
 @dataclass(frozen=True, kw_only=True)
 class Incident(KeepsOwnNames):
     """An incident from `course/incidents/`. In each list of choices, the correct one comes first.
 
     Args:
-        page: The text of the alert. It describes symptoms only.
+        alert: The text of the alert. It describes symptoms only.
         system: A short description of the architecture.
         scene: Builds the cluster, its clients and its scheduled faults from a seed.
         pager_ms: The simulated time at which the alert fires.
-        first: The possible mitigations.
-        first_ms: How long to run after a mitigation before measuring its effect.
+        mitigations: The possible mitigations.
+        mitigation_ms: How long to run after a mitigation before measuring its effect.
         causes: The possible root causes.
-        cures: The possible long-term fixes.
-        again: The faults to inject after a fix, timed in ms from the fix. A correct fix tolerates
-            them.
-        settle_ms, lasts_ms: The start and end of the window in which a fix is measured, in ms from
+        fixes: The possible long-term fixes.
+        recurrence: The faults to inject after a fix, timed in ms from the fix. A correct fix
+            tolerates them.
+        settle_ms, measure_until_ms: The start and end of the window in which a fix is measured, in
+        ms from
             the fix.
-        enough: The success rate that a fix must reach, from 0 to 1.
+        min_success_rate: The success rate that a fix must reach, from 0 to 1.
         within_ms: The latency target. Slower requests count as failures.
-        wrong: Finds requests that only appeared to succeed, such as acknowledged writes that were
-            lost.
-        wrongs: A plural name for those requests, such as "stale reads".
-        why: The explanation of the root cause, and of why only the correct fix works.
+        find_incorrect: Finds requests that only appeared to succeed, such as acknowledged writes
+            that were lost.
+        incorrect_name: A plural name for those requests, such as "stale reads".
+        explanation: The explanation of the root cause, and of why only the correct fix works.
         terms: The key terms that an interviewer listens for.
-        model: The published report that the incident is modeled on.
+        postmortem: The published report that the incident is modeled on.
         differences: How the simulation differs from that report.
         based_on: The accounts that we used, if not the original report.
         lab: The number of the lab that covers the topic.
@@ -105,24 +127,24 @@ class Incident(KeepsOwnNames):
             files store these names.
     """
 
-    page: str
+    alert: str
     system: str
     scene: Callable[[int], Scene]
     pager_ms: float
-    first: Sequence[Move]
-    first_ms: float = 5_000
+    mitigations: Sequence[Choice]
+    mitigation_ms: float = 5_000
     causes: Sequence[str]
-    cures: Sequence[Move]
-    again: Plan = ()
+    fixes: Sequence[Choice]
+    recurrence: Plan = ()
     settle_ms: float = 3_000
-    lasts_ms: float = 12_000
-    enough: float = 0.95
+    measure_until_ms: float = 12_000
+    min_success_rate: float = 0.95
     within_ms: float = 1_000
-    wrong: Callable[[Scene], Collection[Operation]] = _nothing
-    wrongs: str = "incorrect results"
-    why: str
+    find_incorrect: Callable[[Scene], Collection[Operation]] = _no_incorrect_results
+    incorrect_name: str = "incorrect results"
+    explanation: str
     terms: Sequence[str] = ()
-    model: PostMortem
+    postmortem: PostMortem
     differences: str = ""
     based_on: str = ""
     lab: str
@@ -131,7 +153,7 @@ class Incident(KeepsOwnNames):
 
     @classmethod
     def from_toml(
-        cls, file: str | Path, *, actions: Mapping[str, Happening | None], **settings: Any
+        cls, file: str | Path, *, actions: Mapping[str, Action | None], **settings: Any
     ) -> Self:
         """Build an incident from a TOML file and the actions that its options name.
 
@@ -146,18 +168,18 @@ class Incident(KeepsOwnNames):
         first, cause, fix = content["first"], content["cause"], content["fix"]
         postmortem = content["postmortem"]
 
-        def moves(stage: ActionStage) -> list[Move]:
+        def moves(stage: ActionStage) -> list[Choice]:
             options = (stage["options"][name] for name in answer_first(stage))
-            return [Move(option["text"], actions[option["action"]]) for option in options]
+            return [Choice(option["text"], actions[option["action"]]) for option in options]
 
         return cls(
-            page=content["alarm"],
+            alert=content["alarm"],
             system=content["system"],
-            first=moves(first),
+            mitigations=moves(first),
             causes=[cause["options"][name] for name in answer_first(cause)],
-            cures=moves(fix),
-            why=content["explanation"],
-            model=PostMortem(postmortem["title"], postmortem["url"], postmortem["summary"]),
+            fixes=moves(fix),
+            explanation=content["explanation"],
+            postmortem=PostMortem(postmortem["title"], postmortem["url"], postmortem["summary"]),
             terms=tuple(content.get("terms", ())),
             differences=postmortem.get("differences", ""),
             based_on=postmortem.get("based_on", ""),
@@ -172,12 +194,12 @@ class Incident(KeepsOwnNames):
         )
 
     @classmethod
-    def told(
+    def from_text(
         cls,
         text: str,
         *,
-        first: Sequence[Happening | None],
-        cures: Sequence[Happening | None],
+        first: Sequence[Action | None],
+        cures: Sequence[Action | None],
         **others: Any,
     ) -> Self:
         """Build an incident from the text format of earlier releases. Prefer `from_toml`.
@@ -194,51 +216,51 @@ class Incident(KeepsOwnNames):
         title, _, url = words["Model"][0].rpartition(" ")
         lab, _, question = words["Lab"][0].partition(", ")
         return cls(
-            page=page,
+            alert=page,
             system=system,
-            first=_moves(words["First"], first),
+            mitigations=_choices(words["First"], first),
             causes=words["Cause"],
-            cures=_moves(words["Cure"], cures),
-            why=why,
-            model=PostMortem(title, url, there),
+            fixes=_choices(words["Cure"], cures),
+            explanation=why,
+            postmortem=PostMortem(title, url, there),
             lab=lab,
             question=question,
             **others,
         )
 
-    def served(self, scene: Scene, since_ms: float, until_ms: float) -> Served:
+    def served(self, scene: Scene, since_ms: float, until_ms: float) -> RequestCounts:
         """Count the outcomes of the requests that were sent between these times."""
-        wrong = {operation.invoke_seq for operation in self.wrong(scene)}
+        wrong = {operation.invoke_seq for operation in self.find_incorrect(scene)}
         sent = [one for one in scene.history if since_ms <= one.invoked_ms < until_ms]
         in_time = [one for one in sent if one.outcome == "ok" and self._is_in_time(one)]
         bad = sum(one.invoke_seq in wrong for one in in_time)
-        return Served(len(sent), len(in_time) - bad, bad)
+        return RequestCounts(len(sent), len(in_time) - bad, bad)
 
     def _is_in_time(self, operation: Operation) -> bool:
         return operation.latency_ms is not None and operation.latency_ms <= self.within_ms
 
-    def act(self, scene: Scene, move: Move) -> tuple[Served, Served]:
+    def mitigate(self, scene: Scene, move: Choice) -> tuple[RequestCounts, RequestCounts]:
         """Apply a mitigation, and return the request counts before and after it."""
         before = self._recent(scene)
-        if move.does is not None:
-            scene.do(move.does)
-        scene.run(self.first_ms)
+        if move.action is not None:
+            scene.do(move.action)
+        scene.run(self.mitigation_ms)
         return before, self._recent(scene)
 
-    def _recent(self, scene: Scene) -> Served:
+    def _recent(self, scene: Scene) -> RequestCounts:
         """Count the outcomes of the most recent requests whose deadline has passed."""
         until_ms = scene.now_ms - self.within_ms
-        return self.served(scene, until_ms - LATELY_MS, until_ms)
+        return self.served(scene, until_ms - RECENT_MS, until_ms)
 
-    def cure(self, scene: Scene, move: Move) -> Served:
-        """Apply a fix, inject the faults in `again`, and return the request counts."""
+    def apply_fix(self, scene: Scene, move: Choice) -> RequestCounts:
+        """Apply a fix, inject the faults in `recurrence`, and return the request counts."""
         begin_ms = scene.now_ms
-        if move.does is not None:
-            scene.do(move.does)
-        scene.later(self.again)
-        scene.run(self.lasts_ms + self.within_ms)
-        return self.served(scene, begin_ms + self.settle_ms, begin_ms + self.lasts_ms)
+        if move.action is not None:
+            scene.do(move.action)
+        scene.later(self.recurrence)
+        scene.run(self.measure_until_ms + self.within_ms)
+        return self.served(scene, begin_ms + self.settle_ms, begin_ms + self.measure_until_ms)
 
-    def holds(self, served: Served) -> bool:
+    def is_fixed(self, served: RequestCounts) -> bool:
         """Whether a fix reached the required success rate with no incorrect results."""
-        return served.share >= self.enough and not served.wrong
+        return served.share >= self.min_success_rate and not served.incorrect

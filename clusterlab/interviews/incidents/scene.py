@@ -7,6 +7,7 @@ from typing import Any, Self, TypeAlias
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import History
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot
@@ -14,20 +15,21 @@ from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation
 
-NEAR = Network(delay_ms=(0.5, 1.5))
+DATA_CENTER_NETWORK = Network(delay_ms=(0.5, 1.5))
 """The network within one data center."""
-SAID = ("role", "epoch", "label", "waiting", "working")
+STATUS_FIELDS = ("role", "epoch", "label", "waiting", "working")
 """The status fields that the `machines` check shows."""
 UNLOGGED = {"commit", "leader"}
 """Notes to omit from logs: commits are too frequent, and role changes get their own line."""
 NOTE_TEXT = {"names": "appointed as primary:", "suspects": "health check timed out:"}
 """Log wording for the failover managers' notes, whose names are too terse on their own."""
-Happening: TypeAlias = "Fault | Callable[[Scene], object]"
+Action: TypeAlias = "Fault | Callable[[Scene], object]"
 """An action: either a fault, or a function that changes the scene."""
-Plan: TypeAlias = "Sequence[tuple[float, Happening]]"
+Plan: TypeAlias = "Sequence[tuple[float, Action]]"
 """A schedule of actions, each with its time in ms."""
 
 
+@aliases(film="record_messages", measured="status_table", asked="client_trace")
 class Scene:
     """A cluster together with its clients, its scheduled faults and its logs.
 
@@ -67,7 +69,7 @@ class Scene:
         """Append a line to a machine's log."""
         self.logs.append((self.now_ms, machine, text))
 
-    def do(self, what: Happening) -> None:
+    def do(self, what: Action) -> None:
         """Perform an action now."""
         if isinstance(what, Fault):
             self.cluster.apply(what)
@@ -131,7 +133,7 @@ class Scene:
 
     # ---- Monitoring ------------------------------------------------------------------------------
 
-    def film(self, ms: float) -> Trace:
+    def record_messages(self, ms: float) -> Trace:
         """Run for `ms` and return a trace of every message, with the injected faults hidden."""
         now = self._situation()
         shown = dict(now.shown)
@@ -153,14 +155,14 @@ class Scene:
         self._resume(self._situation())
         return film
 
-    def measured(self) -> Table:
+    def status_table(self) -> Table:
         """Return a table of the status that each reachable machine reports."""
         rows: dict[str, dict[str, Metric]] = {}
         for node in self._situation().servers:
             if self.cluster.health(node.id) == "up":
                 status = {**node.status(), **node.gauges()}
                 rows[node.id] = {
-                    name: status[name] for name in SAID if status.get(name) is not None
+                    name: status[name] for name in STATUS_FIELDS if status.get(name) is not None
                 }
             else:
                 rows[node.id] = {"role": "unreachable"}
@@ -183,7 +185,7 @@ class Scene:
                 lines.append((event.at_ms, f"role={now[0]} epoch={now[1]}"))
         return sorted(lines, key=lambda line: line[0])
 
-    def asked(self) -> Trace:
+    def client_trace(self) -> Trace:
         """Return a trace that contains only client requests and responses, for charts."""
         trace = Trace(
             engine="sim", **{k: self.cluster.trace.meta[k] for k in ("servers", "clients")}

@@ -10,20 +10,20 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import dashboards
 from clusterlab.interviews.incidents.play import (
-    ASKS,
-    LOOK_MS,
+    CHECK_MS,
     MACHINES,
     MESSAGES,
+    PROMPTS,
     SOURCE,
     USERS,
-    Play,
-    begun,
-    listed,
+    IncidentAttempt,
+    list_incidents,
+    unfinished,
 )
 from clusterlab.views import save_html
 from clusterlab.workspace import progress
 
-HOW = (
+INSTRUCTIONS = (
     "You're on call. Type the name of a check to investigate, or a number to choose an option. "
     "Each check takes 1 s of simulated time, during which the incident continues. Press Enter to "
     "see the options again, or type q to save and quit."
@@ -32,7 +32,7 @@ HOW = (
 
 def list_all(console: Console) -> None:
     """Print each incident's name, status and alert."""
-    for name, page, done in listed():
+    for name, page, done in list_incidents():
         console.print(f"[bold]{name}[/] {done}".rstrip())
         console.print(Padding.indent(Text(page), 2))
     console.print("\nTo start or resume an incident, run: clusterlab incident NAME")
@@ -40,11 +40,11 @@ def list_all(console: Console) -> None:
 
 def play(console: Console, name: str, *, fresh: bool = False) -> None:
     """Run an incident in the terminal until the learner solves it or quits."""
-    steps = [] if fresh else begun().get(name, [])
-    attempt = Play(name, steps)
+    steps = [] if fresh else unfinished().get(name, [])
+    attempt = IncidentAttempt(name, steps)
     incident = attempt.incident
-    console.print(f"[bold]{incident.page}[/]\n", soft_wrap=False)
-    console.print(f"{incident.system}\n\n{HOW}", markup=False)
+    console.print(f"[bold]{incident.alert}[/]\n", soft_wrap=False)
+    console.print(f"{incident.system}\n\n{INSTRUCTIONS}", markup=False)
     if steps:
         console.print("\nResuming where you left off. Use --fresh to start over.")
     try:
@@ -57,8 +57,8 @@ def play(console: Console, name: str, *, fresh: bool = False) -> None:
     _end(console, attempt)
 
 
-def _ask(console: Console, attempt: Play) -> None:
-    console.print(f"\n[bold]{ASKS[attempt.stage]}[/]")
+def _ask(console: Console, attempt: IncidentAttempt) -> None:
+    console.print(f"\n[bold]{PROMPTS[attempt.stage]}[/]")
     options = Grid.grid(padding=(0, 2))
     for number, option in enumerate(attempt.options, 1):
         options.add_row(f"  {number}", Text(option))
@@ -67,14 +67,14 @@ def _ask(console: Console, attempt: Play) -> None:
     console.print(f"Checks: {USERS}, {MACHINES}, {MESSAGES}. Logs: {logs}.", markup=False)
 
 
-def _answer(console: Console, attempt: Play) -> None:
+def _answer(console: Console, attempt: IncidentAttempt) -> None:
     """Run the learner's checks until they choose an option."""
     while True:
         console.print(f"\n[dim]{attempt.cost()}[/]")
         typed = console.input("> ").strip().lower()
         if typed in ("q", "quit", "exit"):
             raise EOFError
-        if typed in attempt.looks:
+        if typed in attempt.checks:
             _show(console, attempt, typed)
         elif typed.isdecimal() and 1 <= int(typed) <= len(attempt.options):
             if attempt.stage != "cause":
@@ -85,7 +85,7 @@ def _answer(console: Console, attempt: Play) -> None:
             console.print(result.text, markup=False)
             return
         elif typed:
-            names = ", ".join(attempt.looks)
+            names = ", ".join(attempt.checks)
             most = len(attempt.options)
             console.print(
                 f"Type a number from 1 to {most}, a check ({names}), or q to quit.", markup=False
@@ -94,8 +94,8 @@ def _answer(console: Console, attempt: Play) -> None:
             _ask(console, attempt)
 
 
-def _show(console: Console, attempt: Play, at: str) -> None:
-    found = attempt.look(at)
+def _show(console: Console, attempt: IncidentAttempt, at: str) -> None:
+    found = attempt.inspect(at)
     if isinstance(found, Table):
         console.print(repr(found), markup=False, soft_wrap=True)
     elif isinstance(found, list):
@@ -107,7 +107,7 @@ def _show(console: Console, attempt: Play, at: str) -> None:
         _show_messages(console, found)
 
 
-def _show_users(console: Console, attempt: Play, trace: Trace) -> None:
+def _show_users(console: Console, attempt: IncidentAttempt, trace: Trace) -> None:
     width = max(10, console.width - 10)
     bars = dashboards.BARS if console.encoding.startswith("utf") else dashboards.PLAIN_BARS
     result = dashboards.users(trace, attempt.incident.within_ms, width, bars)
@@ -116,9 +116,9 @@ def _show_users(console: Console, attempt: Play, trace: Trace) -> None:
 
 def _show_messages(console: Console, film: Trace) -> None:
     console.print(
-        f"Messages in the last {LOOK_MS / 1000:g} s:", repr(dashboards.messages(film)), sep="\n"
+        f"Messages in the last {CHECK_MS / 1000:g} s:", repr(dashboards.messages(film)), sep="\n"
     )
-    page = progress.file().with_name("incident.html")
+    page = progress.progress_path().with_name("incident.html")
     try:
         console.print(
             f"To see them animated, open {save_html(film, page)}", markup=False, soft_wrap=True
@@ -127,7 +127,7 @@ def _show_messages(console: Console, film: Trace) -> None:
         console.print(f"Can't save the animation in {page.parent}.", markup=False)
 
 
-def _end(console: Console, attempt: Play) -> None:
+def _end(console: Console, attempt: IncidentAttempt) -> None:
     console.print()
     for line in attempt.verdict():
         console.print(line, markup=False)

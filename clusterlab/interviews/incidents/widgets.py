@@ -11,40 +11,47 @@ import ipywidgets as widgets
 from clusterlab.core.display.tables import Table
 from clusterlab.core.trace import Trace
 from clusterlab.interviews.incidents import dashboards
-from clusterlab.interviews.incidents.play import ASKS, LOOK_MS, SOURCE, USERS, Play, begun
+from clusterlab.interviews.incidents.play import (
+    CHECK_MS,
+    PROMPTS,
+    SOURCE,
+    USERS,
+    IncidentAttempt,
+    unfinished,
+)
 from clusterlab.views import charts, show
 from clusterlab.views.cluster_view import KeyGuard
 
 STYLE = Path(__file__).parents[1] / "studio.css"
 
 
-class Desk:
+class IncidentPanel:
     """The widgets for one incident. Display `box` in a notebook."""
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.alarm, self.cost, self.told = (widgets.HTML(layout=_wide()) for _ in range(3))
-        self.looks = widgets.Box(layout=widgets.Layout(flex_flow="row wrap"))
-        self.seen, self.choices = widgets.VBox(), widgets.VBox()
+        self.alarm, self.cost, self.message = (widgets.HTML(layout=_wide()) for _ in range(3))
+        self.checks = widgets.Box(layout=widgets.Layout(flex_flow="row wrap"))
+        self.output, self.choices = widgets.VBox(), widgets.VBox()
         style = widgets.HTML(f"<style>{STYLE.read_text(encoding='utf-8')}</style>")
-        parts = [self.alarm, self.looks, self.seen, self.told, self.choices, self.cost]
+        parts = [self.alarm, self.checks, self.output, self.message, self.choices, self.cost]
         self.box = widgets.VBox([*parts, style, KeyGuard()])
         self.box.add_class("clusterlab-studio")
-        self._begin(begun().get(name, []))
+        self._begin(unfinished().get(name, []))
 
     def _begin(self, steps: Sequence[str] = ()) -> None:
-        self.play = Play(self.name, steps)
+        self.play = IncidentAttempt(self.name, steps)
         incident = self.play.incident
         self.alarm.value = (
-            f"<p><b>{escape(incident.page)}</b></p><p>{escape(incident.system)}</p>"
+            f"<p><b>{escape(incident.alert)}</b></p><p>{escape(incident.system)}</p>"
             "<p>You're on call. Use the buttons below to check the dashboards and each machine's "
-            f"log. Each check takes {LOOK_MS / 1000:g} s of simulated time, during which the "
+            f"log. Each check takes {CHECK_MS / 1000:g} s of simulated time, during which the "
             "incident continues.</p>"
         )
-        looks = [_button(at, partial(self._look, at)) for at in self.play.looks]
-        self.looks.children = [*looks, _button("Start over", self._begin)]
-        self.seen.children = ()
-        self.told.value = ""
+        looks = [_button(at, partial(self._inspect, at)) for at in self.play.checks]
+        self.checks.children = [*looks, _button("Start over", self._begin)]
+        self.output.children = ()
+        self.message.value = ""
         self._ask()
 
     def _ask(self) -> None:
@@ -52,46 +59,46 @@ class Desk:
         play, turn = self.play, self.play.tries.total()
         self.cost.value = "" if play.stage == "over" else escape(play.cost())
         if play.stage == "over":
-            self.choices.children = [widgets.HTML(_end(play), layout=_wide())]
+            self.choices.children = [widgets.HTML(_debrief_html(play), layout=_wide())]
             return
         options = [
             _button(option, partial(self._choose, number, turn))
             for number, option in enumerate(play.options)
         ]
-        asked = widgets.HTML(f"<b>{escape(ASKS[play.stage])}</b>", layout=_wide())
+        asked = widgets.HTML(f"<b>{escape(PROMPTS[play.stage])}</b>", layout=_wide())
         self.choices.children = [asked, *options]
 
     def _choose(self, number: int, turn: int) -> None:
         if turn != self.play.tries.total():
             return
-        self.told.value = "Running the simulation..."
+        self.message.value = "Running the simulation..."
         result = self.play.choose(number)
-        self.seen.children = [] if result.users is None else self._users(result.users)
-        self.told.value = f"<p>{escape(result.text)}</p>"
+        self.output.children = [] if result.users is None else self._users(result.users)
+        self.message.value = f"<p>{escape(result.text)}</p>"
         self._ask()
         if self.play.stage != "over":
             self.choices.children[1].focus()
 
-    def _look(self, at: str) -> None:
+    def _inspect(self, at: str) -> None:
         if self.play.stage == "over":
             return
-        found = self.play.look(at)
+        found = self.play.inspect(at)
         if isinstance(found, Table):
-            self.seen.children = [_html(found)]
+            self.output.children = [_html(found)]
         elif isinstance(found, list):
-            self.seen.children = [_text(dashboards.log(found))]
+            self.output.children = [_text(dashboards.log(found))]
         elif at == USERS:
-            self.seen.children = [*self._users(found), _text(self.play.complaints())]
+            self.output.children = [*self._users(found), _text(self.play.complaints())]
         else:
-            self.seen.children = [show(found), _html(dashboards.messages(found))]
+            self.output.children = [show(found), _html(dashboards.messages(found))]
         self.cost.value = escape(self.play.cost())
 
     def _users(self, trace: Trace) -> list[widgets.Widget]:
         chart = charts.goodput(trace, self.play.incident.within_ms, every_ms=1_000)
-        return [_shown(chart), _text(dashboards.errors(trace))]
+        return [_in_output_widget(chart), _text(dashboards.errors(trace))]
 
 
-def _end(play: Play) -> str:
+def _debrief_html(play: IncidentAttempt) -> str:
     lines = "".join(f"<li>{escape(line)}</li>" for line in play.verdict())
     html = f"<ul>{lines}</ul>"
     for heading, text in play.debrief():
@@ -116,7 +123,7 @@ def _text(text: str) -> widgets.HTML:
     return widgets.HTML(f"<pre style='white-space: pre-wrap'>{escape(text)}</pre>", layout=_wide())
 
 
-def _shown(what: Any) -> widgets.Output:
+def _in_output_widget(what: Any) -> widgets.Output:
     """Wrap an object that only JupyterLab can render in an output widget."""
     data = {"output_type": "display_data", "data": what._repr_mimebundle_(), "metadata": {}}
     return widgets.Output(outputs=(data,))

@@ -13,7 +13,7 @@ from typing import Any
 from clusterlab.classroom.grading.grades import Grade
 from clusterlab.core.errors import ScenarioError
 from clusterlab.notebook.questions import find_question, option_texts
-from clusterlab.workspace.progress import done_in
+from clusterlab.workspace.progress import parse_records
 
 Predictions = dict[str, dict[str, tuple[str, str | None]]]
 """For each question and student: the prediction, and the answer after the run."""
@@ -21,7 +21,7 @@ Predictions = dict[str, dict[str, tuple[str, str | None]]]
 
 def passed_exercises(text: str) -> set[str]:
     """The exercises that a progress file lists as passed."""
-    return {record["name"] for record in done_in(text) if record["did"] == "passed"}
+    return {record["name"] for record in parse_records(text) if record["did"] == "passed"}
 
 
 def read_predictions(records: Mapping[str, str]) -> Predictions:
@@ -30,7 +30,7 @@ def read_predictions(records: Mapping[str, str]) -> Predictions:
     for learner, text in records.items():
         observed = set[str]()
         reported: dict[str, str] = {}
-        for record in done_in(text):
+        for record in parse_records(text):
             name, value = record["name"], record.get("option")
             if record["did"] == "observed":
                 observed.add(name)
