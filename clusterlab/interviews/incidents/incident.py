@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, Self
 
 from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation
-from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.interviews.incidents.content import ActionStage, answer_first, load_incident
 from clusterlab.interviews.incidents.scene import Action, Plan, Scene
 
