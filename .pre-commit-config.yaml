@@ -21,7 +21,7 @@ repos:
         exclude: ^labs/  # generated from solutions/, which holds none
       - id: scripts
         name: JavaScript and CSS
-        entry: make scripts ARGS=--write
+        entry: make lint-js ARGS=--write
         language: system
         types_or: [javascript, css]
         pass_filenames: false

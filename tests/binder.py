@@ -27,7 +27,7 @@ ROOT = Path(__file__).parent.parent
 GROUPS = Path("/sys/fs/cgroup")
 MIB = 1 << 20
 HOME = ROOT / ".binder"
-MEMORY_MIB, GUARANTEED_MIB, PROCESSORS, SHARED_MIB = 2048, 450, 1, 64
+MEMORY_MIB, GUARANTEED_MIB, CORES, SHARED_MIB = 2048, 450, 1, 64
 LAB = "lab/tree/labs/00_start_here/00_start_here.ipynb"
 """The address that a Binder badge opens."""
 NOT_EMULATED = (
@@ -38,20 +38,17 @@ NOT_EMULATED = (
 )
 
 
-def missing() -> str:
-    """Which limits cannot be set here, and why; "" if all can."""
-    if all(os.access(GROUPS / kind, os.W_OK) for kind in ("memory", "cpu")):
-        return ""
-    return "memory, processors and shared memory: there is no control group that we may make"
+def can_limit() -> bool:
+    """Whether we may create control groups of version 1."""
+    return all(os.access(GROUPS / kind, os.W_OK) for kind in ("memory", "cpu"))
 
 
-class SmallMachine:
-    """A set of limits in which a program can run."""
+class Container:
+    """Runs a program within Binder's limits on memory, CPU and shared memory, if `limited`."""
 
-    def __init__(self, memory_mib: int, processors: float, shared_mib: int) -> None:
-        self._wanted = (memory_mib, processors, shared_mib)
+    def __init__(self, *, limited: bool) -> None:
         self._name = f"clusterlab-{os.getpid()}-{id(self)}"
-        self._limited = not missing()
+        self._limited = limited
 
     @contextmanager
     def run(
@@ -86,16 +83,15 @@ class SmallMachine:
         """The command line that starts another command within the limits."""
         if not self._limited:
             return []
-        memory_mib, processors, shared_mib = self._wanted
         for kind in ("memory", "cpu"):
             self._group(kind).mkdir()
-        (self._group("memory") / "memory.limit_in_bytes").write_text(str(memory_mib * MIB))
+        (self._group("memory") / "memory.limit_in_bytes").write_text(str(MEMORY_MIB * MIB))
         (self._group("cpu") / "cpu.cfs_period_us").write_text("100000")
-        (self._group("cpu") / "cpu.cfs_quota_us").write_text(str(round(processors * 100_000)))
+        (self._group("cpu") / "cpu.cfs_quota_us").write_text(str(CORES * 100_000))
         # A container sees its own group at the root, and that is where programs look for limits.
         script = f"""
             for kind in memory cpu; do echo $$ > {GROUPS}/$kind/{self._name}/cgroup.procs; done
-            mount -t tmpfs -o size={shared_mib}m tmpfs /dev/shm
+            mount -t tmpfs -o size={SHARED_MIB}m tmpfs /dev/shm
             mount --bind {self._group("memory")} {GROUPS}/memory
             exec "$@"
         """
@@ -148,7 +144,7 @@ def _environment(**more: str) -> dict[str, str]:
     return {**kept, "PATH": path, "HOME": str(HOME / "repository"), **more}
 
 
-def try_lab(engine: str | None) -> None:
+def try_lab(engine: str | None, *, limited: bool) -> None:
     """Start JupyterLab with Binder's command, run lab 00, and print the times and the memory."""
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
@@ -156,7 +152,7 @@ def try_lab(engine: str | None) -> None:
     command = ["./binder/start", "jupyter", "lab", "--ip=127.0.0.1", f"--port={port}"]
     command += ["--no-browser", "--IdentityProvider.token=binder"]
     command += ["--allow-root"] if os.geteuid() == 0 else []
-    machine = SmallMachine(MEMORY_MIB, PROCESSORS, SHARED_MIB)
+    machine = Container(limited=limited)
     chosen = {} if engine is None else {ENGINE_VARIABLE: engine}
     log = HOME / "jupyter.log"
     begun = time.monotonic()
@@ -173,23 +169,24 @@ def try_lab(engine: str | None) -> None:
             leader = time.monotonic() - begun
         finally:
             done.set()
-        said = page.locator(".clusterlab-view").first.get_attribute("aria-label") or ""
+        label = page.locator(".clusterlab-view").first.get_attribute("aria-label") or ""
+    memory = f", {peak[0]} MiB at most" if limited else ""
     sys.stdout.write(
         f"{engine or 'as Binder starts it'}: the server after {up:.0f} s, a leader on the screen "
-        f"after {leader:.0f} s, {peak[0]} MiB at most. {said}\n"
+        f"after {leader:.0f} s{memory}. {label}\n"
     )
 
 
 def _wait_for(port: int, server: subprocess.Popen[bytes], log: Path) -> None:
     while server.poll() is None:
-        with socket.socket() as knock:
-            if knock.connect_ex(("127.0.0.1", port)) == 0:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
                 return
         time.sleep(0.1)
     raise SystemExit(f"binder/start has ended:\n{log.read_text()}")
 
 
-def _measure(machine: SmallMachine, peak: list[int], done: threading.Event) -> None:
+def _measure(machine: Container, peak: list[int], done: threading.Event) -> None:
     while not done.wait(0.2):
         peak[0] = max(peak[0], machine.memory_mib())
 
@@ -198,14 +195,16 @@ def main() -> None:
     """Install the project and try lab 00."""
     parser = argparse.ArgumentParser(prog="make binder", description=__doc__)
     parser.add_argument("--engine", choices=("sim", "live"), help="default: what binder/start says")
+    parser.add_argument("--no-limits", action="store_true", help="create no control group")
     options = parser.parse_args()
+    limited = can_limit() and not options.no_limits
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # run the clean-up on SIGTERM too
     HOME.mkdir(exist_ok=True)
     install()
-    limits = f"{MEMORY_MIB} MiB, {PROCESSORS} processor, {SHARED_MIB} MiB of shared memory"
-    sys.stdout.write(f"Not limited here: {missing()}\n" if missing() else f"Limited to {limits}.\n")
+    limits = f"{MEMORY_MIB} MiB, {CORES} core, {SHARED_MIB} MiB of shared memory"
+    sys.stdout.write(f"Limited to {limits}.\n" if limited else "Running without Binder's limits.\n")
     sys.stdout.write("Not emulated: " + "; ".join(NOT_EMULATED) + ".\n")
-    try_lab(options.engine)
+    try_lab(options.engine, limited=limited)
 
 
 if __name__ == "__main__":

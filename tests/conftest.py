@@ -7,7 +7,7 @@ import os
 import re
 import signal
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -15,11 +15,12 @@ from typing import Any
 import hypothesis
 import pytest
 
-from clusterlab.real import programs
+from clusterlab.real import programs, slurm
+from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
 from tests import browser
 from tests.effort import THOROUGH, drawn
-from tests.processes import describe, end, left_over, mark_session
+from tests.processes import describe, kill_all, leaked_processes, mark_session
 
 # Other processes share the cores, so a time limit for one example says nothing. In CI the examples
 # are the same in every run: what fails there fails here.
@@ -131,13 +132,13 @@ def compare(path: Path, actual: str, *, rewrite: bool) -> None:
 
 # ---- a missing Ray, browser or server ------------------------------------------------------------
 
-MARKS = ("ray", "browser", "real")
+MARKS = ("ray", "browser", "real", "cassandra", "slurm")
 REAL = ("etcd", "valkey-server", "postgres", "patroni", "haproxy")
 
 
 @cache
 def missing(mark: str) -> str | None:
-    """The reason why tests with this mark cannot run here, with the mend; None if they can."""
+    """The reason why tests with this mark can't run here, and the fix, or None if they can."""
     if mark == "ray" and importlib.util.find_spec("ray") is None:
         return "Ray is not installed: run 'make setup' (Ray has wheels for Python 3.11 to 3.14)."
     if mark == "browser":
@@ -147,6 +148,10 @@ def missing(mark: str) -> str | None:
             return browser.MISSING
     if mark == "real" and (lacking := programs.missing(*REAL)):
         return f"{', '.join(lacking)} not installed: run 'make setup EXTRAS=real'."
+    if mark == "cassandra" and not Installation(HOME).is_current():
+        return "Cassandra is not installed: run 'make setup EXTRAS=cassandra'."
+    if mark == "slurm" and programs.missing(*slurm.PROGRAMS):
+        return f"Slurm is not installed: {slurm.INSTALL}."
     return None
 
 
@@ -219,11 +224,27 @@ def pytest_collection() -> Iterator[None]:
 @pytest.hookimpl(tryfirst=True)  # before any fixture can start a missing program
 def pytest_runtest_setup(item: pytest.Item) -> None:
     for mark in MARKS:
-        reason = missing(mark) if item.get_closest_marker(mark) else None
-        if reason and os.environ.get("CI"):
-            pytest.fail(f"In CI nothing is skipped, and {reason}", pytrace=False)
-        if reason:
+        if item.get_closest_marker(mark) and (reason := missing(mark)):
             pytest.skip(reason)
+
+
+def fail_if_skipped_in_ci(report: Any) -> Any:
+    """In CI, turn a skip into a failure. Other systems than Linux lack some features for good."""
+    is_strict = os.environ.get("CI") and sys.platform == "linux"
+    if is_strict and report.skipped and not hasattr(report, "wasxfail"):
+        reason = report.longrepr[-1].removeprefix("Skipped: ")
+        report.outcome, report.longrepr = "failed", f"In CI nothing is skipped, and {reason}"
+    return report
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport() -> Generator[None, Any, Any]:
+    return fail_if_skipped_in_ci((yield))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report() -> Generator[None, Any, Any]:
+    return fail_if_skipped_in_ci((yield))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -263,8 +284,10 @@ def no_process_is_left() -> Iterator[None]:
     if "clusterlab.live.session" in sys.modules:  # all live tests share one Ray
         sys.modules["clusterlab.live.session"].disconnect()
     # Ray's processes end a moment after the call that ends them has returned.
-    left = left_over(session, patience_s=float(os.environ.get("CLUSTERLAB_TEST_PATIENCE_S", "60")))
+    left = leaked_processes(
+        session, timeout_s=float(os.environ.get("CLUSTERLAB_TEST_EXIT_TIMEOUT_S", "60"))
+    )
     if left:
         text = describe(left)
-        end(left)
+        kill_all(left)
         pytest.fail(f"The tests left these processes running (they are ended now):\n{text}")

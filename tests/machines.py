@@ -9,6 +9,7 @@ It needs root, for the namespaces; nothing of them is left, since they go with t
 import argparse
 import os
 import secrets
+import shlex
 import shutil
 import signal
 import subprocess
@@ -39,7 +40,13 @@ RAY_SETTINGS = {
     "RAY_raylet_start_wait_time_s": "180",
 }
 GONE_LIMIT_S = 120.0
-OWN_FILES = ("mount -t tmpfs tmpfs /tmp", "mount -t tmpfs tmpfs /dev/shm", "ip link set lo up")
+MACHINE_SETUP = (
+    f"cd {shlex.quote(str(ROOT))}",
+    "mount -t tmpfs tmpfs /tmp",
+    'mkdir -p "$PWD" && mount --no-canonicalize --bind . "$PWD"',  # in case the clone is in /tmp
+    "mount -t tmpfs tmpfs /dev/shm",
+    "ip link set lo up",
+)
 
 
 State = set[str]
@@ -157,7 +164,7 @@ class Rack:
 
     def add(self, number: int) -> None:
         """Add a machine, and start Ray on it as its manual says."""
-        machine = Machine("--mount", "--pid", "--uts", "--mount-proc", setup=OWN_FILES)
+        machine = Machine("--mount", "--pid", "--uts", "--mount-proc", setup=MACHINE_SETUP)
         self.switch.join(number, machine)
         head = not self.machines
         self.machines[machine.address], self.numbers[machine.address] = machine, number

@@ -1,7 +1,7 @@
-"""Processes that this test session started, found by a mark in their environment.
+"""Finds the processes that a test session started, by a mark in their environment.
 
-Parents are no guide: Ray's daemons and a browser's helpers are adopted by init when the one who
-started them dies, which is exactly the case worth catching. The environment is inherited by all.
+Parents are no guide: when the process that started Ray's daemons or a browser dies, init adopts
+them, which is exactly the case worth catching. All of them inherit the environment, though.
 """
 
 import os
@@ -23,20 +23,20 @@ def mark_session() -> str:
 
 
 def command(process: psutil.Process) -> str:
-    """The command line of a process; "" if it has ended."""
+    """The command line of a process, or "" if it has ended."""
     try:
         return " ".join(process.cmdline())
     except psutil.Error:
         return ""
 
 
-def started_by(session: str) -> list[psutil.Process]:
-    """The living processes that have inherited this mark, without this one."""
+def marked_processes(mark: str, variable: str = MARK) -> list[psutil.Process]:
+    """The running processes that have inherited this mark, except for this one."""
     found = []
     for process in psutil.process_iter():
         try:
-            marked = process.pid != os.getpid() and process.environ().get(MARK) == session
-            # multiprocessing's tracker of resources lives as long as its parent, and ends with it.
+            marked = process.pid != os.getpid() and process.environ().get(variable) == mark
+            # multiprocessing's resource tracker lives as long as its parent, and exits with it.
             if marked and "resource_tracker" not in command(process):
                 found.append(process)
         except psutil.Error:
@@ -44,23 +44,28 @@ def started_by(session: str) -> list[psutil.Process]:
     return found
 
 
-def left_over(session: str, patience_s: float) -> list[psutil.Process]:
-    """The processes that are still there after at most `patience_s` seconds."""
-    _, alive = psutil.wait_procs(started_by(session), timeout=patience_s)
+def survivors(processes: list[psutil.Process], timeout_s: float) -> list[psutil.Process]:
+    """Wait for the processes to exit, and return those that are still running after the timeout."""
+    _, alive = psutil.wait_procs(processes, timeout=timeout_s)
     return [process for process in alive if is_alive(process.pid)]
 
 
+def leaked_processes(session: str, timeout_s: float) -> list[psutil.Process]:
+    """The session's processes that are still running after the timeout."""
+    return survivors(marked_processes(session), timeout_s)
+
+
 def describe(processes: list[psutil.Process]) -> str:
-    """The id and command line of each process, one in each line."""
-    return "\n".join(f"  {p.pid}: {command(p)[:160] or 'ended meanwhile'}" for p in processes)
+    """The ID and command line of each process, one per line."""
+    return "\n".join(f"  {p.pid}: {command(p)[:160] or 'has exited'}" for p in processes)
 
 
-def end(processes: list[psutil.Process]) -> None:
+def kill_all(processes: list[psutil.Process]) -> None:
     """Kill these processes, and wait until they are gone."""
     for process in processes:
         try:
             if sys.platform != "win32":
-                process.resume()  # a paused node would not even die of SIGTERM
+                process.resume()  # a paused node wouldn't even react to SIGTERM
             process.kill()
         except psutil.Error:
             continue

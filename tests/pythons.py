@@ -1,7 +1,7 @@
 """Run the quick tests on the Python versions that pyproject.toml supports: `make pythons`.
 
-Each version gets its own environment in `.pythons/`, installed from requirements.lock. CI passes
-`--other`, which tests the newest supported version and installs it from conda-forge if necessary.
+Each version gets its own environment in `.pythons/`, installed from the lock files. A version that
+is named but missing is installed from conda-forge.
 """
 
 import argparse
@@ -17,7 +17,8 @@ from clusterlab.real.install import INSTALLERS, fetch_micromamba
 
 ROOT = Path(__file__).parent.parent
 UV = [sys.executable, "-m", "uv"]
-QUICK = ["-q", "-n", "2", "-m", "not ray and not browser and not slow and not long"]
+QUICK = ["-q", "-n", "2", "-m", "not ray and not browser and not real and not slow and not long"]
+LOCKS = ("requirements.lock", "clusterlab/real/requirements.lock")
 OURS = "{}.{}".format(*sys.version_info)
 
 
@@ -28,11 +29,12 @@ def named() -> list[str]:
 
 
 def find(version: str) -> str | None:
-    """The path of a Python: this one, one on PATH or one of pyenv; None if none works."""
+    """The path of a Python: this one, or one from PATH, pyenv or `install`. None if none works."""
     if version == OURS:
         return sys.executable
     pyenv = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"), "versions")
-    path = os.pathsep.join([os.environ["PATH"], *map(str, pyenv.glob(f"{version}.*/bin"))])
+    folders = [*pyenv.glob(f"{version}.*/bin"), ROOT / ".pythons" / f"conda-{version}" / "bin"]
+    path = os.pathsep.join([os.environ["PATH"], *map(str, folders)])
     done = subprocess.run(
         [*UV, "python", "find", "--system", "--no-python-downloads", version],
         env={**os.environ, "PATH": path}, capture_output=True, text=True, check=False,
@@ -59,21 +61,13 @@ def install(version: str) -> str | None:
     return str(python) if python.exists() else None
 
 
-def newest_other() -> dict[str, str | None]:
-    """The newest supported version, other than ours, that is installed or can be installed."""
-    for version in reversed(named()):
-        if version != OURS and (python := find(version) or install(version)):
-            return {version: python}
-    return {}
-
-
 def environment(version: str, python: str) -> Path:
     """The Python of an environment for this version, in which everything is installed."""
     folder = ROOT / ".pythons" / version
     ours = folder / "bin" / "python"
     for command in (
         ["venv", "--allow-existing", "--python", python, folder],
-        ["pip", "sync", "--require-hashes", "--python", ours, ROOT / "requirements.lock"],
+        ["pip", "sync", "--require-hashes", "--python", ours, *(ROOT / lock for lock in LOCKS)],
         ["pip", "install", "--python", ours, "--no-deps", "--no-build-isolation", "-e", ROOT],
     ):
         subprocess.run([*UV, "--quiet", *command], check=True)
@@ -83,16 +77,22 @@ def environment(version: str, python: str) -> Path:
 def main() -> int:
     """Run the tests; returns the number of versions that failed."""
     parser = argparse.ArgumentParser(prog="make pythons", description=__doc__)
-    parser.add_argument("--other", action="store_true", help=f"the newest Python other than {OURS}")
-    parser.add_argument("versions", nargs="*", help="such as 3.13; all that are here if none")
-    asked = parser.parse_args()
-    found = newest_other() if asked.other else {v: find(v) for v in asked.versions or named()}
+    parser.add_argument("--install", action="store_true", help="install them, and run no tests")
+    parser.add_argument(
+        "versions", nargs="*", help="such as 3.13 (default: all that are installed)"
+    )
+    options = parser.parse_args()
+    if unknown := set(options.versions) - set(named()):
+        parser.error(f"clusterlab supports Python {', '.join(named())}, not {min(unknown)}")
+    found = {version: find(version) or install(version) for version in options.versions}
+    found = found or {version: find(version) for version in named()}
     if missing := [version for version, python in found.items() if python is None]:
         print(f"Not on this machine: Python {', '.join(missing)}.")
+        if options.versions:
+            return 1
+    if options.install:
+        return 0
     here = {version: python for version, python in found.items() if python is not None}
-    if not here:
-        print("No tests ran, because no suitable Python was found. Install one and try again.")
-        return 1
     failed = []
     for version, python in here.items():
         begun = time.monotonic()

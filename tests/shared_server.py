@@ -1,8 +1,8 @@
-"""`make class`: learners at once on this machine, each a user of their own, as on a JupyterHub.
+"""`make shared-server`: several learners on this machine, each a separate user, as on JupyterHub.
 
-All use one environment that none of them can write to. It tells what each takes of memory and
-processors, and whether one can stop a neighbour's cluster, read it, or join its Ray. It needs root,
-since it becomes other users; it makes no accounts.
+They share a read-only environment. The script reports each learner's memory and CPU use, and
+whether one can stop another's cluster, read its files, or join its Ray. It needs root to switch
+users, but creates no accounts.
 """
 
 import argparse
@@ -184,7 +184,7 @@ def _files_of(learner: Learner) -> Iterator[Path]:
 
 def main() -> int:
     """Run a class; returns 1 if a learner's cluster is not protected from others."""
-    parser = argparse.ArgumentParser(prog="make class", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make shared-server", description=__doc__)
     parser.add_argument("--simulated", type=int, default=10, metavar="N")
     parser.add_argument("--live", type=int, default=3, metavar="N")
     parser.add_argument(

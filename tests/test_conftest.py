@@ -10,7 +10,7 @@ import pytest
 
 from clusterlab.live.machine import is_alive
 from tests.conftest import STARTS_RAY, compare
-from tests.processes import MARK, end, left_over, mark_session, started_by
+from tests.processes import MARK, kill_all, leaked_processes, mark_session, marked_processes
 
 ROOT = Path(__file__).parent.parent
 
@@ -56,6 +56,21 @@ def test_without_a_browser_a_learner_sees_a_notice_and_ci_fails(tmp_path: Path) 
     assert "In CI nothing is skipped, and no Chromium or Chrome was found" in output
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "source",
+    [
+        "import pytest\npytest.importorskip('absent')",
+        "import pytest\ndef test(): pytest.skip('no')",
+    ],
+    ids=["module", "test"],
+)
+def test_any_skip_fails_in_ci(tmp_path: Path, source: str) -> None:
+    code, output = run_pytest(tmp_path, source, CI="true")
+    assert code != 0, output
+    assert "In CI nothing is skipped" in output
+
+
 @pytest.mark.slow
 @pytest.mark.thorough
 def test_a_process_left_running_fails_the_session_and_is_ended(tmp_path: Path) -> None:
@@ -71,7 +86,7 @@ def test_it():
         capture_output=True, text=True, check=True, start_new_session=True)
     pathlib.Path("pid").write_text(started.stdout)
 """
-    code, output = run_pytest(tmp_path, source, CLUSTERLAB_TEST_PATIENCE_S="0.1")
+    code, output = run_pytest(tmp_path, source, CLUSTERLAB_TEST_EXIT_TIMEOUT_S="0.1")
     pid = int((tmp_path / "pid").read_text())
     assert code == 1, output
     assert f"  {pid}: {sys.executable} -c import time; time.sleep(600)" in output
@@ -85,10 +100,10 @@ def test_only_what_carries_the_mark_is_found(monkeypatch: pytest.MonkeyPatch) ->
     ours = subprocess.Popen(waits, stdin=subprocess.PIPE)
     theirs = subprocess.Popen(waits, stdin=subprocess.PIPE, env={**os.environ, MARK: "another"})
     try:
-        assert [process.pid for process in started_by(session)] == [ours.pid]
-        end(left_over(session, patience_s=0))
+        assert [process.pid for process in marked_processes(session)] == [ours.pid]
+        kill_all(leaked_processes(session, timeout_s=0))
         assert not psutil.pid_exists(ours.pid)
-        assert left_over(session, patience_s=0) == []
+        assert leaked_processes(session, timeout_s=0) == []
         assert theirs.poll() is None
     finally:
         ours.communicate()

@@ -4,6 +4,7 @@ import re
 import subprocess
 import tomllib
 
+import pytest
 from packaging.specifiers import SpecifierSet
 
 from tests import pythons
@@ -37,16 +38,11 @@ def test_all_places_name_the_same_pythons() -> None:
     assert all(f" python{version}" in makefile for version in versions), "find_python tries each"
 
 
-def test_ci_installs_the_newest_python_if_it_is_missing(monkeypatch):
-    monkeypatch.setattr(pythons, "OURS", pythons.named()[0])
+@pytest.mark.parametrize(("installed", "code"), [("python", 0), (None, 1)])
+def test_a_missing_version_is_installed_or_fails_the_run(monkeypatch, installed, code):
+    requested = []
     monkeypatch.setattr(pythons, "find", lambda version: None)
-    monkeypatch.setattr(pythons, "install", lambda version: f"python{version}")
-    newest = pythons.named()[-1]
-    assert pythons.newest_other() == {newest: f"python{newest}"}
-
-
-def test_ci_fails_if_there_is_no_second_python(monkeypatch):
-    monkeypatch.setattr(pythons, "find", lambda version: None)
-    monkeypatch.setattr(pythons, "install", lambda version: None)
-    monkeypatch.setattr("sys.argv", ["pythons", "--other"])
-    assert pythons.main() == 1
+    monkeypatch.setattr(pythons, "install", lambda version: requested.append(version) or installed)
+    monkeypatch.setattr("sys.argv", ["pythons", "--install", "3.13"])
+    assert pythons.main() == code
+    assert requested == ["3.13"]

@@ -3,10 +3,12 @@
 import argparse
 import shutil
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
-from tests.website.visit import reload_repeatedly, visit
+from tests.website.visit import SMOKE_LAB, reload_repeatedly, smoke_test, visit
 from website import browser, lab_pages, manual
 from website.paths import SITE, WORK
+from website.tools import install_tools
 
 
 def parser() -> argparse.ArgumentParser:
@@ -27,6 +29,9 @@ def parser() -> argparse.ArgumentParser:
     mode.add_argument(
         "--reloads", type=int, metavar="N", help="test that saved progress survives N reloads"
     )
+    mode.add_argument(
+        "--smoke", action="store_true", help="build with one recorded lab, and test the basics"
+    )
     return parser
 
 
@@ -44,20 +49,32 @@ def main() -> None:
         else:
             reload_repeatedly(SITE, options.reloads)
         return
-    with_lite = options.lite or not (options.manual or options.labs)
+    with_lite = options.lite or options.smoke or not (options.manual or options.labs)
     if with_lite and shutil.which("npm") is None:
         arguments.error("building JupyterLite needs npm; install Node.js, or use --manual")
     WORK.mkdir(exist_ok=True)
-    if with_lite:
-        _report("Building JupyterLite ...")
-        browser.build(SITE, WORK)
-    if not options.lite:
-        for lab in () if options.manual else lab_pages.labs(options.labs):
+    if not (options.lite or options.manual):
+        for lab in lab_pages.labs([SMOKE_LAB] if options.smoke else options.labs):
             _report(f"Recording {lab.stem} ...")
             lab_pages.record(lab, WORK / "recordings")
-        _report("Building the pages ...")
-        manual.build(SITE, WORK)
+    _build(with_pages=not options.lite, with_lite=with_lite)
+    if options.smoke:
+        smoke_test(SITE)
     _report(f"Done. To view the site, run: python -m http.server -b 127.0.0.1 -d {SITE}")
+
+
+def _build(*, with_pages: bool, with_lite: bool) -> None:
+    """Build the pages and JupyterLite at the same time, since each keeps only one core busy."""
+    install_tools(WORK)
+    with ThreadPoolExecutor() as background:
+        if with_pages:
+            _report("Building the pages ...")
+            pages = background.submit(manual.build, SITE, WORK)
+        if with_lite:
+            _report("Building JupyterLite ...")
+            browser.build(SITE, WORK)
+        if with_pages:
+            pages.result()
 
 
 def _report(message: str) -> None:

@@ -1,4 +1,4 @@
-"""Write the project's public URLs into its files: `make publishing OWNER=name`.
+"""Write the project's public URLs into its files: `make set-urls OWNER=name`.
 
 The URLs depend on the GitHub account that publishes the project, so they aren't checked in before.
 """
@@ -8,7 +8,7 @@ import sys
 
 from website.paths import ROOT
 
-MARK = "<!-- written by `make publishing` -->"
+MARK = "<!-- written by `make set-urls` -->"
 RUN = "run/lab/index.html?path=my-labs/00_start_here/00_start_here.ipynb"
 BINDER = "HEAD?urlpath=lab/tree/labs/00_start_here/00_start_here.ipynb"
 
@@ -48,7 +48,7 @@ def main() -> int:
     """Update README.md and pyproject.toml, and return the exit code."""
     owner = sys.argv[1] if len(sys.argv) > 1 else ""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9-]*", owner):
-        sys.stderr.write("Specify the GitHub account: make publishing OWNER=name\n")
+        sys.stderr.write("Specify the GitHub account: make set-urls OWNER=name\n")
         return 2
     for name, write in (("README.md", readme), ("pyproject.toml", project)):
         path = ROOT / name

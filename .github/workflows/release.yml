@@ -9,6 +9,10 @@ on:
 permissions:
   contents: read
 jobs:
+  tests:
+    uses: ./.github/workflows/test.yml
+  release-check:
+    uses: ./.github/workflows/release-check.yml
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 20
@@ -25,7 +29,7 @@ jobs:
           if-no-files-found: error
   upload:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [tests, release-check, build]
     runs-on: ubuntu-latest
     permissions:
       id-token: write

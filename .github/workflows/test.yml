@@ -1,19 +1,26 @@
 name: Tests
 on:
   push:
+    branches: ["**"]  # for a tag, release.yml calls this workflow
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 concurrency:
-  group: test-${{ github.ref }}
+  group: test-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
       - run: .ci/run
+      - if: always()
+        uses: actions/upload-artifact@v5
+        with:
+          name: test-logs
+          path: test-artifacts/
   macos:
     # The parts that depend on the operating system, with the make and bash that macOS ships.
     strategy:

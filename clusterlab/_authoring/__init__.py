@@ -1,1 +1,1 @@
-"""Private: the tools behind `make labs`, `make answers` and `make zoo`."""
+"""Private: the tools behind `make labs`, `make answers` and `make planted-bugs`."""

@@ -1,4 +1,4 @@
-"""`make zoo`: check that the kit's checkers find every planted bug, with no false alarms.
+"""`make planted-bugs`: check that the kit's checkers find every planted bug, with no false alarms.
 
 This is mutation testing. A mutant is killed if the search finds a violation of the expected
 property within the time limit. The violating run must be replayable and no longer than the

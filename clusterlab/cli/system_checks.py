@@ -34,7 +34,7 @@ MIB = 1024 * 1024
 
 # A driver, Ray's own processes and five nodes take about 610 MB; the rest is room for the notebook.
 LIVE_MEMORY_MIB = 1024
-# Memory for each learner, with JupyterLab and a kernel, as `make class` measures it.
+# Memory for each learner, with JupyterLab and a kernel, as `make shared-server` measures it.
 LEARNER_MIB, LIVE_LEARNER_MIB = 120, 650
 # The fraction of a CPU that five idle live nodes and their view use.
 LIVE_CPU_CORES = 0.2

@@ -14,7 +14,7 @@ from rich.console import Console
 
 from tests.bench import machine
 from tests.bench.figures import Section, table
-from tests.processes import describe, end, left_over, mark_session
+from tests.processes import describe, kill_all, leaked_processes, mark_session
 
 PARTS = {
     "sim": "heartbeats",
@@ -117,10 +117,10 @@ def _end_all(session: str, progress: Console) -> None:
     """Disconnect from Ray, and end the processes that are left."""
     if "clusterlab.live" in sys.modules:
         sys.modules["clusterlab.live"].disconnect()
-    left = left_over(session, patience_s=10.0)
+    left = leaked_processes(session, timeout_s=10.0)
     if left:
         progress.print(f"Ended what was left:\n{describe(left)}", markup=False)
-        end(left)
+        kill_all(left)
 
 
 def _interrupt(number: int, frame: FrameType | None) -> None:

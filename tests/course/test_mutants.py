@@ -1,6 +1,6 @@
 """The published bugs of the zoo: quick hunts catch them, and spare the right classes.
 
-`make zoo` hunts them all, and asks every right class.
+`make planted-bugs` hunts them all, and asks every right class.
 """
 
 import inspect

@@ -1,4 +1,4 @@
-"""Take the screenshots of docs/pictures.md in JupyterLab. `make pictures` runs this."""
+"""Take the screenshots of docs/pictures.md in JupyterLab. `make screenshots` runs this."""
 
 import tempfile
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Run the cells of labs in a wrong order, and report where that is not handled: `make stray`.
+"""Run the cells of labs in a wrong order, and report where that is not handled: `make cell-order`.
 
 Every code cell is run before the two above it, twice, after the first cells were run anew, and
 after a restart of the kernel. Each must work, or say in one sentence what to do; that is then done.
@@ -178,7 +178,7 @@ def stray(lab: str, client: NotebookClient, folder: Path) -> list[str]:
 
 def main() -> int:
     """Check all labs, or those that are named; returns 1 if there are troubles."""
-    parser = argparse.ArgumentParser(prog="make stray", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make cell-order", description=__doc__)
     parser.add_argument("labs", nargs="*", default=[name[:2] for name in NAMES])
     parser.add_argument("--engine", choices=("sim", "live"), default="sim")
     options = parser.parse_args()

@@ -26,7 +26,7 @@ from tests.labs.jupyter import (
 from tests.labs.notebooks import settings
 from tests.labs.on_screen import LARGE, in_large
 from tests.labs.picture_walk import walk_through_a_picture
-from tests.processes import MARK, command, describe, started_by
+from tests.processes import MARK, command, describe, marked_processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.browser, pytest.mark.slow]
 
@@ -39,7 +39,9 @@ def nodes(page: Page, **attributes: str):
 def ray_processes() -> list[psutil.Process]:
     """The processes of Ray and of nodes that this session has started."""
     ray = re.compile(r"ray::|raylet|gcs_server|ray/_private|ray/dashboard")
-    return [process for process in started_by(os.environ[MARK]) if ray.search(command(process))]
+    return [
+        process for process in marked_processes(os.environ[MARK]) if ray.search(command(process))
+    ]
 
 
 @pytest.fixture(scope="module")

@@ -32,7 +32,7 @@ from clusterlab.live.machine import is_alive, wait_for
 from clusterlab.live.session import session
 from clusterlab.replay.replay import replay
 from tests.live.nodes import Add, Counter, Explode, counters
-from tests.processes import MARK, command, started_by
+from tests.processes import MARK, command, marked_processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
@@ -397,7 +397,7 @@ def test_a_start_that_fails_half_way_leaves_nothing(shared: LiveCluster) -> None
     def hosts() -> set[int]:
         """The ids of the processes that run nodes, without idle ones."""
         waiting = {spare.pid for spare in session.spares._waiting}
-        mine = started_by(os.environ[MARK])
+        mine = marked_processes(os.environ[MARK])
         return {p.pid for p in mine if "ray::NodeProcess" in command(p)} - waiting
 
     known_files, known_hosts = files(), hosts()

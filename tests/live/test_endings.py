@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.processes import MARK, describe, end, left_over, started_by
+from tests.processes import MARK, describe, kill_all, leaked_processes, marked_processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
@@ -152,7 +152,7 @@ class Program:
         return self.process.returncode, out, err
 
     def check_that_nothing_is_left(self) -> None:
-        left = left_over(self.session, GONE_LIMIT_S)
+        left = leaked_processes(self.session, GONE_LIMIT_S)
         assert not left, describe(left)
 
 
@@ -167,7 +167,7 @@ def start() -> Iterator[Callable[..., Program]]:
 
     yield start
     for program in made:
-        end(started_by(program.session))
+        kill_all(marked_processes(program.session))
         program.process.communicate()
 
 
@@ -230,7 +230,7 @@ def test_a_programs_own_signal_handlers_keep_working(start: Callable[..., Progra
 def test_a_driver_that_is_killed_takes_everything_with_it(start: Callable[..., Program]) -> None:
     program = start("-c", PROGRAM + PAUSED)
     program.wait_for("paused")
-    assert len(started_by(program.session)) > 4
+    assert len(marked_processes(program.session)) > 4
     program.process.kill()
     program.check_that_nothing_is_left()
     assert temporary(program) == []

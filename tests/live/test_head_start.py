@@ -15,7 +15,7 @@ from clusterlab.live.machine import wait_for
 from clusterlab.notebook.guide import _code_cells
 from clusterlab.notebook.head_start import CELLS_AHEAD, needs_ray
 from tests.labs.notebooks import path_of
-from tests.processes import MARK, command, describe, end, left_over, started_by
+from tests.processes import MARK, command, describe, kill_all, leaked_processes, marked_processes
 
 LIVE = "cluster = Cluster(Raft.group(5))"
 LIMIT_S = 120
@@ -82,7 +82,7 @@ class Kernel:
 
     def wait_for_processes(self, name: str, count: int = 1) -> set[int]:
         def found() -> set[int]:
-            return {one.pid for one in started_by(self.session) if name in command(one)}
+            return {one.pid for one in marked_processes(self.session) if name in command(one)}
 
         assert wait_for(lambda: len(found()) >= count, LIMIT_S), self.log.read_text()
         return found()
@@ -99,7 +99,7 @@ class Kernel:
         return [m["content"] for m in messages if m["msg_type"] not in ("status", "execute_input")]
 
     def check_that_nothing_is_left(self) -> None:
-        left = left_over(self.session, LIMIT_S)
+        left = leaked_processes(self.session, LIMIT_S)
         assert not left, describe(left)
         assert [*Path("/tmp").glob(f"clusterlab-{self.pid}-*")] == []
 
@@ -116,7 +116,7 @@ def start(tmp_path: Path) -> Iterator[Callable[..., Kernel]]:
     for kernel in made:
         if kernel.manager.has_kernel:
             kernel.manager.shutdown_kernel(now=True)
-        end(started_by(kernel.session))
+        kill_all(marked_processes(kernel.session))
 
 
 PIDS = f"""from clusterlab import Cluster, Raft

@@ -1,6 +1,6 @@
 """Plants each bug of `planted_bugs.toml` in the reference solution, and runs its stage's tests.
 
-Run this with `make planted`. Each bug's run ends at the first failing test, and nothing is shrunk.
+Run this with `make project-bugs`. Each bug's run ends at the first failing test, without shrinking.
 """
 
 import argparse

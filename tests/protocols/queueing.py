@@ -1,8 +1,7 @@
 """Compare the simulator with formulas of queueing theory.
 
-`python -m tests.protocols.queueing` (or `make theory`) prints the table: measured, formula, and how
-many standard errors they are apart. The errors are those of the mean over seeds, so what happens
-within one run may depend on itself as much as it likes.
+`make queueing` prints each measured value, the formula's value, and how many standard errors they
+are apart. The errors are those of the mean over seeds, so correlation within a run doesn't matter.
 """
 
 import argparse

@@ -33,7 +33,7 @@ STILL = Network(delay_ms=(0.0, 0.0))
 
 @pytest.mark.parametrize("system", SYSTEMS[:3], ids=lambda system: system.name)
 def test_measured_response_times_match_queueing_theory(system: System) -> None:
-    """`make theory` runs more systems, loads, seeds and requests."""
+    """`make queueing` runs more systems, loads, seeds and requests."""
     found = compare(system, 0.8, 2500, range(4))
     assert found.errors < ERRORS_MAX, found
     assert found.error < 0.15 * found.formula, "too few requests to say anything"

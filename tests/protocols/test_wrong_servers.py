@@ -1,7 +1,7 @@
 """Wrong servers, each a bug in a line or two: some test of the papers must notice every one.
 
 A test that passes on every server says nothing. Most of them are planted bugs of the labs, which
-searches must find as well (`make zoo`); a few more stand here.
+searches must find as well (`make planted-bugs`); a few more stand here.
 """
 
 import itertools

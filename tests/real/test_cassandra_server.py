@@ -1,4 +1,4 @@
-"""A real Cassandra. These tests run only in `make thorough`."""
+"""A real Cassandra."""
 
 import psutil
 import pytest
@@ -8,17 +8,9 @@ from clusterlab.core.spec import CompareAndSet
 from clusterlab.experiments.real.fifty_faults import CassandraFiftyFaults
 from clusterlab.real import RealCluster
 from clusterlab.real.cassandra.client import CqlConnection
-from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.real.clients import Refused
 
-pytestmark = [
-    pytest.mark.real,
-    pytest.mark.slow,
-    pytest.mark.thorough,
-    pytest.mark.skipif(
-        not Installation(HOME).is_current(), reason="run 'make setup EXTRAS=cassandra'."
-    ),
-]
+pytestmark = [pytest.mark.cassandra, pytest.mark.long]
 
 
 class TestOneCluster:
@@ -76,6 +68,7 @@ class TestOneCluster:
         assert cluster.stored("n2", "kept") == 1
 
 
+@pytest.mark.thorough
 def test_fifty_faults_lose_no_acknowledged_write_and_leave_nothing_running():
     outcome = CassandraFiftyFaults().run()
     print(outcome.findings, outcome.figures, outcome.fired, outcome.operations)  # noqa: T201

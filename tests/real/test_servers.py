@@ -13,9 +13,8 @@ from clusterlab.histories.staleness import missing_writes
 from clusterlab.real import HaproxyCluster, PostgresCluster, ValkeyCluster
 from clusterlab.real.clients import Caller, Refused
 from clusterlab.real.postgres import PostgresSession
-from clusterlab.real.programs import missing
 from clusterlab.real.resp import RespConnection
-from clusterlab.real.slurm import INSTALL, PROGRAMS, Batch, SlurmCluster
+from clusterlab.real.slurm import Batch, SlurmCluster
 
 
 @pytest.mark.real
@@ -65,9 +64,8 @@ def _capabilities(process: psutil.Process) -> int:
     return int(status.split("CapEff:")[1].split()[0], 16)
 
 
-@pytest.mark.real
-@pytest.mark.slow
-@pytest.mark.skipif(bool(missing(*PROGRAMS)), reason=INSTALL)
+@pytest.mark.slurm
+@pytest.mark.long
 def test_jobs_get_their_machines_all_at_once_or_are_refused() -> None:
     with SlurmCluster(2) as cluster:
         assert cluster.invoke("ann", Batch(machines=2, for_s=0.5)) == "COMPLETED"

@@ -206,7 +206,7 @@ def commands() -> dict[str, dict[str, str]]:
 
 def targets(root: Path) -> list[str]:
     """The targets of the Makefile."""
-    return re.findall(r"^([a-z]+):", (root / "Makefile").read_text("utf-8"), re.MULTILINE)
+    return re.findall(r"^([a-z-]+):", (root / "Makefile").read_text("utf-8"), re.MULTILINE)
 
 
 def listed(places: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""Run the solution notebooks of a release against today's package: `make oldlabs RELEASE=TAG`."""
+"""Run the solution notebooks of a release against today's package: `make old-labs RELEASE=TAG`."""
 
 import os
 import sys
@@ -11,7 +11,7 @@ import nbformat
 from clusterlab.workspace import progress
 from tests.labs.client import client_of
 from tests.labs.notebooks import settings
-from tests.releases.__main__ import checkout
+from tests.releases.__main__ import solutions_of
 
 CELL_LIMIT_S = 600
 
@@ -50,8 +50,7 @@ def errors_in(path: Path) -> list[str]:
 def main(release: str = "", *labs: str) -> int:
     """Run the notebooks whose names start with one of `labs`, or all of them."""
     failed = False
-    with checkout(release) as folder:
-        notebooks = sorted(folder.glob("solutions/*/*.ipynb"))
+    with solutions_of(release) as notebooks:
         selected = [path for path in notebooks if path.name.startswith(labs or "")]
         if not selected:
             sys.exit(f"{release} has no such lab. Choose from {[one.stem for one in notebooks]}.")

@@ -1,6 +1,6 @@
 """Everything that a release offered still works: names, arguments, commands and exercises.
 
-Each directory here is a release, and its `offer.json` is the record that `make kept` wrote.
+Each directory here is a release, and its `offer.json` was written by `make record-release`.
 `excused.toml` lists the known differences, each with its reason.
 """
 

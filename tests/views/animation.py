@@ -1,4 +1,4 @@
-"""Record the README's animation of a leader crash and a partition. `make pictures` runs this."""
+"""Record the README's animation of a leader crash and a partition. `make screenshots` runs this."""
 
 from functools import partial
 from io import BytesIO

@@ -1,4 +1,4 @@
-"""Take the screenshots for docs/charts.md by running its examples. `make pictures` runs this."""
+"""Take the screenshots for docs/charts.md by running its examples. `make screenshots` runs this."""
 
 import re
 

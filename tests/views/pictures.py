@@ -1,4 +1,4 @@
-"""Take the screenshots of docs/drawing-state.md. `make pictures` runs this."""
+"""Take the screenshots of docs/drawing-state.md. `make screenshots` runs this."""
 
 import argparse
 import sys

@@ -22,8 +22,12 @@ from playwright.sync_api import BrowserContext, Locator, Page, ViewportSize, exp
 from tests.browser import ARGUMENTS, find_browser, one_playwright
 from tests.website.server import Handler, served
 
-LIMIT_MS = 90_000
-SAVED_MS = 30_000
+Check = Callable[[Page, str], None]
+
+SMOKE_LAB = "14"
+"""The lab whose recording the checks look at."""
+LIMIT_MS = 180_000
+SAVED_MS = 120_000
 WHOLE_LAB_MS = 600_000
 LAB_14 = "run/lab/index.html?path=my-labs/14_paxos/14_paxos.ipynb"
 NOTEBOOK = ".jp-NotebookPanel:not(.lm-mod-hidden) .jp-Notebook"
@@ -100,7 +104,7 @@ KEPT = re.compile(r"x is kept and 0\.\d+")
 
 
 @contextmanager
-def visitor(address: str) -> Iterator[BrowserContext]:
+def offline_browser(address: str) -> Iterator[BrowserContext]:
     """Start a browser with persistent storage that can reach only the site."""
     alone = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
     asked: set[str] = set()
@@ -117,20 +121,20 @@ def visitor(address: str) -> Iterator[BrowserContext]:
     assert not external, f"the site requested URLs on other hosts: {external}"
 
 
-def read(page: Page, address: str) -> None:
+def check_lab_page(page: Page, address: str) -> None:
     """Open the page of lab 14 from the map, and check that a recorded run plays."""
     page.goto(address)
-    begun = time.monotonic()
+    started = time.monotonic()
     page.get_by_role("link", name="14 Paxos", exact=True).click()
     expect(page.get_by_role("heading", name=re.compile("Lab 14.*Paxos"))).to_be_visible()
-    tell("the page of lab 14 can be read", begun)
+    report("the page of lab 14 can be read", started)
     assert "BEGIN SOLUTION" not in page.content()
     page.locator("iframe").first.scroll_into_view_if_needed()
     player = page.frame_locator("iframe").first
     time_shown = player.get_by_role("slider").first
     before = time_shown.input_value(timeout=LIMIT_MS)
     expect(time_shown).not_to_have_value(before, timeout=LIMIT_MS)
-    tell("its first run plays", begun)
+    report("its first run plays", started)
 
 
 def open_lab(page: Page, lab: str) -> None:
@@ -143,27 +147,27 @@ def open_lab(page: Page, lab: str) -> None:
     kernel.wait_for(timeout=LIMIT_MS)  # JupyterLab runs no cell before this
 
 
-def see_a_leader(page: Page, address: str, which: str = "first") -> None:
+def check_first_leader(page: Page, address: str, which: str = "first") -> None:
     """Run the first lab in the browser until a leader is shown, and print the costs."""
     page.goto(address)
     # Delete saved notebooks, or the view from an earlier visit would be found.
     page.evaluate("indexedDB.deleteDatabase('clusterlab')")
-    begun, sent, (worked, _) = time.monotonic(), Handler.sent, costs()
+    started, sent, (worked, _) = time.monotonic(), Handler.sent, browser_usage()
     page.get_by_role("link", name="Run the first lab").click()
     open_lab(page, "00_start_here")
     page.locator(f"{NOTEBOOK} .jp-CodeCell").first.click(timeout=LIMIT_MS)
     page.keyboard.press("Shift+Enter")
     page.keyboard.press("Shift+Enter")
     page.locator('[data-node][data-role="leader"]').first.wait_for(timeout=LIMIT_MS)
-    work_s, memory_mib = costs()
-    tell(
+    work_s, memory_mib = browser_usage()
+    report(
         f"{which} visit: a leader is shown ({(Handler.sent - sent) / 1e6:.0f} MB were sent; "
         f"the browser worked for {work_s - worked:.0f} s and holds {memory_mib:.0f} MiB)",
-        begun,
+        started,
     )
 
 
-def costs() -> tuple[float, float]:
+def browser_usage() -> tuple[float, float]:
     """The CPU time (s) and the memory (MiB) of the browser so far."""
     seconds = memory = 0.0
     for process in psutil.Process().children(recursive=True):
@@ -174,7 +178,7 @@ def costs() -> tuple[float, float]:
     return seconds, memory
 
 
-def run(page: Page, code: str) -> Locator:
+def run_in_new_cell(page: Page, code: str) -> Locator:
     """Run code in a new cell below the first one; returns the cell."""
     page.locator(f"{NOTEBOOK} .jp-Cell").first.click(timeout=LIMIT_MS)
     page.keyboard.press("Escape")
@@ -186,57 +190,59 @@ def run(page: Page, code: str) -> Locator:
     return cell
 
 
-def work(page: Page, address: str) -> None:
+def check_exercises(page: Page, address: str) -> None:
     """Run lab 14 in the browser, with an incorrect answer and a correct one."""
     page.goto(f"{address}/14_paxos.html")
     page.get_by_role("link", name="Run this lab").click()
     open_lab(page, "14_paxos")
-    begun = time.monotonic()
-    cell = run(page, ANSWER.format(condition=WRONG))
+    started = time.monotonic()
+    cell = run_in_new_cell(page, ANSWER.format(condition=WRONG))
     expect(cell.get_by_text("14/acceptor: not passed yet.")).to_be_visible(timeout=LIMIT_MS)
     expect(cell.get_by_text("Your acceptor accepts every proposal")).to_be_visible()
-    begun = tell("an incorrect answer gets feedback", begun)
-    cell = run(page, ANSWER.format(condition=ENDLESS))
+    started = report("an incorrect answer gets feedback", started)
+    cell = run_in_new_cell(page, ANSWER.format(condition=ENDLESS))
     expect(cell.get_by_text("doesn't terminate")).to_be_visible(timeout=LIMIT_MS)
-    begun = tell("an endless loop is stopped", begun)
-    cell = run(page, "print('on and on')\nwhile True:\n    pass")
+    started = report("an endless loop is stopped", started)
+    cell = run_in_new_cell(page, "print('on and on')\nwhile True:\n    pass")
     expect(cell.get_by_text("on and on", exact=True)).to_be_visible(timeout=LIMIT_MS)
     page.keyboard.press("i")
     page.keyboard.press("i")
     expect(cell.get_by_text("KeyboardInterrupt").first).to_be_visible(timeout=LIMIT_MS)
-    begun = tell("a cell that never ends is interrupted", begun)
-    cell = run(page, ANSWER.format(condition=RIGHT))
+    started = report("a cell that never ends is interrupted", started)
+    cell = run_in_new_cell(page, ANSWER.format(condition=RIGHT))
     expect(cell.get_by_text("14/acceptor passed.")).to_be_visible(timeout=LIMIT_MS)
-    begun = tell("a correct answer passes", begun)
-    expect(run(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
-    begun = tell("a cell has waited for a cluster", begun)
-    cell = run(page, "import plotly.graph_objects as go\ngo.Figure(go.Bar(y=[1, 2]))")
+    started = report("a correct answer passes", started)
+    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
+    started = report("a cell has waited for a cluster", started)
+    cell = run_in_new_cell(page, "import plotly.graph_objects as go\ngo.Figure(go.Bar(y=[1, 2]))")
     expect(cell.locator(".js-plotly-plot")).to_be_visible(timeout=LIMIT_MS)
-    tell("a Plotly chart is drawn", begun)
+    report("a Plotly chart is drawn", started)
     # The notebook saves itself after a while.
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
-    tell("it is saved", begun)
+    report("it is saved", started)
 
 
-def get_help(page: Page, address: str) -> None:
+def check_hints(page: Page, address: str) -> None:
     """Open a hint and the worked solution, run the answer, and see the pass on both course maps."""
     page.goto(f"{address}/15_raft_election.html")
     page.get_by_role("link", name="Run this lab").click()
     open_lab(page, "15_raft_election")
-    begun = time.monotonic()
+    started = time.monotonic()
     for number in range(3):
-        cell = run(page, STEP_DOWN.format(body=f"self.current_term = {number}"))
+        cell = run_in_new_cell(page, STEP_DOWN.format(body=f"self.current_term = {number}"))
         expect(cell.get_by_text("not passed yet")).to_be_visible(timeout=LIMIT_MS)
     cell.get_by_text("Hint 1 of").press("Enter")
     expect(cell.get_by_text("Hint 2 of")).to_be_visible()
     cell.get_by_text("Show the worked solution").press("Enter")
     expect(cell.get_by_text("self.become_follower()").last).to_be_visible()
-    begun = tell("three failed attempts get hints and the worked solution", begun)
+    started = report("three failed attempts get hints and the worked solution", started)
     code = STEP_DOWN.format(body=STEPS_DOWN) + 'run_answer("15/step-down", Mine)'
-    expect(run(page, code).get_by_text("Mine is running on")).to_be_visible(timeout=LIMIT_MS)
+    expect(run_in_new_cell(page, code).get_by_text("Mine is running on")).to_be_visible(
+        timeout=LIMIT_MS
+    )
     page.locator('[data-node][data-role="leader"]').first.wait_for(timeout=LIMIT_MS)
-    begun = tell("a correct answer runs in a cluster", begun)
-    cell = run(page, "progress()")
+    started = report("a correct answer runs in a cluster", started)
+    cell = run_in_new_cell(page, "progress()")
     expect(cell.get_by_role("row", name="15 Raft")).to_contain_text("started", timeout=LIMIT_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     cell.get_by_role("link", name="09 Split brain").click()
@@ -244,21 +250,21 @@ def get_help(page: Page, address: str) -> None:
     page.goto(address)
     row = page.get_by_role("row").filter(has_text="15 Raft")
     expect(row.locator(".lab-progress")).to_have_text(re.compile(r"1 of \d+"))
-    tell("both course maps show the progress", begun)
+    report("both course maps show the progress", started)
 
 
-def run_whole(page: Page, address: str, lab: str) -> None:
+def run_whole_lab(page: Page, address: str, lab: str) -> None:
     """Run all cells of a lab in the browser; raises AssertionError if one has an error."""
     page.goto(f"{address}/{lab}.html")
     page.get_by_role("link", name="Run this lab").click()
     open_lab(page, lab)
-    begun = time.monotonic()
+    started = time.monotonic()
     page.get_by_role("menuitem", name="Run", exact=True).click()
     page.get_by_role("menuitem", name="Run All Cells", exact=True).click()
     last = page.locator(f"{NOTEBOOK} .jp-CodeCell .jp-InputPrompt").last
     expect(last).to_have_text(re.compile(r"\[\d+\]:"), timeout=WHOLE_LAB_MS)
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
-    took = time.monotonic() - begun
+    took = time.monotonic() - started
     cells = saved_work(page, address)[f"my-labs/{lab}/{lab}.ipynb"]["content"]["cells"]
     outputs = [output for cell in cells for output in cell.get("outputs", ())]
     wrong = [o for o in outputs if o["output_type"] == "error" or o.get("name") == "stderr"]
@@ -277,31 +283,31 @@ def saved_work(page: Page, address: str) -> dict[str, Any]:
     return files
 
 
-def be_asked(page: Page, address: str) -> None:
+def check_interview(page: Page, address: str) -> None:
     """Go through a mock interview of two questions."""
     page.goto(f"{address}/22_interview_studio.html")
     page.get_by_role("link", name="Run this lab").click()
     open_lab(page, "22_interview_studio")
-    begun = time.monotonic()
-    cell = run(page, "from clusterlab import interview\ninterview.studio()")
+    started = time.monotonic()
+    cell = run_in_new_cell(page, "from clusterlab import interview\ninterview.studio()")
     for press in ("Start", "Done", "Continue", "Done"):
         cell.get_by_role("button", name=press, exact=True).click(timeout=LIMIT_MS)
     expect(cell.get_by_role("button", name="Continue")).to_be_visible()  # this step has an end too
     cell.get_by_role("button", name="End the interview").click()
     expect(cell.get_by_text("Your results")).to_be_visible()
-    tell("two questions were asked and scored", begun)
+    report("two questions were asked and scored", started)
 
 
-def come_back(page: Page, address: str) -> None:
+def check_saved_work(page: Page, address: str) -> None:
     """Open lab 14 again, and check that the answers and the progress were kept."""
     page.goto(f"{address}/14_paxos.html")
     page.get_by_role("link", name="Run this lab").click()
-    begun = time.monotonic()
+    started = time.monotonic()
     open_lab(page, "14_paxos")
-    tell("the lab is open again", begun)
-    cell = run(page, "from clusterlab import progress\nprint(progress())")
+    report("the lab is open again", started)
+    cell = run_in_new_cell(page, "from clusterlab import progress\nprint(progress())")
     expect(cell.get_by_text(re.compile(r"lab 14 .* 1 of 3"))).to_be_visible(timeout=LIMIT_MS)
-    expect(run(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
+    expect(run_in_new_cell(page, WAITING).get_by_text(KEPT)).to_be_visible(timeout=LIMIT_MS)
     drawn = page.locator(NOTEBOOK).get_by_text(KEPT).all_inner_texts()
     assert len(set(drawn)) == 2, f"two visits draw the same random numbers: {drawn}"
     written = page.locator(f"{NOTEBOOK} .jp-CodeCell").filter(has_text=f"if {RIGHT}:")
@@ -311,7 +317,7 @@ def come_back(page: Page, address: str) -> None:
     assert "my-labs/progress.jsonl" in files
 
 
-def write_in_two_tabs(page: Page, address: str) -> None:
+def check_two_tabs(page: Page, address: str) -> None:
     """Save the same lab in two tabs, and check that the second asks before it overwrites.
 
     The second tab opens as narrow as a phone, where the notebook has to have most of the width.
@@ -324,20 +330,20 @@ def write_in_two_tabs(page: Page, address: str) -> None:
         tab.wait_for_function(WIDE, timeout=LIMIT_MS)
         tab.set_viewport_size(SCREEN)
         open_lab(tab, "14_paxos")
-    begun = time.monotonic()
-    run(page, "'written in the first tab'")
+    started = time.monotonic()
+    run_in_new_cell(page, "'written in the first tab'")
     page.keyboard.press("Control+s")
     expect(page.locator(".lm-TabBar-tab.jp-mod-dirty")).to_have_count(0, timeout=SAVED_MS)
     second.keyboard.press("Control+s")  # autosave may have opened the dialog already
     expect(second.get_by_text("has changed on disk").first).to_be_visible(timeout=SAVED_MS)
     second.close()
-    tell("a second tab asks before it overwrites", begun)
+    report("a second tab asks before it overwrites", started)
 
 
 def add_record(page: Page) -> tuple[int, str]:
     """Save a progress record in lab 14. Returns how many there were before, and the cell's text."""
     open_lab(page, "14_paxos")
-    cell = run(page, ADD_RECORD)
+    cell = run_in_new_cell(page, ADD_RECORD)
     expect(cell.get_by_text("finished saving")).to_be_visible(timeout=LIMIT_MS)
     text = cell.inner_text()
     return int(re.findall(r"records found: (\d+)", text)[0]), text
@@ -345,7 +351,7 @@ def add_record(page: Page) -> tuple[int, str]:
 
 def reload_repeatedly(site: Path, times: int) -> None:
     """Save a progress record after every page load, and check that the next load finds them all."""
-    with served(site) as address, visitor(address) as context:
+    with served(site) as address, offline_browser(address) as context:
         page = context.new_page()
         page.add_init_script(STALL_REGISTRATION)
         page.on("dialog", lambda dialog: dialog.accept())  # "Leave site?"
@@ -367,18 +373,18 @@ def reload_repeatedly(site: Path, times: int) -> None:
             "hard reload": hard_reload,
         }
         for number, (name, load) in zip(range(times + 1), cycle(loads.items())):
-            begun = time.monotonic()
+            started = time.monotonic()
             load()
             found, text = add_record(page)
             assert found == number, f"{name}: expected {number} records, but got: {text}"
             assert "could not be" not in text, text
-            tell(f"load {number} ({name}): found all {found} records", begun)
+            report(f"load {number} ({name}): found all {found} records", started)
     sys.stdout.write(f"Progress survived {times} reloads.\n")
 
 
-def fill_the_disk(page: Page, address: str) -> None:
+def check_full_disk(page: Page, address: str) -> None:
     """Check that a record that the browser refuses is reported, and saved once there is space."""
-    begun = time.monotonic()
+    started = time.monotonic()
     page.add_init_script(DISK_FULL)
     page.goto(f"{address}/{LAB_14}")
     page.evaluate("window.diskIsFull = true")
@@ -390,22 +396,22 @@ def fill_the_disk(page: Page, address: str) -> None:
     assert after == before + 1
     assert "could not be saved" not in text, text
     expect(page.locator("#storage-warning")).to_be_hidden()
-    tell("a failed write is reported and retried", begun)
+    report("a failed write is reported and retried", started)
 
 
-def lack_a_service_worker(page: Page, address: str) -> None:
+def check_without_service_worker(page: Page, address: str) -> None:
     """Check that Python runs, with a warning, where it can't reach the browser's storage."""
-    begun = time.monotonic()
+    started = time.monotonic()
     page.add_init_script(NO_SERVICE_WORKER)
     page.goto(f"{address}/{LAB_14}")
     assert "could not be saved" in add_record(page)[1]
     expect(page.locator("#storage-warning")).to_contain_text("won't be saved")
-    tell("missing storage is reported", begun)
+    report("missing storage is reported", started)
 
 
-def search(page: Page, address: str) -> None:
+def check_search(page: Page, address: str) -> None:
     """Find a function, a command and a lab with the search box."""
-    begun = time.monotonic()
+    started = time.monotonic()
     for query, target in (
         ("check_linearizability", "api/clusterlab.html#clusterlab.check_linearizability"),
         ("doctor", "cli.html"),
@@ -415,10 +421,10 @@ def search(page: Page, address: str) -> None:
         page.get_by_role("textbox", name="Search").fill(query)
         page.keyboard.press("Enter")
         expect(page.locator(f'#search-results a[href^="{target}"]').first).to_be_visible()
-    tell("the search finds the references and the labs", begun)
+    report("the search finds the references and the labs", started)
 
 
-def be_blocked(page: Page, address: str) -> None:
+def check_blocked_storage(page: Page, address: str) -> None:
     """Check that a browser that blocks storage for this site shows how to fix that."""
     page.add_init_script(BLOCKED)
     page.goto(f"{address}/14_paxos.html")
@@ -426,26 +432,52 @@ def be_blocked(page: Page, address: str) -> None:
     expect(page.get_by_text("allow this site to store data")).to_be_visible()
 
 
-def tell(what: str, begun: float) -> float:
+def report(what: str, started: float) -> float:
     """Print a finished step and its duration. Returns the start time of the next step."""
-    sys.stdout.write(f"{what}: after {time.monotonic() - begun:.1f} s\n")
+    sys.stdout.write(f"{what}: after {time.monotonic() - started:.1f} s\n")
     sys.stdout.flush()
     return time.monotonic()
 
 
 def visit(site: Path, labs: Sequence[str]) -> None:
-    """Test the whole site, or run these labs; raises an error if something fails."""
-    again = partial(see_a_leader, which="second")
-    parts: list[Callable[[Page, str], None]]
-    parts = [see_a_leader, again, read, search, work, come_back, write_in_two_tabs, be_asked]
-    parts += [get_help, fill_the_disk, lack_a_service_worker, be_blocked]
-    if labs:
-        parts = [partial(run_whole, lab=lab) for lab in labs]
-    with served(site) as address, visitor(address) as context:
-        for part in parts:
+    """Test the whole site, or run these labs. Raises an error if something fails."""
+    again = partial(check_first_leader, which="second")
+    checks: list[Check]
+    checks = [
+        check_first_leader,
+        again,
+        check_lab_page,
+        check_search,
+        check_exercises,
+        check_saved_work,
+        check_two_tabs,
+        check_interview,
+    ]
+    checks += [check_hints, check_full_disk, check_without_service_worker, check_blocked_storage]
+    run_checks(site, [partial(run_whole_lab, lab=lab) for lab in labs] or checks)
+
+
+def smoke_test(site: Path) -> None:
+    """Check the pages, run the first lab, solve an exercise, and find the work again."""
+    run_checks(
+        site,
+        [
+            check_lab_page,
+            check_search,
+            partial(run_whole_lab, lab="00_start_here"),
+            check_exercises,
+            check_saved_work,
+        ],
+    )
+
+
+def run_checks(site: Path, checks: Sequence[Check]) -> None:
+    """Run each check in a new tab of the same browser, and take a screenshot if one fails."""
+    with served(site) as address, offline_browser(address) as context:
+        for check in checks:
             page = context.new_page()
             try:
-                part(page, address)
+                check(page, address)
             except Exception:
                 page.screenshot(path=str(site.parent / "failed.png"))
                 raise

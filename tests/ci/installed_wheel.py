@@ -1,0 +1,189 @@
+"""Install the wheel as a user would, and run every command there: `make wheel-test`.
+
+The environment has only the declared dependencies, and the commands run outside the repository.
+The file's name keeps these tests out of `make test`, because they download packages.
+"""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.request import ProxyHandler, build_opener
+
+import pytest
+
+ROOT = Path(__file__).parents[2]
+LIMIT_S = 600
+ADDRESS = re.compile(r"http://127\.0\.0\.1:\d+\S*(?=\s)")
+
+
+@dataclass(frozen=True)
+class Command:
+    """The arguments of a `clusterlab` command, and a pattern that its output must contain."""
+
+    arguments: str
+    expected: str = ""
+    exit_code: int = 0
+    stdin: str = ""
+    creates: str = ""
+    """A glob pattern for a file that must exist afterward."""
+    serves: bool = False
+    """The command prints a URL, and runs until Ctrl-C. The page there must contain `expected`."""
+
+
+BUGGY_RAFT = """
+from clusterlab import Raft, volatile
+
+class Forgetful(Raft):
+    current_term: int = volatile(0)
+"""
+HISTORY = """
+{:process 0 :type :invoke :f :write :value 1}
+{:process 0 :type :ok :f :write :value 1}
+{:process 1 :type :invoke :f :read :value nil}
+{:process 1 :type :ok :f :read :value 2}
+"""
+HUNTS = """
+title = "Homework 2"
+secret = "a string that is long enough to be a secret"
+
+[[tasks]]
+kind = "bug-hunt"
+name = "hunt-1"
+points = 6
+"""
+FILES = {"buggy.py": BUGGY_RAFT, "stale.edn": HISTORY, "hunts.toml": HUNTS}
+FILES["roster.csv"] = "name,id\nAnn Lee,1001\n"
+ECHO = "-w echo --bin echo/node.py --node-count 1 --time-limit 1 --init-timeout 120"
+INIT = '{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}'
+
+SESSIONS = {
+    "labs": (
+        Command("labs", "Paxos"),
+        Command("copy 00 14", creates="my-labs/14_paxos/*.ipynb"),
+        Command("copy 15 --for nbgrader --to a", creates="a/source/*/*.ipynb"),
+        Command("copy 15 --for otter --to b", creates="b/*/tests/*.py"),
+        Command("lab 14 --no-browser --port 0", "JupyterLab", serves=True),
+    ),
+    "experiments": (
+        Command("experiments", "raft-failover"),
+        Command("run raft-failover --trace run.jsonl --html run.html", creates="run.html"),
+        Command("export run.jsonl --to mermaid -o run.mmd", creates="run.mmd"),
+        Command("share raft-failover --engine sim --port 0", "Shared cluster", serves=True),
+    ),
+    "doctor": (Command("doctor", "Ray"),),
+    "checking": (
+        Command("check raft --runs 3"),
+        Command("check buggy:Forgetful --like raft --runs 20 --shrink", "seed", exit_code=1),
+        Command("debug buggy:Forgetful --like raft --seed 0", "current_term", exit_code=1),
+        Command("check-history stale.edn", "not linearizable", exit_code=1),
+    ),
+    "project": (
+        Command("project start", creates="my-store/store.py"),
+        Command("project test 1 --folder my-store", exit_code=1),
+        Command("project status --folder my-store", "1"),
+        Command(f"project replay 1/basic_operations --seed 0 --folder {ROOT}/solutions/project"),
+        Command(
+            f"project live 2 --engine sim --port 0 --folder {ROOT}/solutions/project", serves=True
+        ),
+    ),
+    "maelstrom": (
+        Command("maelstrom new python echo", creates="echo/node.py"),
+        Command(f"maelstrom test {ECHO}", creates="store/latest/history.edn"),
+        Command("maelstrom rerun"),
+        Command("maelstrom check -w echo store/latest/history.edn"),
+        Command("maelstrom shrink", exit_code=2),
+        Command("maelstrom node GrowOnlyCounter", "init_ok", stdin=f"{INIT}\n"),
+        Command("maelstrom serve", "store"),
+    ),
+    "interviews": (
+        Command("interview split-brain", "(?i)question", stdin="\n\n"),
+        Command("incident sold-twice", "(?i)alert"),
+        Command("deck deck.apkg", creates="deck.apkg"),
+        Command("cheat-sheet cap --output cap.html", creates="cap.html"),
+    ),
+    "hunts": (
+        Command("hunt --new hunt.py --protocol mutex --seed 1", creates="hunt.py"),
+        Command("hunt --check hunt.py", exit_code=1),
+    ),
+    "teaching": (
+        Command("course new ds", creates="ds/homework-1.toml"),
+        Command("course test --course ds"),
+        Command("course build --course ds --to class/ann", creates="class/ann/**/*.ipynb"),
+        Command("course hunts hunts.toml --class roster.csv --to hunts", creates="hunts/*/*.py"),
+        Command("course gradescope ds/homework-1.toml --to grader.zip", creates="grader.zip"),
+        Command("grade class --assignment ds/homework-1.toml --out out", creates="out/grades.csv"),
+    ),
+}
+"""Commands that run one after another in the same folder."""
+
+
+@pytest.fixture(scope="module")
+def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder of programs of a new environment, with a wheel that was built from the sdist."""
+    folder = tmp_path_factory.mktemp("installed")
+    uv = [sys.executable, "-m", "uv", "--quiet"]
+    build = [*uv, "build", "--no-build-isolation", "--python", sys.executable, "-o", folder, ROOT]
+    subprocess.run(build, check=True)
+    [wheel] = folder.glob("*.whl")
+    subprocess.run([*uv, "venv", "--python", sys.executable, folder / "env"], check=True)
+    install = [*uv, "pip", "install", "--python", folder / "env", "-c", ROOT / "requirements.lock"]
+    subprocess.run([*install, f"{wheel}[deck]"], check=True)
+    return folder / "env" / "bin"
+
+
+def fetch_page(process: subprocess.Popen[str], log: Path) -> str:
+    """Return the page at the URL that a server prints, as soon as the server answers."""
+    deadline = time.monotonic() + LIMIT_S
+    while process.poll() is None and time.monotonic() < deadline:
+        if address := ADDRESS.search(log.read_text()):
+            try:
+                with build_opener(ProxyHandler({})).open(address[0], timeout=LIMIT_S) as page:
+                    return str(page.read().decode())
+            except OSError as error:
+                if not isinstance(getattr(error, "reason", None), ConnectionRefusedError):
+                    raise
+        time.sleep(0.1)
+    pytest.fail(f"No server answered:\n{log.read_text()}")
+
+
+def run(command: Command, programs: Path, folder: Path) -> None:
+    log = folder.with_name("output.txt")
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    environment |= {"HOME": str(folder.parent), "COLUMNS": "200", "PYTHONUNBUFFERED": "1"}
+    environment["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"
+    with (
+        log.open("w") as output,
+        subprocess.Popen(
+            [programs / "clusterlab", *shlex.split(command.arguments)], cwd=folder, env=environment,
+            stdin=subprocess.PIPE, stdout=output, stderr=output, text=True,
+        ) as process,
+    ):  # fmt: skip
+        try:
+            page = fetch_page(process, log) if command.serves else None
+            if command.serves:
+                process.send_signal(signal.SIGINT)
+                process.wait(LIMIT_S)
+            else:
+                process.communicate(command.stdin, LIMIT_S)
+        finally:
+            process.terminate()
+    context = f"clusterlab {command.arguments}\n{log.read_text()}"
+    assert process.returncode in ((0, 130) if command.serves else (command.exit_code,)), context
+    assert re.search(command.expected, log.read_text() if page is None else page), context
+    assert not command.creates or any(folder.glob(command.creates)), context
+
+
+@pytest.mark.parametrize("session", SESSIONS)
+def test_the_commands_work_where_only_the_wheel_is(session: str, programs: Path, tmp_path: Path):
+    folder = tmp_path / "work"
+    folder.mkdir()
+    for name, text in FILES.items():
+        (folder / name).write_text(text, encoding="utf-8")
+    for command in SESSIONS[session]:
+        run(command, programs, folder)

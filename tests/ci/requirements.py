@@ -1,0 +1,94 @@
+"""What a step needs from the machine, and how to install it."""
+
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from clusterlab.real import programs
+from clusterlab.real.cassandra.installation import HOME, Installation
+from clusterlab.real.slurm import PROGRAMS as SLURM_PROGRAMS
+from tests import browser, pythons
+
+
+@dataclass(frozen=True)
+class Requirement:
+    """Something that must be present before a step can run."""
+
+    is_met: Callable[[], object]
+    problem: str
+    """Tells the user what is missing and how to get it."""
+    install: str = ""
+    """A shell command that installs it inside the project's folder."""
+    packages: tuple[str, ...] = ()
+    """The Debian packages that provide it. They are installed only with --system."""
+
+
+def debian(name: str, packages: str, *commands: str) -> Requirement:
+    """A requirement for programs from Debian's packages."""
+    return Requirement(
+        lambda: not programs.missing(*commands),
+        f"{name} is missing (on Debian: apt install {packages})",
+        packages=tuple(packages.split()),
+    )
+
+
+def python(version: str) -> Requirement:
+    """A requirement for a version of Python."""
+    return Requirement(
+        lambda: pythons.find(version),
+        f"Python {version} is missing, and conda-forge didn't provide it",
+        install=f"make pythons ARGS='--install {version}'",
+    )
+
+
+def as_root(command: list[str]) -> list[str]:
+    """The command line that runs a command as root, without asking for a password."""
+    if os.geteuid() == 0:
+        return command
+    return ["sudo", "-n", "--preserve-env", "env", f"PATH={os.environ['PATH']}", *command]
+
+
+def _succeeds(*command: str) -> bool:
+    if shutil.which(command[0]) is None:
+        return False
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+
+def _has_servers() -> bool:
+    names = "etcd valkey-server postgres patroni haproxy mongod kube-apiserver kubectl"
+    return not programs.missing(*names.split())
+
+
+LINUX = Requirement(lambda: sys.platform == "linux", "it needs Linux")
+NAMESPACES = Requirement(
+    lambda: _succeeds(
+        *as_root(["unshare", "--net", "--mount", "--pid", "--uts", "--fork", "true"])
+    ),
+    "it needs Linux namespaces, which this system doesn't allow",
+)
+BROWSER = Requirement(browser.find_browser, browser.MISSING, packages=(browser.SHELL,))
+NODE = debian("Node.js", "npm", "node", "npm", "npx")
+GO = debian("Go", "golang-go", "go")
+RUST = debian("Rust", "cargo", "cargo")
+CURL = debian("curl", "curl", "curl")
+IPROUTE = debian("iproute2", "iproute2", "ip", "ss")
+SLURM = debian("Slurm", "slurmctld slurmd slurm-client", *SLURM_PROGRAMS)
+SYSTEM_PYTHON = Requirement(
+    Path("/usr/bin/python3").exists,
+    "/usr/bin/python3, which all users can run, is missing (on Debian: apt install python3)",
+    packages=("python3",),
+)
+SERVERS = Requirement(
+    _has_servers,
+    "'make setup EXTRAS=real' couldn't install all real servers",
+    install="make setup EXTRAS=real",
+)
+CASSANDRA = Requirement(
+    Installation(HOME).is_current,
+    "'make setup EXTRAS=cassandra' couldn't install Cassandra",
+    install="make setup EXTRAS=cassandra",
+)

@@ -1,0 +1,306 @@
+"""Runs steps one after another, with a log for each, and remembers their results."""
+
+import hashlib
+import json
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Literal
+
+import psutil
+
+from tests.ci.requirements import Requirement, as_root
+from tests.processes import describe, kill_all, marked_processes, survivors
+
+STEP_MARK = "CLUSTERLAB_TEST_STEP"
+"""The environment variable that marks all processes of a step."""
+MAKE_VARIABLES = ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "ARGS", "EXPERIMENT", "TARGETS")
+"""What `make release-check ARGS=...` would otherwise pass on to the `make` of every step."""
+INSTALL_ATTEMPTS = 3
+INSTALL_LIMIT_S = 1800
+EXIT_LIMIT_S = 30.0
+"""How long a step's processes get to exit, after the step has ended or was interrupted."""
+TAIL_LINES = 30
+INTERRUPTED = 130
+
+Status = Literal["passed", "failed", "unavailable", "interrupted", "not started"]
+
+
+@dataclass(frozen=True)
+class Step:
+    """A shell script that checks something. It stops at the first command that fails."""
+
+    name: str
+    script: str
+    requires: tuple[Requirement, ...] = ()
+    limit_minutes: float = 30
+    """Only catches hangs, so it is several times the usual duration."""
+    needs_root: bool = False
+    in_copy: bool = False
+    """Run in a temporary copy of the working tree, because the script changes files."""
+
+
+@dataclass(frozen=True)
+class Result:
+    """How a step ended."""
+
+    status: Status
+    seconds: float = 0.0
+    detail: str = ""
+    fingerprint: str = ""
+    """Identifies the working tree that was checked. Empty if it changed during the step."""
+
+
+def _git(folder: Path, *arguments: str) -> bytes:
+    return subprocess.run(["git", *arguments], cwd=folder, capture_output=True, check=True).stdout
+
+
+def _files(root: Path, *selection: str) -> list[Path]:
+    listed = _git(root, "ls-files", "-z", "--exclude-standard", *selection).split(b"\0")
+    return sorted(
+        Path(os.fsdecode(name)) for name in listed if (root / os.fsdecode(name)).is_file()
+    )
+
+
+def fingerprint(root: Path) -> str:
+    """Return a hash of the commit, the uncommitted changes and the untracked files."""
+    digest = hashlib.sha256(_git(root, "rev-parse", "HEAD"))
+    digest.update(_git(root, "diff", "--binary", "--no-ext-diff", "HEAD"))
+    for name in _files(root, "--others"):
+        digest.update(os.fsencode(name) + b"\0" + (root / name).read_bytes())
+    return digest.hexdigest()
+
+
+@contextmanager
+def copy_of(root: Path) -> Iterator[Path]:
+    """A context with a copy of the working tree, committed to a new repository."""
+    with tempfile.TemporaryDirectory(prefix="clusterlab-copy-") as folder:
+        copy = Path(folder)
+        for name in _files(root, "--cached", "--others"):
+            (copy / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(root / name, copy / name)
+        author = ("-c", "user.name=CI", "-c", "user.email=ci@localhost")
+        _git(copy, "init")
+        _git(copy, "add", "--all", "--force")
+        _git(copy, *author, "commit", "--no-gpg-sign", "--no-verify", "--message=Copy")
+        (copy / ".venv").symlink_to(root / ".venv")
+        yield copy
+
+
+def duration(seconds: float) -> str:
+    """Format a duration as minutes and seconds."""
+    return "{}:{:02}".format(*divmod(round(seconds), 60))
+
+
+class Runner:
+    """Runs steps in the repository `root`, and writes logs and results to the folder `output`.
+
+    With `system`, it may install Debian's packages and use sudo. With `verbose`, it prints the
+    steps' output as well as logging it.
+    """
+
+    def __init__(
+        self, root: Path, output: Path, *, system: bool = False, verbose: bool = False
+    ) -> None:
+        self.root, self.output, self.system, self.verbose = root, output, system, verbose
+        self._results_file = output / "results.json"
+        self._problems: dict[Requirement, str] = {}
+        self._install_seconds = 0.0
+        self._is_interrupted = False
+
+    def run(self, steps: Sequence[Step], *, resume: bool = False) -> int:
+        """Run all steps, even after a failure, print a summary, and return the exit code.
+
+        With `resume`, a step that has already passed on the same working tree isn't run again.
+        """
+        self.output.mkdir(parents=True, exist_ok=True)
+        stored = self._load()
+        results = {step.name: Result("not started") for step in steps}
+        with self._noting_signals():
+            for number, step in enumerate(steps, 1):
+                if self._is_interrupted:
+                    break
+                label, tree = f"[{number}/{len(steps)}] {step.name}", fingerprint(self.root)
+                earlier = stored.get(step.name, Result("not started"))
+                if resume and (earlier.status, earlier.fingerprint) == ("passed", tree):
+                    result = replace(earlier, detail="in an earlier run")
+                else:
+                    print(f"{label} ...", flush=True)
+                    result = self._run_step(step)
+                    if fingerprint(self.root) == tree:
+                        result = replace(result, fingerprint=tree)
+                    stored[step.name] = result
+                    self._save(stored)
+                results[step.name] = result
+                print(f"{label}: {result.status} ({duration(result.seconds)})", flush=True)
+        summary = self._summary(results)
+        (self.output / "summary.txt").write_text(f"{summary}\n", encoding="utf-8")
+        print(f"\n{summary}", flush=True)
+        if self._is_interrupted:
+            return INTERRUPTED
+        return int(any(result.status != "passed" for result in results.values()))
+
+    # ---- one step --------------------------------------------------------------------------------
+
+    def _run_step(self, step: Step) -> Result:
+        log = self.output / f"{step.name}.log"
+        log.write_bytes(b"")
+        problem = self._prepare(step, log)
+        if self._is_interrupted:
+            return Result("interrupted")
+        if problem:
+            return Result("unavailable", detail=problem)
+        started, limit_s = time.monotonic(), 60 * step.limit_minutes
+        if step.in_copy:
+            # The copy shares .venv, which `make setup` would point at the copy.
+            script = f'make() {{ command make --old-file=setup "$@"; }}\n{step.script}'
+            with copy_of(self.root) as copy:
+                error = self._execute(script, copy, log, limit_s, step.needs_root)
+        else:
+            error = self._execute(step.script, self.root, log, limit_s, step.needs_root)
+        seconds = time.monotonic() - started
+        if self._is_interrupted:
+            return Result("interrupted", seconds)
+        if error and not self.verbose:
+            tail = log.read_text("utf-8", "replace").splitlines()[-TAIL_LINES:]
+            print(*(f"    {line}" for line in tail), sep="\n")
+        return Result("failed" if error else "passed", seconds, error)
+
+    def _prepare(self, step: Step, log: Path) -> str:
+        """Install what a step needs. Return why the step can't run here, or "" if it can."""
+        if step.needs_root and os.geteuid() != 0 and not self.system:
+            return "it needs root (pass --system to let it use sudo)"
+        for requirement in step.requires:
+            if requirement not in self._problems:
+                self._problems[requirement] = self._install(requirement, log)
+            if self._problems[requirement]:
+                return self._problems[requirement]
+        return ""
+
+    def _install(self, requirement: Requirement, log: Path) -> str:
+        script, uses_apt = requirement.install, self.system and bool(requirement.packages)
+        if uses_apt:
+            script = "apt-get update -qq\nDEBIAN_FRONTEND=noninteractive apt-get install -qqy "
+            script += f"--no-install-recommends {shlex.join(requirement.packages)}"
+        # The project's installers also update what is outdated, so they always run.
+        if script and not (uses_apt and requirement.is_met()):
+            started = time.monotonic()
+            for _ in range(INSTALL_ATTEMPTS):  # downloads fail now and then
+                error = self._execute(script, self.root, log, INSTALL_LIMIT_S, uses_apt)
+                if self._is_interrupted or (not error and requirement.is_met()):
+                    break
+            self._install_seconds += time.monotonic() - started
+        return "" if requirement.is_met() else requirement.problem
+
+    # ---- processes -------------------------------------------------------------------------------
+
+    def _execute(self, script: str, folder: Path, log: Path, limit_s: float, root: bool) -> str:
+        """Run a script, and kill whatever it leaves. Return what went wrong, or "" on success."""
+        mark = uuid.uuid4().hex
+        environment = {name: os.environ[name] for name in os.environ.keys() - MAKE_VARIABLES}
+        environment |= {"CI": "true", "PYTHONUNBUFFERED": "1", STEP_MARK: mark}
+        environment["JUNIT"] = str(log.with_suffix(".xml"))
+        command = ["bash", "-euo", "pipefail", "-c", script]
+        with log.open("ab", buffering=0) as output:
+            output.write("".join(f"$ {line}\n" for line in script.splitlines()).encode())
+            process = psutil.Popen(
+                as_root(command) if root else command, cwd=folder, env=environment,
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True,
+            )  # fmt: skip
+            children: list[psutil.Process] = []
+            try:
+                self._follow(process, log, limit_s)
+            finally:
+                was_running = process.poll() is None
+                if was_running:
+                    with suppress(psutil.Error, OSError):
+                        children = [process, *process.children(recursive=True)]
+                        os.killpg(process.pid, signal.SIGINT)  # lets the step clean up
+                # A child may have dropped the mark, and a daemon is nobody's child.
+                left = survivors([*children, *marked_processes(mark, STEP_MARK)], EXIT_LIMIT_S)
+                left = list({*left, *marked_processes(mark, STEP_MARK)})
+                if left:
+                    output.write(f"Killed what was still running:\n{describe(left)}\n".encode())
+                    kill_all(left)
+                process.poll()
+        if was_running:
+            return f"it didn't finish in {limit_s / 60:g} minutes"
+        if process.returncode:
+            return f"exit code {process.returncode}"
+        return "it left processes running" if left else ""
+
+    def _follow(self, process: psutil.Popen, log: Path, limit_s: float) -> None:
+        """Show progress until the process exits, the time is up, or the user interrupts."""
+        started = reported = time.monotonic()
+        is_terminal, last_line, is_running = sys.stdout.isatty(), "", True
+        with log.open(encoding="utf-8", errors="replace") as reader:
+            while is_running and not self._is_interrupted and time.monotonic() - started < limit_s:
+                time.sleep(0.05)
+                is_running, text = process.poll() is None, reader.read()
+                last_line = text.strip().rpartition("\n")[2] or last_line
+                if self.verbose:
+                    print(text, end="", flush=True)
+                elif time.monotonic() - reported >= (1 if is_terminal else 60):
+                    reported = time.monotonic()
+                    status = f"    {duration(reported - started)}  {last_line}"
+                    status = status[: shutil.get_terminal_size().columns - 1]
+                    print(f"\033[K{status}\r" if is_terminal else f"{status}\n", end="", flush=True)
+        if is_terminal:
+            print("\033[K", end="")
+
+    @contextmanager
+    def _noting_signals(self) -> Iterator[None]:
+        """Turn signals into a flag, so that not even a second Ctrl-C can cut the cleanup short."""
+
+        def note(*_: object) -> None:
+            self._is_interrupted = True
+
+        numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+        handlers = {number: signal.signal(number, note) for number in numbers}
+        try:
+            yield
+        finally:
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
+
+    # ---- results ---------------------------------------------------------------------------------
+
+    def _load(self) -> dict[str, Result]:
+        try:
+            stored = json.loads(self._results_file.read_text(encoding="utf-8"))
+            return {name: Result(**fields) for name, fields in stored.items()}
+        except (OSError, ValueError, TypeError):  # without the file, every step runs
+            return {}
+
+    def _save(self, results: dict[str, Result]) -> None:
+        partial = self._results_file.with_suffix(".part")
+        stored = {name: asdict(result) for name, result in results.items()}
+        partial.write_text(json.dumps(stored, indent=2), encoding="utf-8")
+        partial.replace(self._results_file)
+
+    def _summary(self, results: dict[str, Result]) -> str:
+        rows = [(name, one.status, one.seconds, one.detail) for name, one in results.items()]
+        rows.append(("(installing)", "", self._install_seconds, ""))
+        rows.append(("(total)", "", sum(row[2] for row in rows), ""))
+        width = max(len(row[0]) for row in rows)
+        lines = [
+            f"{name:{width}}  {status:11}  {duration(seconds):>6}  {detail}".rstrip()
+            for name, status, seconds, detail in rows
+        ]
+        passed = sum(result.status == "passed" for result in results.values())
+        lines.append(f"\n{passed} of {len(results)} steps passed. The logs are in {self.output}.")
+        if unavailable := [name for name, one in results.items() if one.status == "unavailable"]:
+            lines.append(f"These steps can't run on this machine: {', '.join(unavailable)}.")
+        if passed < len(results):
+            lines.append("To run only the steps that haven't passed, add --resume.")
+        return "\n".join(lines)

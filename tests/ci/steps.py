@@ -1,0 +1,168 @@
+"""Every automatic check. `.ci/run` tries each feature once, and `make release-check` does the rest.
+
+A step doesn't depend on the steps before it, so each one can run alone.
+"""
+
+from pathlib import Path
+
+from tests import pythons
+from tests.ci.requirements import (
+    BROWSER,
+    CASSANDRA,
+    CURL,
+    GO,
+    IPROUTE,
+    LINUX,
+    NAMESPACES,
+    NODE,
+    RUST,
+    SERVERS,
+    SLURM,
+    SYSTEM_PYTHON,
+    python,
+)
+from tests.ci.runner import Step
+
+ROOT = Path(__file__).parents[2]
+RELEASES = sorted(path.parent.name for path in ROOT.glob("tests/releases/*/offer.json"))
+OTHER_PYTHONS = [version for version in pythons.named() if version != pythons.OURS]
+BINDER_PYTHON = (ROOT / "binder/runtime.txt").read_text("utf-8").strip().removeprefix("python-")
+HOURS = 60
+
+FOR_TESTS = (BROWSER, NODE, GO, CURL, SERVERS)
+FOR_SITE = (BROWSER, NODE)
+FOR_MACHINES = (LINUX, NAMESPACES, IPROUTE)
+OWN_STEPS = "not cassandra and not slurm"
+"""Leaves out the tests that have their own steps, because they need more than the others."""
+
+
+def script(*commands: str) -> str:
+    return "\n".join(commands)
+
+
+def on_localhost(command: str) -> str:
+    """Give a command its own hostname, because Slurm listens on the hostname's address."""
+    return f'unshare --uts bash -c "hostname localhost && {command}"'
+
+
+CI = (
+    Step("check", script("make help", "make check"), (NODE,)),
+    Step("tests", "make test", FOR_TESTS, 1 * HOURS),
+    Step("long-tests", f"make long ARGS=\"-m 'long and {OWN_STEPS}'\"", FOR_TESTS, 1 * HOURS),
+    Step("notebooks", "make notebooks"),
+    Step("project", "make project"),
+    Step("wheel", "make wheel-test"),
+    Step(
+        "old-labs",
+        script(*(f"make old-labs RELEASE={release} ARGS='00 09 14'" for release in RELEASES)),
+    ),
+    Step("cassandra", "make long ARGS='-n 0 -m cassandra'", (CASSANDRA,)),
+    Step(
+        "slurm",
+        on_localhost("make long ARGS='-n 0 -m slurm'"),
+        (LINUX, NAMESPACES, SLURM),
+        needs_root=True,
+    ),
+    Step("site", "make site ARGS=--smoke", FOR_SITE, 1 * HOURS),
+    Step("other-python", f"make pythons ARGS={OTHER_PYTHONS[-1]}", (python(OTHER_PYTHONS[-1]),)),
+    Step(
+        "content-tools",
+        script(
+            "make answers ARGS=14/acceptor",
+            "make planted-bugs ARGS=R1",
+            "make project-bugs ARGS=1",
+            "make hunts ARGS=mutex",
+            "make fuzz TARGETS=raft ARGS='--seconds 2'",
+            "make experiments EXPERIMENT=raft-failover ARGS='--seeds 2'",
+            "make queueing ARGS='--seeds 8 --requests 2000'",
+            "make cell-order ARGS=00",
+        ),
+    ),
+    Step(
+        "generators",
+        script(
+            "make labs",
+            "make bundle",
+            "make golden ARGS='-k scenario'",
+            "git diff --exit-code",
+            "make screenshots",
+            "make record-release RELEASE=HEAD",
+            "make lock",
+            "make set-urls OWNER=someone",
+            "make clean",
+        ),
+        FOR_SITE,
+        in_copy=True,
+    ),
+    Step("grades", "make grades"),
+    Step("benchmarks", "make bench ARGS=--quick", (BROWSER, GO)),
+    Step("binder", "make binder ARGS=--no-limits", (BROWSER, python(BINDER_PYTHON))),
+    Step("machines", "make machines ARGS='--only commits'", FOR_MACHINES, needs_root=True),
+    Step(
+        "shared-server",
+        "make shared-server ARGS='--simulated 2 --live 0'",
+        (LINUX, SYSTEM_PYTHON),
+        needs_root=True,
+    ),
+)
+
+RELEASE = (
+    Step(
+        "thorough",
+        f"make thorough ARGS=\"-m '{OWN_STEPS}' --ignore tests/labs\"",
+        (*FOR_TESTS, RUST),
+        4 * HOURS,
+    ),
+    Step("thorough-labs", "make thorough ARGS=tests/labs", FOR_TESTS, 4 * HOURS),
+    Step("cassandra", "make thorough ARGS='-n 0 -m cassandra'", (CASSANDRA,), 1 * HOURS),
+    Step("answers", "make answers", (), 3 * HOURS),
+    Step("planted-bugs", "make planted-bugs", (), 2 * HOURS),
+    Step("project", "make project ARGS='--effort 5'", (), 3 * HOURS),
+    Step("project-bugs", "make project-bugs", (), 2 * HOURS),
+    Step("hunts", "make hunts", (), 2 * HOURS),
+    Step("fuzz", "make fuzz", (), 4 * HOURS),
+    Step("experiments", "make experiments", (), 5 * HOURS),
+    Step("experiments-live", "make experiments ARGS='--engine live'", (), 3 * HOURS),
+    Step(
+        "experiments-real",
+        on_localhost("make experiments ARGS='--engine real'"),
+        (LINUX, NAMESPACES, SERVERS, CASSANDRA, SLURM),
+        3 * HOURS,
+        needs_root=True,
+    ),
+    Step("queueing", "make queueing", (), 2 * HOURS),
+    Step("cell-order", "make cell-order", (), 3 * HOURS),
+    *(
+        Step(f"old-labs-{name}", f"make old-labs RELEASE={name}", (), 2 * HOURS)
+        for name in RELEASES
+    ),
+    Step("grades", "make grades ARGS=14", (), 1 * HOURS),
+    *(
+        Step(f"python-{version}", f"make pythons ARGS={version}", (python(version),), 1 * HOURS)
+        for version in pythons.named()
+    ),
+    Step(
+        "site",
+        script(
+            "make site",
+            "make site ARGS=--try",
+            "make site ARGS='--reloads 30'",
+            "make site ARGS='--try 0 1 2'",
+        ),
+        FOR_SITE,
+        5 * HOURS,
+    ),
+    Step("benchmarks", "make bench", (BROWSER, GO), 2 * HOURS),
+    Step("challenges", "make bench ARGS='--only challenges'", (), 2 * HOURS),
+    Step("installation", "make bench ARGS='--only install'", (BROWSER,), 1 * HOURS),
+    Step(
+        "binder",
+        script("make binder", "make binder ARGS='--engine live'"),
+        (BROWSER, python(BINDER_PYTHON)),
+    ),
+    Step("machines", "make machines", FOR_MACHINES, 1 * HOURS, needs_root=True),
+    Step("shared-server", "make shared-server", (LINUX, SYSTEM_PYTHON), needs_root=True),
+    Step("jars", script("make lock-jars", "git diff --exit-code"), (CASSANDRA,), in_copy=True),
+)
+
+SUITES = {"ci": CI, "release": RELEASE}

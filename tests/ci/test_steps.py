@@ -1,0 +1,91 @@
+"""Every make target, command and kind of test is run by `.ci/run` or by `make release-check`."""
+
+import argparse
+import re
+import shlex
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+import yaml
+
+from clusterlab.cli import parser
+from tests.ci.installed_wheel import SESSIONS
+from tests.ci.steps import CI, RELEASE, RELEASES, ROOT, SUITES
+from tests.releases.__main__ import NOTEBOOKS
+
+MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
+PREREQUISITES = {
+    target: set(rest.split()) for target, rest in re.findall(r"(?m)^([a-z-]+):([^#\n]*)", MAKEFILE)
+}
+DOCUMENTED = set(re.findall(r"(?m)^([a-z-]+):.*## ", MAKEFILE))
+RUN_INDIRECTLY = {
+    "lab": ("tests/bench/install.py", '["make", "lab"]'),
+    "release-check": (".github/workflows/release-check.yml", "make release-check"),
+}
+"""Targets that no step names, with the file that runs each one and the text that does."""
+ONLY_BEFORE_A_RELEASE = {"thorough", "lock-jars"}
+
+
+def targets_of(steps) -> set[str]:
+    named = {target for step in steps for target in re.findall(r"\bmake ([a-z-]+)", step.script)}
+    return named.union(*(PREREQUISITES[target] for target in named))
+
+
+def workflow(name: str) -> dict:
+    return yaml.safe_load((ROOT / ".github/workflows" / name).read_text(encoding="utf-8"))
+
+
+def test_ci_runs_every_make_target_that_a_release_check_does_not() -> None:
+    assert DOCUMENTED - targets_of(CI) - RUN_INDIRECTLY.keys() == ONLY_BEFORE_A_RELEASE
+    assert targets_of(RELEASE) >= ONLY_BEFORE_A_RELEASE
+    for path, text in RUN_INDIRECTLY.values():
+        assert text in (ROOT / path).read_text(encoding="utf-8")
+
+
+def test_a_target_without_a_description_is_only_an_old_name() -> None:
+    for target in PREREQUISITES.keys() - DOCUMENTED:
+        [current] = PREREQUISITES[target]
+        assert current in DOCUMENTED - {"setup"}, f"add a description and a step for {target}"
+        assert f"\n{target}: {current}\n\t" not in MAKEFILE
+
+
+def commands(parent: argparse.ArgumentParser) -> Iterator[list[str]]:
+    """The words that select each command or subcommand, without aliases."""
+    groups = [one for one in parent._actions if isinstance(one, argparse._SubParsersAction)]
+    if not groups:
+        yield []
+    for group in groups:
+        for child, name in {child: name for name, child in reversed(group.choices.items())}.items():
+            yield from ([name, *words] for words in commands(child))
+
+
+def test_ci_runs_every_command_from_the_wheel() -> None:
+    run = [shlex.split(command.arguments) for session in SESSIONS.values() for command in session]
+    offered = list(commands(parser()))
+    assert ["project", "test"] in offered
+    assert [words for words in offered if words not in [one[: len(words)] for one in run]] == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_old_labs_need_no_git_history(release: str) -> None:
+    assert (ROOT / "tests/releases" / release / NOTEBOOKS).is_file()
+
+
+@pytest.mark.parametrize("suite", SUITES)
+def test_steps_have_unique_names_and_valid_scripts(suite: str) -> None:
+    steps = SUITES[suite]
+    assert len({step.name for step in steps}) == len(steps)
+    subprocess.run(["bash", "-n", "-c", "\n".join(step.script for step in steps)], check=True)
+
+
+def test_each_release_step_fits_in_a_github_job() -> None:
+    job_minutes = workflow("release-check.yml")["jobs"]["check"]["timeout-minutes"]
+    assert max(step.limit_minutes for step in RELEASE) + 30 <= job_minutes <= 360
+
+
+def test_a_release_is_published_only_after_all_checks() -> None:
+    jobs = workflow("release.yml")["jobs"]
+    called = {jobs[name].get("uses", "").rpartition("/")[2] for name in jobs["upload"]["needs"]}
+    assert called >= {"test.yml", "release-check.yml"}
+    assert {"run": ".ci/run"} in workflow("test.yml")["jobs"]["test"]["steps"]
