@@ -13,6 +13,7 @@ import sys
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.error import HTTPError, URLError
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
@@ -89,7 +90,9 @@ SESSIONS = {
         Command("project status --folder my-store", "1"),
         Command(f"project replay 1/basic_operations --seed 0 --folder {ROOT}/solutions/project"),
         Command(
-            f"project live 2 --engine sim --port 0 --folder {ROOT}/solutions/project", serves=True
+            f"project live 2 --engine sim --port 0 --folder {ROOT}/solutions/project",
+            r"^\{",
+            serves=True,
         ),
     ),
     "maelstrom": (
@@ -145,8 +148,11 @@ def fetch_page(process: subprocess.Popen[str], log: Path) -> str:
             try:
                 with build_opener(ProxyHandler({})).open(address[0], timeout=LIMIT_S) as page:
                     return str(page.read().decode())
-            except OSError as error:
-                if not isinstance(getattr(error, "reason", None), ConnectionRefusedError):
+            except HTTPError as error:
+                with error:
+                    return error.read().decode()
+            except URLError as error:
+                if not isinstance(error.reason, ConnectionRefusedError):
                     raise
         time.sleep(0.1)
     pytest.fail(f"No server answered:\n{log.read_text()}")
