@@ -16,9 +16,9 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.base import play
 from clusterlab.experiments.raft.failover import (
+    check_election_safety,
+    check_no_lost_writes,
     linearizable,
-    no_acknowledged_write_lost,
-    one_leader_a_term,
 )
 from clusterlab.fuzz.nemesis import FAULT_TYPES, draw_schedule, heal_all
 from clusterlab.protocols.client import Client, mixed_workload
@@ -69,23 +69,23 @@ def lead_from(cluster: BaseCluster, nodes: Iterable[NodeId]) -> None:
         cluster.resume(leader)
 
 
-def without_leader_s(cluster: BaseCluster, nodes: Iterable[NodeId], struck_ms: float) -> float:
-    """The time (s) from `struck_ms` until a node other than these has become leader."""
+def without_leader_s(cluster: BaseCluster, nodes: Iterable[NodeId], fault_ms: float) -> float:
+    """The time (s) from `fault_ms` until a node other than these has become leader."""
 
     def elected() -> list[float]:
         led = cluster.trace.notes("leader")
-        return [one.at_ms for one in led if one.at_ms > struck_ms and one.node not in nodes]
+        return [one.at_ms for one in led if one.at_ms > fault_ms and one.node not in nodes]
 
     cluster.run_until(lambda: bool(elected()), what="a new leader")
-    return (elected()[0] - struck_ms) / 1000
+    return (elected()[0] - fault_ms) / 1000
 
 
 def judge(cluster: BaseCluster) -> None:
     """Check that no acknowledged write is lost and the history is linearizable; exit otherwise."""
     cluster.invoke("auditor", mixed_workload("last")(0), limit_ms=20_000)
     checks = [
-        one_leader_a_term(cluster.trace),
-        no_acknowledged_write_lost(cluster),
+        check_election_safety(cluster.trace),
+        check_no_lost_writes(cluster),
         linearizable(cluster),
     ]
     for check in checks:
@@ -114,12 +114,12 @@ def try_machine(address: str, strike: Callable[[BaseCluster, str, list[NodeId]],
 
 def cut_for_a_moment(cluster: BaseCluster, machine: str, nodes: list[NodeId]) -> None:
     """Cut off a machine for a few seconds, and wait until its nodes follow again."""
-    struck_ms = cluster.now_ms
+    fault_ms = cluster.now_ms
     order(f"cut {machine}")
     time.sleep(CUT_S)
     order(f"join {machine}")
     joined_ms = cluster.now_ms
-    took = without_leader_s(cluster, nodes, struck_ms)
+    took = without_leader_s(cluster, nodes, fault_ms)
 
     def follow() -> bool:
         epoch = cluster.status(cluster.run_until_leader())["epoch"]
@@ -142,10 +142,10 @@ def is_given_up(cluster: BaseCluster, nodes: list[NodeId]) -> float:
 
 def cut_for_good(cluster: BaseCluster, machine: str, nodes: list[NodeId]) -> None:
     """Cut off a machine until Ray declares it dead."""
-    struck_ms = cluster.now_ms
+    fault_ms = cluster.now_ms
     order(f"cut {machine}")
     given_up = is_given_up(cluster, nodes)
-    took = without_leader_s(cluster, nodes, struck_ms)
+    took = without_leader_s(cluster, nodes, fault_ms)
     order(f"join {machine}")
     say(f"the leader's machine cut off until Ray gives it up: {took:.2f} s without a leader, "
         f"given up after {given_up:.0f} s")  # fmt: skip
@@ -153,10 +153,10 @@ def cut_for_good(cluster: BaseCluster, machine: str, nodes: list[NodeId]) -> Non
 
 def kill(cluster: BaseCluster, machine: str, nodes: list[NodeId]) -> None:
     """Kill a machine with all its processes."""
-    struck_ms = cluster.now_ms
+    fault_ms = cluster.now_ms
     order(f"kill {machine}")
     given_up = is_given_up(cluster, nodes)
-    took = without_leader_s(cluster, nodes, struck_ms)
+    took = without_leader_s(cluster, nodes, fault_ms)
     say(f"the leader's machine killed: {took:.2f} s without a leader, "
         f"given up after {given_up:.0f} s")  # fmt: skip
 

@@ -9,7 +9,7 @@ from importlib import import_module
 
 from clusterlab._api import PUBLIC_MODULES
 from clusterlab._compat.moved import MOVED, today
-from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES
+from clusterlab.core.naming.aliases import NEW_CLASS_NAMES, NEW_EXPERIMENT_NAMES, NEW_QUESTION_NAMES
 
 MARKER = "<!-- `make golden` generates the rest of this page. -->"
 
@@ -79,6 +79,6 @@ def tables():
         "Settings, fields, methods and arguments": renamed_members(),
         "Messages and timers": [row for row in imports if row[0] in NEW_CLASS_NAMES],
         "Classes, functions and constants": [r for r in imports if r[0] not in NEW_CLASS_NAMES],
-        "Experiments and questions": NEW_EXPERIMENT_NAMES.items(),
+        "Experiments and questions": (NEW_EXPERIMENT_NAMES | NEW_QUESTION_NAMES).items(),
     }
     return "\n".join(table(title, rows) for title, rows in sections.items())

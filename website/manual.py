@@ -10,6 +10,7 @@ from html import escape
 from pathlib import Path
 from string import Template
 
+from clusterlab.core.naming.aliases import NEW_EXPERIMENT_NAMES, NEW_QUESTION_NAMES, question_name
 from clusterlab.exercises.catalog import asked_in, exercises
 from clusterlab.workspace.my_labs import FIGURES, PROJECT
 from website import lab_pages, reference
@@ -112,9 +113,16 @@ def course_map() -> str:
 
 
 def _progress_cell(lab: str) -> str:
-    """Return an element that lists the records of a finished lab, for `progress.js` to count."""
-    steps = [f"guessed {name}" for name in asked_in(lab)]
-    steps += [f"passed {name}" for name in exercises(lab)]
+    """Return an element that lists the steps of a lab, for `progress.js` to count.
+
+    Each step lists the records that complete it, because a question may have been renamed.
+    """
+    old_names = [*NEW_EXPERIMENT_NAMES, *NEW_QUESTION_NAMES]
+    steps = [
+        [f"guessed {alias}" for alias in (name, *old_names) if question_name(alias) == name]
+        for name in asked_in(lab)
+    ]
+    steps += [[f"passed {name}"] for name in exercises(lab)]
     return f'<span class="lab-progress" data-steps="{escape(json.dumps(steps))}"></span>'
 
 

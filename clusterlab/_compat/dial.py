@@ -9,29 +9,29 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from clusterlab.core.display.tables import Table
-from clusterlab.experiments.cap.comparison import CapDial
-from clusterlab.experiments.cap.partition_run import LABELS, Measures
+from clusterlab.experiments.cap.comparison import CapComparison
+from clusterlab.experiments.cap.partition_run import LABELS, StoreMetrics
 
 if TYPE_CHECKING:
     from clusterlab.views.charts.chart import Chart
 
 
-def turn_dial(engine: str) -> list[Measures]:
+def turn_dial(engine: str) -> list[StoreMetrics]:
     """Run every store of `cap-dial` on `live` or `sim`, then display and return the results."""
     from IPython.display import display  # noqa: PLC0415 - a notebook has it loaded
 
-    dial = CapDial()
+    dial = CapComparison()
     dial.run(engine=engine, say=print)
     display(dial_table(dial.measures))  # type: ignore[no-untyped-call]
     return dial.measures
 
 
-def dial_table(measures: Sequence[Measures]) -> Table:
+def dial_table(measures: Sequence[StoreMetrics]) -> Table:
     """Return a table of each store's availability, lost updates and latency."""
     return Table({one.store: one.figures() for one in measures}, LABELS)
 
 
-def dial_chart(measures: Sequence[Measures]) -> Chart:
+def dial_chart(measures: Sequence[StoreMetrics]) -> Chart:
     """Return the results as a bar chart."""
     from clusterlab.views import charts  # noqa: PLC0415 - plotly is heavy, and loads when used
 

@@ -442,6 +442,286 @@ MOVED = {
     "lessons.questions": "notebook.questions",
     "lessons.release": "_authoring.release",
     "lessons.zoo": "_authoring.zoo",
+    "experiments.base:RAN_TO_ITS_END": "experiments.base:RUN_COMPLETED",
+    "experiments.base:nobody": "experiments.base:ignore_progress",
+    "experiments.cap.comparison:CapDial": "experiments.cap.comparison:CapComparison",
+    "experiments.cap.comparison:KNOWN": "experiments.cap.comparison:KNOWN_STORES",
+    "experiments.cap.partition_run:AS_EVER": "experiments.cap.partition_run:DEFAULT_DURATIONS",
+    "experiments.cap.partition_run:CapStore": "experiments.cap.partition_run:PartitionRun",
+    "experiments.cap.partition_run:Measures": "experiments.cap.partition_run:StoreMetrics",
+    "experiments.cap.partition_run:Pace": "experiments.cap.partition_run:PhaseDurations",
+    "experiments.cap.partition_run:Store": "experiments.cap.partition_run:StoreSetup",
+    "experiments.cap.partition_run:told": "experiments.cap.partition_run:describe_metrics",
+    "experiments.cap.quorum_anomalies:Inversion": "experiments.cap.quorum_anomalies"
+    ":ReadInversionRun",
+    "experiments.cap.quorum_anomalies:Skewed": "experiments.cap.quorum_anomalies:SkewedWritesRun",
+    "experiments.cap.quorum_anomalies:ask": "experiments.cap.quorum_anomalies:add_pinned_client",
+    "experiments.clocks.bank:ALL": "experiments.clocks.bank:TOTAL_BALANCE",
+    "experiments.clocks.bank:TIMES": "experiments.clocks.bank:REPETITIONS",
+    "experiments.clocks.causality:Order": "experiments.clocks.causality:CausalOrder",
+    "experiments.clocks.causality:order_of": "experiments.clocks.causality:causal_order",
+    "experiments.clocks.causality:witnessed": "experiments.clocks.causality:with_event_recording",
+    "experiments.clocks.commit_wait:ERROR_MS": "experiments.clocks.commit_wait:CLOCK_ERROR_MS",
+    "experiments.clocks.commit_wait:Telephone": "experiments.clocks.commit_wait"
+    ":ExternalCausalityRun",
+    "experiments.clocks.comparison:OneClock": "experiments.clocks.comparison:ClockRun",
+    "experiments.computing.checkpoint_scaling:FAILS_S": "experiments.computing.checkpoint_scaling"
+    ":MTBF_S",
+    "experiments.computing.checkpoint_scaling:young": "experiments.computing.checkpoint_scaling"
+    ":young_interval_s",
+    "experiments.computing.collectives:Coupled": "experiments.computing.collectives:CoupledJobRun",
+    "experiments.computing.collectives:LOOK_MS": "experiments.computing.collectives:POLL_MS",
+    "experiments.computing.collectives:Reduced": "experiments.computing.collectives:AllReduceRun",
+    "experiments.computing.collectives:Rounds": "experiments.computing.collectives:CollectiveRun",
+    "experiments.computing.collectives:Step": "experiments.computing.collectives:StepTimeRun",
+    "experiments.computing.collectives:messages_in_a_row": "experiments.computing.collectives"
+    ":count_sequential_messages",
+    "experiments.computing.failures:LongJob": "experiments.computing.failures:CheckpointedJobRun",
+    "experiments.computing.jobs:Job": "experiments.computing.jobs:WordCountRun",
+    "experiments.computing.jobs:words": "experiments.computing.jobs:sample_text",
+    "experiments.computing.processes:WorkedOut": "experiments.computing.processes:SequentialPool",
+    "experiments.computing.processes:in_pieces": "experiments.computing.processes:split_evenly",
+    "experiments.computing.processes:texts_of_python": "experiments.computing.processes"
+    ":standard_library_texts",
+    "experiments.computing.processes:workers": "experiments.computing.processes:create_pool",
+    "experiments.computing.scheduling:BackfillLine": "experiments.computing.scheduling"
+    ":BackfillScheduling",
+    "experiments.computing.scheduling:FairShareLine": "experiments.computing.scheduling"
+    ":FairShareScheduling",
+    "experiments.computing.scheduling:HalfGangs": "experiments.computing.scheduling:GangScheduling",
+    "experiments.computing.scheduling:Line": "experiments.computing.scheduling:SchedulerRun",
+    "experiments.computing.scheduling:SmallAndWide": "experiments.computing.scheduling:WaitTimeRun",
+    "experiments.computing.scheduling:few": "experiments.computing.scheduling:few_jobs",
+    "experiments.computing.scheduling:greedy": "experiments.computing.scheduling"
+    ":unequal_users_jobs",
+    "experiments.computing.scheduling:mixed": "experiments.computing.scheduling:mixed_jobs",
+    "experiments.computing.speedup:LargePiece": "experiments.computing.speedup:DataSkew",
+    "experiments.convergence.likes:Likes": "experiments.convergence.likes:LikesRun",
+    "experiments.convergence.messages:Sends": "experiments.convergence.messages"
+    ":CounterReplicationRun",
+    "experiments.convergence.messages:WhatIsSent": "experiments.convergence.messages:CrdtBandwidth",
+    "experiments.convergence.sets:Leftovers": "experiments.convergence.sets:SetSizeRun",
+    "experiments.convergence.sets:List": "experiments.convergence.sets:SharedListRun",
+    "experiments.convergence.sets:TIMES": "experiments.convergence.sets:REPETITIONS",
+    "experiments.convergence.tickets:Sale": "experiments.convergence.tickets:TicketSaleRun",
+    "experiments.delivery.crashes:DiesWhilePaying": "experiments.delivery.crashes:BankCrashRun",
+    "experiments.delivery.key_eviction:DeliverySleeper": "experiments.delivery.key_eviction"
+    ":DeliveryKeyEviction",
+    "experiments.delivery.key_eviction:SleepsMeanwhile": "experiments.delivery.key_eviction"
+    ":PausedShopRun",
+    "experiments.delivery.one_bank:OneBank": "experiments.delivery.one_bank:BankRun",
+    "experiments.delivery.strategies:DeliveryWays": "experiments.delivery.strategies"
+    ":DeliveryStrategies",
+    "experiments.delivery.strategies:PATIENCE_MS": "experiments.delivery.strategies:TIMEOUT_MS",
+    "experiments.delivery.strategies:Payments": "experiments.delivery.strategies:PaymentsRun",
+    "experiments.delivery.strategies:Silence": "experiments.delivery.strategies:TimeoutRun",
+    "experiments.delivery.strategies:WAYS": "experiments.delivery.strategies:STRATEGIES",
+    "experiments.delivery.strategies:Way": "experiments.delivery.strategies:DeliveryStrategy",
+    "experiments.detection.detection_run:Accusation": "experiments.detection.detection_run"
+    ":SuspicionEvent",
+    "experiments.detection.detection_run:accusations": "experiments.detection.detection_run"
+    ":suspicion_events",
+    "experiments.detection.membership:Buried": "experiments.detection.membership:FalsePositiveRun",
+    "experiments.detection.membership:Counted": "experiments.detection.membership:MessageCountRun",
+    "experiments.detection.membership:FromSlow": "experiments.detection.membership:SlowMemberRun",
+    "experiments.detection.membership:Spread": "experiments.detection.membership:GossipRun",
+    "experiments.detection.timeouts:fixed": "experiments.detection.timeouts:fixed_timeout",
+    "experiments.election.elections:CUT_MS": "experiments.election.elections:PARTITION_MS",
+    "experiments.election.elections:Elect": "experiments.election.elections:ElectionRun",
+    "experiments.election.elections:ElectByBully": "experiments.election.elections:BullyElection",
+    "experiments.election.elections:ElectByRing": "experiments.election.elections:RingElection",
+    "experiments.election.elections:Election": "experiments.election.elections:ElectionMetrics",
+    "experiments.failover.discovery:Found": "experiments.failover.discovery:DiscoveryRun",
+    "experiments.failover.discovery:found_by": "experiments.failover.discovery:discovery_setup",
+    "experiments.failover.flapping:HICCUP_MS": "experiments.failover.flapping:HANG_MS",
+    "experiments.failover.flapping:Hiccup": "experiments.failover.flapping:BriefHangRun",
+    "experiments.failover.nines:PATIENCE_MS": "experiments.failover.nines:TIMEOUT_MS",
+    "experiments.failover.nines:Survives": "experiments.failover.nines:CrashToleranceRun",
+    "experiments.failover.nines:UP": "experiments.failover.nines:NODE_AVAILABILITY",
+    "experiments.failover.nines:drawn_availability": "experiments.failover.nines"
+    ":sampled_availability",
+    "experiments.failover.raft_managers:CUT_MS": "experiments.failover.raft_managers:PARTITION_MS",
+    "experiments.failover.raft_managers:ElectedAndSplit": "experiments.failover.raft_managers"
+    ":FailoverSplitBrain",
+    "experiments.failover.raft_managers:ManagersCut": "experiments.failover.raft_managers"
+    ":PartitionedManagersRun",
+    "experiments.failover.recovery:Late": "experiments.failover.recovery:ReplicationLagRun",
+    "experiments.failover.recovery:PATIENCE_MS": "experiments.failover.recovery:FAILURE_TIMEOUT_MS",
+    "experiments.failover.recovery:Recovery": "experiments.failover.recovery:FailoverMetrics",
+    "experiments.failover.recovery:TakeOver": "experiments.failover.recovery:FailoverRun",
+    "experiments.failover.recovery:WAYS": "experiments.failover.recovery:SETUPS",
+    "experiments.failover.recovery:Way": "experiments.failover.recovery:FailoverSetup",
+    "experiments.failover.recovery:recovery_of": "experiments.failover.recovery:measure_failover",
+    "experiments.load_balancing.balancers:DIES_MS": "experiments.load_balancing.balancers:CRASH_MS",
+    "experiments.load_balancing.balancers:PATIENCE_MS": "experiments.load_balancing.balancers"
+    ":TIMEOUT_MS",
+    "experiments.load_balancing.balancers:WithDeadBalancer": "experiments.load_balancing.balancers"
+    ":BalancerCrashRun",
+    "experiments.load_balancing.balancing:EqualShares": "experiments.load_balancing.balancing"
+    ":RoundRobinSlowServer",
+    "experiments.load_balancing.balancing:PopularKey": "experiments.load_balancing.balancing"
+    ":BoundedLoadsComparison",
+    "experiments.load_balancing.balancing:waiting": "experiments.load_balancing.balancing"
+    ":final_queue_length",
+    "experiments.load_balancing.health:NOTICED_MS": "experiments.load_balancing.health"
+    ":DETECTION_MS",
+    "experiments.load_balancing.health:PoisonousRequest": "experiments.load_balancing.health"
+    ":PoisonRequest",
+    "experiments.load_balancing.health:share_of": "experiments.load_balancing.health:success_rate",
+    "experiments.load_balancing.plots:slow_share": "experiments.load_balancing.plots:slow_fraction",
+    "experiments.load_balancing.scatter_gather:GoodEnough": (
+        "experiments.load_balancing.scatter_gather:PartialResults"
+    ),
+    "experiments.load_balancing.service:compared": "experiments.load_balancing.service"
+    ":check_with_values",
+    "experiments.load_balancing.sessions:Priced": "experiments.load_balancing.sessions"
+    ":SessionCostRun",
+    "experiments.load_balancing.sessions:Remembering": "experiments.load_balancing.sessions"
+    ":SessionRun",
+    "experiments.load_balancing.sessions:forgotten": "experiments.load_balancing.sessions"
+    ":lost_session_fraction",
+    "experiments.load_balancing.sessions:run_of": "experiments.load_balancing.sessions:session_run",
+    "experiments.operations.deployments:AFTERWARDS_MS": "experiments.operations.deployments"
+    ":AFTERWARD_MS",
+    "experiments.operations.deployments:HalfUpgraded": "experiments.operations.deployments"
+    ":VersionSkew",
+    "experiments.operations.deployments:Upgrade": "experiments.operations.deployments:RolloutRun",
+    "experiments.operations.synthetic_metrics:Rung": "experiments.operations.synthetic_metrics"
+    ":AlertScore",
+    "experiments.operations.synthetic_metrics:judged": "experiments.operations.synthetic_metrics"
+    ":score_alerts",
+    "experiments.operations.synthetic_metrics:nights": "experiments.operations.synthetic_metrics"
+    ":generate_nights",
+    "experiments.paxos.flexible_quorums:Flexibly": "experiments.paxos.flexible_quorums"
+    ":FlexibleQuorumRun",
+    "experiments.paxos.flexible_quorums:PATIENCE_MS": "experiments.paxos.flexible_quorums"
+    ":TIMEOUT_MS",
+    "experiments.paxos.single_decree:PATIENCE_MS": "experiments.paxos.single_decree:RETRY_MS",
+    "experiments.paxos.single_decree:ask": "experiments.paxos.single_decree:invoke_async",
+    "experiments.paxos.single_decree:told": "experiments.paxos.single_decree:reported_values",
+    "experiments.printing:ask": "experiments.printing:ask_question",
+    "experiments.printing:tell": "experiments.printing:print_outcome",
+    "experiments.printing:tell_total": "experiments.printing:print_totals",
+    "experiments.quorums.carts:Cart": "experiments.quorums.carts:SharedCartRun",
+    "experiments.quorums.deletes:Away": "experiments.quorums.deletes:MissedDeleteRun",
+    "experiments.quorums.deletes:DeletedComesBack": "experiments.quorums.deletes:TombstoneExpiry",
+    "experiments.quorums.merkle:HashTrees": "experiments.quorums.merkle:MerkleTrees",
+    "experiments.quorums.merkle:Synchronizes": "experiments.quorums.merkle:AntiEntropyRun",
+    "experiments.quorums.staleness:AT_REST_MS": "experiments.quorums.staleness:SETTLE_MS",
+    "experiments.quorums.staleness:HOMES": "experiments.quorums.staleness:REPLICAS",
+    "experiments.quorums.staleness:ReadsAfterWrites": "experiments.quorums.staleness:StalenessRun",
+    "experiments.raft.elections:CUT": "experiments.raft.elections:PARTIAL_PARTITION",
+    "experiments.raft.elections:RaftUndisturbed": "experiments.raft.elections"
+    ":RaftDisruptiveServerFixed",
+    "experiments.raft.elections:led_in_the_end": "experiments.raft.elections:check_final_leader",
+    "experiments.raft.failover:behind": "experiments.raft.failover:lagging_servers",
+    "experiments.raft.failover:committed_logs_agree": "experiments.raft.failover"
+    ":check_state_machine_safety",
+    "experiments.raft.failover:no_acknowledged_write_lost": "experiments.raft.failover"
+    ":check_no_lost_writes",
+    "experiments.raft.failover:one_leader_a_term": "experiments.raft.failover"
+    ":check_election_safety",
+    "experiments.raft.failover:served_again": "experiments.raft.failover:check_recovery",
+    "experiments.raft.figure_8:PRECIOUS": "experiments.raft.figure_8:TRACKED_WRITE",
+    "experiments.raft.membership:PATIENCE_MS": "experiments.raft.membership:TIMEOUT_MS",
+    "experiments.raft.reads:PATIENCE_MS": "experiments.raft.reads:TIMEOUT_MS",
+    "experiments.raft.reads:ReadsAtAnOldLeader": "experiments.raft.reads:DeposedLeaderRun",
+    "experiments.raft.storage:PRECIOUS": "experiments.raft.storage:TRACKED_WRITE",
+    "experiments.real.base:Served": "experiments.real.base:RealServerExperiment",
+    "experiments.real.base:judged": "experiments.operations.synthetic_metrics:score_alerts",
+    "experiments.real.etcd:alternating": "experiments.real.etcd:read_write_workload",
+    "experiments.real.etcd:reads": "experiments.real.etcd:read_workload",
+    "experiments.real.etcd_bug:differing": "experiments.real.etcd_bug:describe_divergence",
+    "experiments.real.etcd_bug:settled": "experiments.real.etcd_bug:wait_for_same_index",
+    "experiments.real.kubernetes_nodes:KubernetesDeadMachine": "experiments.real.kubernetes_nodes"
+    ":KubernetesNodeCrash",
+    "experiments.real.kubernetes_nodes:KubernetesForced": "experiments.real.kubernetes_nodes"
+    ":KubernetesForceDelete",
+    "experiments.real.kubernetes_nodes:OnKubernetes": "experiments.real.kubernetes_nodes"
+    ":KubernetesExperiment",
+    "experiments.real.kubernetes_nodes:home_of": "experiments.real.kubernetes_nodes:node_of",
+    "experiments.real.kubernetes_rollout:KubernetesLivenessOfItself": (
+        "experiments.real.kubernetes_rollout:KubernetesLivenessShallow"
+    ),
+    "experiments.real.mongodb:MongodbSmallerHalf": "experiments.real.mongodb:MongodbMinority",
+    "experiments.real.mongodb:reading": "experiments.real.mongodb:read_workload",
+    "experiments.real.patroni:PATIENCE_MS": "experiments.real.patroni:TIMEOUT_MS",
+    "experiments.real.recorded:keep": "experiments.real.recorded:save_recording",
+    "experiments.real.recorded:recall": "experiments.real.recorded:load_recording",
+    "experiments.real.recorded:run_or_recall": "experiments.real.recorded:run_or_load_recording",
+    "experiments.replication.in_sync:OneAfterTheOther": "experiments.replication.in_sync"
+    ":ShrinkingIsrRun",
+    "experiments.replication.modes:CopiesToAnotherCity": "experiments.replication.modes"
+    ":RemoteReplicaRun",
+    "experiments.replication.modes:three": "experiments.replication.modes:three_servers",
+    "experiments.replication.stale_reads:refreshing": "experiments.replication.stale_reads"
+    ":refresh_workload",
+    "experiments.sharding.migration:MoverSleeps": "experiments.sharding.migration:PausedMoverRun",
+    "experiments.sharding.migration:OldMover": "experiments.sharding.migration:StaleMover",
+    "experiments.sharding.migration:entry": "experiments.sharding.migration:append_request",
+    "experiments.sharding.migration:joining": "experiments.sharding.migration:rebalancing_moves",
+    "experiments.split_brain.damage:CountsDamage": "experiments.split_brain.damage"
+    ":DamageExperiment",
+    "experiments.split_brain.disk:CUT_MS": "experiments.split_brain.disk:PARTITION_MS",
+    "experiments.split_brain.disk:PausedHolder": "experiments.split_brain.disk:PausedHolderRun",
+    "experiments.split_brain.disk:SharedDisk": "experiments.split_brain.disk:SharedDiskRun",
+    "experiments.split_brain.disk:checks_of_health": "experiments.split_brain.disk:check_no_damage",
+    "experiments.split_brain.disk:come_to_rest": "experiments.split_brain.disk:quiesce",
+    "experiments.split_brain.disk:cut": "experiments.split_brain.disk:block_link",
+    "experiments.split_brain.disk:falls": "experiments.split_brain.disk:count_stale_writes",
+    "experiments.split_brain.disk:fence_held": "experiments.split_brain.disk:check_fencing",
+    "experiments.split_brain.disk:serving": "experiments.split_brain.disk:primaries",
+    "experiments.split_brain.pair:CUT_MS": "experiments.split_brain.pair:PARTITION_MS",
+    "experiments.split_brain.pair:one_in_the_end": "experiments.split_brain.pair"
+    ":check_single_primary",
+    "experiments.split_brain.pair:one_side_serves": "experiments.split_brain.pair"
+    ":check_one_side_available",
+    "experiments.split_brain.power:Electrician": "experiments.split_brain.power"
+    ":PowerSwitchOperator",
+    "experiments.split_brain:CUT_MS": "experiments.split_brain:PARTITION_MS",
+    "experiments.split_brain:one_in_the_end": "experiments.split_brain:check_single_primary",
+    "experiments.split_brain:one_side_serves": "experiments.split_brain:check_one_side_available",
+    "experiments.systems.comparison:Etcd": "experiments.systems.comparison:EtcdRun",
+    "experiments.systems.comparison:Mongodb": "experiments.systems.comparison:MongodbRun",
+    "experiments.systems.comparison:OnTheDial": "experiments.systems.comparison:SystemRun",
+    "experiments.systems.comparison:Ours": "experiments.systems.comparison:ModelRun",
+    "experiments.systems.comparison:Real": "experiments.systems.comparison:RealSystemRun",
+    "experiments.systems.comparison:Redis": "experiments.systems.comparison:RedisRun",
+    "experiments.systems.comparison:SystemsDial": "experiments.systems.comparison"
+    ":SystemsComparison",
+    "experiments.systems.kubernetes:KubernetesSilentNode": "experiments.systems.kubernetes"
+    ":KubernetesUnreachableNode",
+    "experiments.systems.kubernetes:OnKubernetes": "experiments.systems.kubernetes"
+    ":KubernetesModelExperiment",
+    "experiments.transactions.in_doubt:AWAY_MS": "experiments.transactions.in_doubt:DOWNTIME_MS",
+    "experiments.transactions.in_doubt:doubting": "experiments.transactions.in_doubt"
+    ":count_in_doubt",
+    "experiments:CapDial": "experiments:CapComparison",
+    "experiments:HalfGangs": "experiments:GangScheduling",
+    "experiments:BackfillLine": "experiments:BackfillScheduling",
+    "experiments:FairShareLine": "experiments:FairShareScheduling",
+    "experiments:LargePiece": "experiments:DataSkew",
+    "experiments:WhatIsSent": "experiments:CrdtBandwidth",
+    "experiments:DeliverySleeper": "experiments:DeliveryKeyEviction",
+    "experiments:DeliveryWays": "experiments:DeliveryStrategies",
+    "experiments:ElectByBully": "experiments:BullyElection",
+    "experiments:ElectByRing": "experiments:RingElection",
+    "experiments:ElectedAndSplit": "experiments:FailoverSplitBrain",
+    "experiments:EqualShares": "experiments:RoundRobinSlowServer",
+    "experiments:PopularKey": "experiments:BoundedLoadsComparison",
+    "experiments:PoisonousRequest": "experiments:PoisonRequest",
+    "experiments:GoodEnough": "experiments:PartialResults",
+    "experiments:HalfUpgraded": "experiments:VersionSkew",
+    "experiments:DeletedComesBack": "experiments:TombstoneExpiry",
+    "experiments:HashTrees": "experiments:MerkleTrees",
+    "experiments:RaftUndisturbed": "experiments:RaftDisruptiveServerFixed",
+    "experiments:KubernetesDeadMachine": "experiments:KubernetesNodeCrash",
+    "experiments:KubernetesForced": "experiments:KubernetesForceDelete",
+    "experiments:KubernetesLivenessOfItself": "experiments:KubernetesLivenessShallow",
+    "experiments:MongodbSmallerHalf": "experiments:MongodbMinority",
+    "experiments:OldMover": "experiments:StaleMover",
+    "experiments:SystemsDial": "experiments:SystemsComparison",
+    "experiments:KubernetesSilentNode": "experiments:KubernetesUnreachableNode",
     "protocols.clocks.vector:as_text": "protocols.clocks.vector:format_vector",
     "protocols.computing.all_reduce:added": "protocols.computing.all_reduce:vector_sum",
     "protocols.computing.example_jobs:HOT": "protocols.computing.example_jobs:HOT_EDGE",

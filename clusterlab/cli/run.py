@@ -79,7 +79,7 @@ def _run_one(options: argparse.Namespace) -> int:
     console.print(f"[bold]{experiment.name}[/] on {options.engine}: {experiment.question}")
     is_brief = options.seeds > 1
     if not is_brief:
-        printing.ask(console, experiment.prediction)
+        printing.ask_question(console, experiment.prediction)
     outcomes = []
     for seed in range(options.seed, options.seed + options.seeds):
         outcome = experiment.run(
@@ -89,10 +89,10 @@ def _run_one(options: argparse.Namespace) -> int:
             **_engine_options(options, console),
         )
         outcomes.append(outcome)
-        printing.tell(console, outcome, brief=is_brief)
+        printing.print_outcome(console, outcome, brief=is_brief)
     _save(outcomes[-1], options, console)
     if is_brief:
-        printing.tell_total(console, outcomes)
+        printing.print_totals(console, outcomes)
     else:
         question = experiment.prediction
         answer = question.options[question.answer]
@@ -125,7 +125,7 @@ def _run_all(options: argparse.Namespace) -> int:
             outcome = experiment().run(engine=options.engine, seed=seed, **address)
             passed += outcome.ok
             if not outcome.ok:
-                printing.tell(console, outcome, brief=True)
+                printing.print_outcome(console, outcome, brief=True)
             results.append(outcome.as_json())
         console.print(f"{name}: {passed} of {len(seeds)} passed")
     if options.json:

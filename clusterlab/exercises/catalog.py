@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import content_error, require_one_of
+from clusterlab.core.naming.aliases import NEW_QUESTION_NAMES, DictWithAliases, question_name
 from clusterlab.core.naming.lookup import by_name
 from clusterlab.exercises.courses import BUILT_IN, Course, added
 from clusterlab.exercises.edits import AnswersFile, correct_variants_of, load_answers, mistakes_of
@@ -75,7 +76,8 @@ def next_lab(number: str) -> str | None:
 def asked_in(lab: str) -> tuple[str, ...]:
     """Return the names of the questions that a lab's notebook asks."""
     (path,) = labs_folder().glob(f"{lab}_*/*.ipynb")
-    return tuple(re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8-sig")))
+    names = re.findall(r'predict\(\\"([^"\\]+)', path.read_text(encoding="utf-8-sig"))
+    return tuple(map(question_name, names))
 
 
 class Lab(NamedTuple):
@@ -114,13 +116,15 @@ def _labs(courses: tuple[Course, ...]) -> dict[str, Lab]:
 
 def questions(lab: str = "") -> dict[str, Question]:
     """Return the questions by name, for one lab (such as `14`) or, by default, for all labs."""
-    return {name: question for one in labs(lab) for name, question in _questions(one).items()}
+    found = {name: question for each in labs(lab) for name, question in _questions(each).items()}
+    return DictWithAliases(found, NEW_QUESTION_NAMES)
 
 
 @cache
 def _questions(lab: Lab) -> dict[str, Question]:
+    # An instructor's copy of a lab may still use the old name of a question.
     return {
-        name: question._replace(seen=_seen(module, name, question))
+        question_name(name): question._replace(seen=_seen(module, name, question))
         for module in lab.modules("questions")
         for name, question in read(Path(module.__file__).with_suffix(".toml")).items()
     }

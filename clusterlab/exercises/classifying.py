@@ -78,6 +78,8 @@ class Classifying:
     """The verb that joins a history's name to its label, as in "A is linearizable"."""
     form: str = ""
     """A description of the valid labels, for use when there are too many to list."""
+    synonyms: Mapping[str, str] = field(default_factory=dict)
+    """Other accepted spellings, in lowercase, each with the label that it stands for."""
 
     def judge(self, said: Mapping[str, str]) -> Classified:
         """Check the labels, stopping at the first wrong label.
@@ -114,6 +116,8 @@ class Classifying:
     def _known(self, word: str) -> str:
         """Return a label's canonical spelling, ignoring case and extra spaces."""
         typed = " ".join(str(word).split()).casefold()
+        if typed in self.synonyms:
+            return self.synonyms[typed]
         for label in self.words:
             if label.casefold() == typed:
                 return label

@@ -14,7 +14,7 @@ subclass is discovered automatically.
 | Bounded models for `--engine check` | `small_world`, and `worlds` in each folder |
 | Helpers that send requests and check the history | `client_requests` |
 | Finding and running an experiment by name | `catalogue` |
-| Shared code for experiments on real servers | `real.served` |
+| Shared code for experiments on real servers | `real.base` |
 
 The catalog is loaded on first use, so importing one experiment doesn't import all the others.
 """

@@ -39,7 +39,7 @@ from clusterlab.experiments.small_world import SmallWorld
 
 CHECKER = "check"
 """The name of the model-checking engine."""
-RAN_TO_ITS_END = "the run completed"
+RUN_COMPLETED = "the run completed"
 """The name of the check that fails if a handler raises an exception or a wait times out."""
 
 
@@ -49,7 +49,7 @@ Say: TypeAlias = Callable[[str], None]
 """A callback that receives progress messages, one line at a time."""
 
 
-def nobody(_: str) -> None:
+def ignore_progress(_: str) -> None:
     """Discard a progress message."""
 
 
@@ -173,7 +173,7 @@ class RunContext:
     """The context passed to a script. It has a seeded `random`, and `say` for progress messages."""
 
     random: Random
-    say: Say = nobody
+    say: Say = ignore_progress
 
 
 def _eagerly(method: Callable[..., Iterable[Any]]) -> Callable[..., list[Any]]:
@@ -184,6 +184,7 @@ def _eagerly(method: Callable[..., Iterable[Any]]) -> Callable[..., list[Any]]:
     return eager
 
 
+@aliases(carry_out="execute", checks_of_trace="check_trace")
 class Experiment(KeepsOwnNames, ABC):
     """A question, and a scripted run that answers it.
 
@@ -242,7 +243,8 @@ class Experiment(KeepsOwnNames, ABC):
         return Cluster(self.nodes(), engine=engine, seed=seed, network=self.network, **options)
 
     @abstractmethod
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results | None:
+    @aliases(story="context")
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results | None:
         """Start clients, inject faults, let the cluster settle, and yield checks and metrics."""
 
     def checks(self, cluster: BaseCluster) -> Iterable[Check]:
@@ -256,10 +258,11 @@ class Experiment(KeepsOwnNames, ABC):
         """Return metrics for the finished run, in addition to any that the script yields."""
         return {}
 
-    def results(self, cluster: BaseCluster, story: RunContext) -> tuple[list[Check], Metrics]:
+    @aliases(story="context")
+    def results(self, cluster: BaseCluster, context: RunContext) -> tuple[list[Check], Metrics]:
         """Run the script, and return all its checks and metrics."""
         checks, counted = list[Check](), dict[str, Metric]()
-        for found in self.script(cluster, story) or ():
+        for found in self.script(cluster, context) or ():
             if isinstance(found, Check):
                 checks.append(found)
             else:
@@ -270,7 +273,7 @@ class Experiment(KeepsOwnNames, ABC):
         """Arrange the metrics into table rows. By default there is one row per cluster."""
         return figures
 
-    def checks_of_trace(self, trace: Trace) -> list[Check]:
+    def check_trace(self, trace: Trace) -> list[Check]:
         """Check the trace of a run that ended early because a node raised an exception."""
         return []
 
@@ -279,7 +282,7 @@ class Experiment(KeepsOwnNames, ABC):
         *,
         engine: str | None = None,
         seed: int = 0,
-        say: Say = nobody,
+        say: Say = ignore_progress,
         node: type[Node] | None = None,
         **options: Any,
     ) -> Outcome:
@@ -307,11 +310,11 @@ class Experiment(KeepsOwnNames, ABC):
         engine = engine or self.engine or "sim"
         if engine == CHECKER:
             return self._search(say, node, options.get("further_s", 0.0))
-        outcome = self.carry_out(engine, seed, say, **options)
+        outcome = self.execute(engine, seed, say, **options)
         outcome.labels = {**outcome.labels, **self.labels}
         return outcome
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         """Run the script on one cluster. Override this to use several clusters or no cluster."""
         figures: Mapping[str, Metrics] = {}
         with self.start(engine, seed, **options) as cluster:
@@ -320,8 +323,8 @@ class Experiment(KeepsOwnNames, ABC):
                 figures = self.rows({self.name: counted} if counted else {})
             except (NodeError, LimitReached) as error:
                 checks = [
-                    Check(RAN_TO_ITS_END, False, str(error)),
-                    *self.checks_of_trace(cluster.trace),
+                    Check(RUN_COMPLETED, False, str(error)),
+                    *self.check_trace(cluster.trace),
                 ]
             duration_ms = cluster.now_ms
         operations = dict.fromkeys(("ok", "fail", "info"), 0)
@@ -408,7 +411,7 @@ class Comparison(Experiment):
         """Return the checks that need the results of all the parts."""
         return []
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         """Run every part. The outcome's `trace` comes from the last part."""
         self.live = engine == "live"
         self.runs = self.parts()
@@ -427,7 +430,7 @@ class Comparison(Experiment):
             outcome = part.run(
                 engine=engine, seed=seed, say=lambda text: say(f"  {text}"), **options
             )
-            completed &= all(check.name != RAN_TO_ITS_END for check in outcome.checks)
+            completed &= all(check.name != RUN_COMPLETED for check in outcome.checks)
             checks += [replace(c, name=f"{label}: {c.name}") for c in outcome.checks]
             fired.update(outcome.fired)
             operations.update(outcome.operations)
@@ -454,9 +457,9 @@ class Comparison(Experiment):
         """Create the first part's servers."""
         return self.parts()[0].nodes()
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         """Run the first part."""
-        checks, counted = self.parts()[0].results(cluster, story)
+        checks, counted = self.parts()[0].results(cluster, context)
         yield from checks
         yield counted
 

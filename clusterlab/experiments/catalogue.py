@@ -20,8 +20,8 @@ from clusterlab.core.naming.aliases import (
     experiment_name,
 )
 from clusterlab.core.naming.lookup import by_name, check_name
-from clusterlab.experiments.base import RAN_TO_ITS_END, Experiment, Outcome
-from clusterlab.experiments.real.recorded import run_or_recall
+from clusterlab.experiments.base import RUN_COMPLETED, Experiment, Outcome
+from clusterlab.experiments.real.recorded import run_or_load_recording
 
 
 def _experiments() -> Iterator[type[Experiment]]:
@@ -66,8 +66,9 @@ def _check_options(experiment: type[Experiment], options: Mapping[str, Any]) -> 
     parameters = inspect.signature(experiment).parameters
     if options and not parameters:
         raise ScenarioError(f"{experiment.name} has no options. Remove {', '.join(options)}.")
+    new_names = aliases_of(experiment) | aliases_of(experiment.__init__)
     for option, value in options.items():
-        check_name(aliases_of(experiment).get(option, option), parameters, "option")
+        check_name(new_names.get(option, option), parameters, "option")
         # A clock can be behind as well as ahead. No other option can be negative.
         if isinstance(value, int | float) and value < 0 and option != "ahead_ms":
             raise ScenarioError(f"{option} must be at least 0, but it is {value}.")
@@ -93,7 +94,7 @@ def run_experiment(
         say: A callback for progress messages, or None to hide them. If a run ends early, the reason
             is printed even with None, because that run's row will be missing from the table.
         node: With `engine="check"`, your own node class to check in place of the built-in class.
-        **options: The experiment's own options, such as `stores` for `cap-dial`.
+        **options: The experiment's own options, such as `stores` for `cap-comparison`.
 
     Returns:
         The outcome. `outcome.table` has the metrics, and `show(outcome.trace)` replays the run.
@@ -117,8 +118,8 @@ def run_experiment(
         aside.end()
     if say is None:
         for check in outcome.failures():
-            if check.name.endswith(RAN_TO_ITS_END):
-                print(f"{check.name.removesuffix(RAN_TO_ITS_END)}{check.explanation}")  # noqa: T201
+            if check.name.endswith(RUN_COMPLETED):
+                print(f"{check.name.removesuffix(RUN_COMPLETED)}{check.explanation}")  # noqa: T201
     return outcome
 
 
@@ -133,7 +134,7 @@ def _run(
     if engine in (None, "sim") and experiment.engine == "real":
         run_again = partial(experiment.run, seed=seed, say=tell)
         callbacks = [option for option, value in options.items() if callable(value)]
-        outcome = run_or_recall(
+        outcome = run_or_load_recording(
             experiment.name, run_again, tell, engine or default_engine(), callbacks
         )
         outcome.labels = {**outcome.labels, **experiment.labels}  # recordings store only the keys

@@ -12,7 +12,7 @@ from statistics import fmean
 from clusterlab.core.delays import Exponential
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.experiments.detection.detection_run import accusations
+from clusterlab.experiments.detection.detection_run import suspicion_events
 from clusterlab.experiments.load_balancing.service import NEAR
 from clusterlab.protocols.load_balancing import Server, Users
 from clusterlab.protocols.membership import HeartbeatDetector
@@ -77,7 +77,9 @@ def false_positives(timeout_ms: int = 250, mean_delay_ms: float = 50) -> Plot:
     gaps = [(end / 1000, end - start) for start, end in pairwise([0.0, *arrivals])]
     cluster.kill("n2")
     cluster.run(timeout_ms + 20 * mean_delay_ms)  # heartbeats in flight can still reset the timer
-    suspicions = [suspicion for suspicion in accusations(cluster.trace) if suspicion.by == "n1"]
+    suspicions = [
+        suspicion for suspicion in suspicion_events(cluster.trace) if suspicion.by == "n1"
+    ]
     mistakes = sum(suspicion.since_ms is None for suspicion in suspicions)
     return Plot(
         {"Timeout": [(0, timeout_ms), (crash_ms / 1000, timeout_ms)]},

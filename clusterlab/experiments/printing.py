@@ -11,7 +11,7 @@ from rich.table import Table
 from clusterlab.experiments.base import Outcome, Prediction
 
 
-def ask(console: Console, prediction: Prediction) -> None:
+def ask_question(console: Console, prediction: Prediction) -> None:
     """Print the question and its options. In an interactive terminal, wait for a prediction."""
     console.print(f"Make a prediction: {escape(prediction.question)}")
     for number, option in enumerate(prediction.options, 1):
@@ -24,7 +24,7 @@ def ask(console: Console, prediction: Prediction) -> None:
             console.print(f"Your prediction: {escape(prediction.options[int(reply) - 1])}")
 
 
-def tell(console: Console, outcome: Outcome, *, brief: bool) -> None:
+def print_outcome(console: Console, outcome: Outcome, *, brief: bool) -> None:
     """Print a run's checks and metrics. If the run failed, also print a command to reproduce it."""
     if brief and outcome.ok:
         console.print(f"  seed {outcome.seed}: passed; operations: {_counts(outcome.operations)}")
@@ -51,7 +51,7 @@ def tell(console: Console, outcome: Outcome, *, brief: bool) -> None:
         console.print(f"To reproduce this run and save its trace: {command} --trace run.jsonl")
 
 
-def tell_total(console: Console, outcomes: Sequence[Outcome]) -> None:
+def print_totals(console: Console, outcomes: Sequence[Outcome]) -> None:
     """Print the total fault counts and the failed seeds for a batch of runs."""
     fired: Counter[str] = Counter()
     for outcome in outcomes:

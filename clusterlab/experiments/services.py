@@ -9,7 +9,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
-from clusterlab.experiments.failover.recovery import first_note, recovery_of
+from clusterlab.experiments.failover.recovery import first_note, measure_failover
 from clusterlab.histories.durability import lost_writes
 from clusterlab.histories.load import ServiceStats
 
@@ -50,13 +50,13 @@ def describe_failover(cluster: BaseCluster, crash_ms: float) -> str:
             "No new primary has acknowledged a write since the crash. Crash the primary, and "
             "keep the standby, the manager and the client running."
         )
-    recovery = recovery_of(cluster, "", crash_ms)
+    recovery = measure_failover(cluster, "", crash_ms)
     phases = {
         "detect the crash": recovery.notice_ms,
         "decide on a new primary": recovery.decide_ms,
         "warm it up": recovery.warm_up_ms,
         "redirect the client": recovery.redirect_ms,
-        "total downtime": recovery.without_service_ms,
+        "total downtime": recovery.downtime_ms,
     }
     lines = [f"{ms:6,.0f} ms  {phase}" for phase, ms in phases.items()]
     return "\n".join([*lines, f"Acknowledged writes lost: {recovery.lost}"])

@@ -12,7 +12,7 @@ from clusterlab.core.delays import Sometimes
 from clusterlab.core.display.tables import Table
 from clusterlab.core.network import Network
 from clusterlab.experiments.detection.detection_run import DetectionRun
-from clusterlab.experiments.detection.timeouts import fixed
+from clusterlab.experiments.detection.timeouts import fixed_timeout
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.computing.checkpoints import Checkpointed
 from clusterlab.protocols.load_balancing import Users, scatter_gather
@@ -77,7 +77,9 @@ def false_positive_interval() -> float:
     """The mean time between false positives, in seconds, if three lost heartbeats cause one."""
     seconds = 300
     network = Network(delay_ms=(1, 1), loss=LOSS)
-    watched = DetectionRun("triples", lambda: fixed(350)(6), ms=1_000 * seconds, network=network)
+    watched = DetectionRun(
+        "triples", lambda: fixed_timeout(350)(6), ms=1_000 * seconds, network=network
+    )
     watched.run(engine="sim", say=lambda _: None)
     return seconds / len(watched.wrong)
 

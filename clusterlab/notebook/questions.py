@@ -20,7 +20,7 @@ import traitlets
 from IPython import get_ipython
 
 from clusterlab.core.files.content import ContentError
-from clusterlab.core.naming.aliases import aliases, experiment_name
+from clusterlab.core.naming.aliases import aliases, question_name
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
@@ -41,13 +41,14 @@ def find_question(name: str) -> Question:
 
     An experiment's question has the same name as the experiment.
     """
+    name = question_name(name)
     of_lab = questions(str(name).partition("/")[0])
     if name in of_lab:
         return of_lab[name]
     from clusterlab.experiments import known  # noqa: PLC0415 - slow, and rarely needed
 
     asked = {one: cls.prediction for one, cls in known().items()}
-    found: Question = find(experiment_name(name), {**questions(), **asked}, "question")
+    found: Question = find(name, {**questions(), **asked}, "question")
     return found
 
 
@@ -241,7 +242,7 @@ def predict(name: str) -> PredictionWidget:
     Raises:
         ScenarioError: There is no question with that name.
     """
-    return PredictionWidget(experiment_name(name))
+    return PredictionWidget(question_name(name))
 
 
 def observe(name: str, run: Any) -> ObservationWidget:
@@ -251,7 +252,7 @@ def observe(name: str, run: Any) -> ObservationWidget:
         name: The question that `predict` asked.
         run: The cluster, report or experiment outcome that determines the correct answer.
     """
-    return ObservationWidget(experiment_name(name), run)
+    return ObservationWidget(question_name(name), run)
 
 
 def _after_the_next_cell(tell: Callable[[], None]) -> None:

@@ -26,7 +26,7 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.files.text import read_text
-from clusterlab.core.naming.aliases import experiment_name
+from clusterlab.core.naming.aliases import question_name
 from clusterlab.workspace.my_labs import WORKSPACE_NAME, existing_workspace
 from clusterlab.workspace.old_progress import CHOICES, option_name, with_options
 
@@ -69,7 +69,7 @@ def add_record(kind: Kind, name: str, value: Any = None) -> None:
             steps taken so far.
     """
     if kind in CHOICES:
-        value = option_name(experiment_name(name), value) or value
+        value = option_name(question_name(name), value) or value
     now = time.strftime("%Y-%m-%dT%H:%M:%S")
     _unsaved.append({"at": now, "did": kind, "name": name, "value": value})
     if warning := save_pending():
@@ -116,7 +116,7 @@ def chosen_options(kind: Literal["guessed", "saw"]) -> dict[str, str]:
 
 def latest_value(kind: Kind, name: str) -> Any:
     """Return the latest value recorded for this kind and name, or None."""
-    return latest_values(kind).get(experiment_name(name))
+    return latest_values(kind).get(_current_name(kind, name))
 
 
 def latest_values(kind: Kind) -> dict[str, Any]:
@@ -186,4 +186,9 @@ def _parse(text: str) -> Iterator[dict[str, Any]]:
         except (ValueError, RecursionError):
             continue
         if isinstance(done, dict) and {"did", "name", "value"} <= done.keys():
-            yield {**done, "name": experiment_name(str(done["name"]))}
+            yield {**done, "name": _current_name(done["did"], str(done["name"]))}
+
+
+def _current_name(kind: object, name: str) -> str:
+    """Translate the name of a renamed question. Exercises and incidents have their own names."""
+    return question_name(name) if kind in (*CHOICES, "reported") else name

@@ -126,15 +126,15 @@ def test_a_room_asks_the_questions_of_a_lecturers_course(room, tmp_path):
 
 
 def test_the_class_summary_counts_the_first_answer_after_the_run():
-    question = find_question("14/second-wish")
-    predict("14/second-wish").choose(0)
-    observe("14/second-wish", None).choose(0)  # nothing has run yet
+    question = find_question("14/second-proposal")
+    predict("14/second-proposal").choose(0)
+    observe("14/second-proposal", None).choose(0)  # nothing has run yet
     for index in (2, question.answer):
-        observe("14/second-wish", "red").choose(index)
+        observe("14/second-proposal", "red").choose(index)
     files = {"ann": progress.progress_path().read_text(encoding="utf-8")}
     names = question.option_names
     assert class_summary.read_predictions(files) == {
-        "14/second-wish": {"ann": (names[0], names[2])}
+        "14/second-proposal": {"ann": (names[0], names[2])}
     }
     assert "0% → 100%" in class_summary.summary_html([], files, names=False)
 

@@ -54,7 +54,7 @@ def test_several_seeds_end_in_a_sum(command):
     told = command("run", "raft-failover", "--seeds", "3")
     for words in ("seed 2: passed", "Faults injected in 3 runs", "All 3 seeds passed."):
         assert words in told
-    told = command("run", "hash-trees", "--seeds", "2")
+    told = command("run", "merkle-trees", "--seeds", "2")
     assert "seed 1: passed; operations: none" in told
     assert "Faults injected in 2 runs: none" in told
 

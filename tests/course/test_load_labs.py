@@ -8,9 +8,9 @@ from clusterlab.course.lab_19_watching_a_cluster.exercises import _rings
 from clusterlab.course.lab_19_watching_a_cluster.faults import LOGS, MADE
 from clusterlab.exercises.catalog import answers, questions
 from clusterlab.experiments.detection.detection_run import DetectionRun
-from clusterlab.experiments.detection.membership import Counted
+from clusterlab.experiments.detection.membership import MessageCountRun
 from clusterlab.experiments.detection.timeouts import BUSY
-from clusterlab.experiments.operations.synthetic_metrics import judged, nights
+from clusterlab.experiments.operations.synthetic_metrics import generate_nights, score_alerts
 from clusterlab.histories.load import ServiceStats
 from clusterlab.protocols.computing import JobClient, computing_cluster
 from clusterlab.protocols.load_balancing import (
@@ -49,7 +49,7 @@ def test_a_death_is_judged_by_what_users_got_and_only_if_a_worker_died(victim, o
 
 @pytest.mark.parametrize(("victims", "seen"), [((), None), (("n4",), 1), (("n1", "lb"), 2)])
 def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
-    question = questions()["06/a-death"]
+    question = questions()["06/server-crash"]
     for seed in range(drawn(10)):
         nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
         cluster = Cluster(nodes, engine="sim", seed=seed)
@@ -63,7 +63,7 @@ def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
 
 @pytest.mark.parametrize(("per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)])
 def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per_s, budget):
-    question = questions()["23/mended"]
+    question = questions()["23/after-restart"]
     for seed in range(drawn(10)):
         nodes = behind_balancer(
             "two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}
@@ -103,7 +103,7 @@ def test_too_many_are_served_too_late_unless_some_are_refused(server, options, l
         cluster.run(20_000)
         assert least <= ServiceStats.of(cluster.history, since_ms=5_000).share <= most
         if server is Server:
-            question = questions()["23/too-many"]
+            question = questions()["23/overload"]
             assert question.seen(cluster) == question.answer
 
 
@@ -150,14 +150,14 @@ def test_a_detector_that_learns_makes_most_of_its_mistakes_at_the_beginning():
         run.run(seed=seed)
         early = sum(one.at_ms < 11_000 for one in run.wrong)
         assert early > 0.5 * len(run.wrong)
-        assert 280 < run.found_ms < 420, "a place in the middle of the curve"
+        assert 280 < run.detection_ms < 420, "a place in the middle of the curve"
 
 
 def test_five_who_tell_all_others_five_times_a_second_send_a_hundred_messages():
     def five():
         return HeartbeatDetector.group(5, heartbeat_ms=200, timeout_ms=1_000)
 
-    outcome = Counted("five", five, ms=500, record=True).run()
+    outcome = MessageCountRun("five", five, ms=500, record=True).run()
     assert outcome.figures["five"] == {"messages a second": 100, "by each member": 20}
 
 
@@ -211,15 +211,15 @@ def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool
 def test_there_is_a_way_back_that_nobody_notices(
     plan: list[tuple[int, int]], is_noticed: bool
 ) -> None:
-    outcome = run_experiment("half-upgraded", engine="sim", plan=plan, seed=2, say=None)
+    outcome = run_experiment("version-skew", engine="sim", plan=plan, seed=2, say=None)
     assert outcome.ok is not is_noticed
 
 
 def test_right_alarms_are_right_in_any_nights() -> None:
     for seed in range(100, 106):
-        measured = nights(seed)
+        measured = generate_nights(seed)
         for alarm in (Alarm, *answers("19/alarm")[0]):
-            rung = judged(_rings(alarm, measured.samples), measured.outages)
+            rung = score_alerts(_rings(alarm, measured.samples), measured.outages)
             assert all(one is not None and one <= 5 for one in rung.noticed), (seed, alarm)
             assert not rung.false, (seed, alarm)
 
@@ -232,7 +232,7 @@ def test_the_faults_are_found_and_a_wrong_guess_is_answered_from_the_logs() -> N
     near = check_exercise("19/faults", {"C": "n5 is slow"})
     assert "some of which did not arrive (3" in near.sentence
     for name, truth in RIGHT.items():
-        assert truth not in str(check_exercise("19/faults", {name: "n1 answers errors"}))
+        assert truth not in str(check_exercise("19/faults", {name: "n1 returns errors"}))
 
 
 def test_a_fault_is_understood_however_it_is_typed_and_a_misspelt_one_is_answered_briefly() -> None:

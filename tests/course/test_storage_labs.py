@@ -18,8 +18,8 @@ from clusterlab import (
     run_experiment,
 )
 from clusterlab.exercises.catalog import questions
-from clusterlab.experiments.quorums.staleness import DELAY_MS, HOMES, LATER_MS, ReadsAfterWrites
-from clusterlab.experiments.sharding.migration import USERS, joining
+from clusterlab.experiments.quorums.staleness import DELAY_MS, LATER_MS, REPLICAS, StalenessRun
+from clusterlab.experiments.sharding.migration import USERS, rebalancing_moves
 from clusterlab.protocols.crdt.counters import PlainNumber
 from clusterlab.protocols.delivery import (
     AtMostOnceShop,
@@ -41,7 +41,7 @@ NETWORK = Network(delay_ms=(10, 30))
     ("dead", "seen"), [((), None), (("asked",), 1), (("n2",), 1), (("n1", "n2", "n3"), 2)]
 )
 def test_writes_go_on_after_a_death_and_not_after_three(dead, seen):
-    question = questions()["11/a-death"]
+    question = questions()["11/coordinator-crash"]
     for seed in range(drawn(20)):
         shop = Cluster(QuorumStore.group(5), engine="sim", seed=seed, network=NETWORK)
         orders = counting_writes("order", keys=5)
@@ -87,13 +87,13 @@ def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
     random = Random(1)
 
     def is_old(later_ms):
-        writes, ways = ([random.expovariate(1 / DELAY_MS) for _ in range(HOMES)] for _ in "wa")
+        writes, ways = ([random.expovariate(1 / DELAY_MS) for _ in range(REPLICAS)] for _ in "wa")
         done = sorted(map(sum, zip(writes, ways, strict=True)))[w - 1] + later_ms
         reads = [[random.expovariate(1 / DELAY_MS) for _ in "rs"] for _ in writes]
-        first = sorted(range(HOMES), key=lambda home: sum(reads[home]))[:r]
+        first = sorted(range(REPLICAS), key=lambda home: sum(reads[home]))[:r]
         return all(writes[home] > done + reads[home][0] for home in first)
 
-    found = ReadsAfterWrites(r, w)
+    found = StalenessRun(r, w)
     assert found.run().ok
     for later_ms in LATER_MS:
         expected = 100 * statistics.fmean(is_old(later_ms) for _ in range(5_000))
@@ -102,7 +102,7 @@ def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
 
 @pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
 def test_hash_trees_send_little_where_little_differs(differ, seen):
-    trees = run_experiment("hash-trees", engine="sim", differ=differ, say=None)
+    trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, say=None)
     assert trees.ok
     assert questions()["11/missed"].seen(trees) == seen
 
@@ -126,14 +126,14 @@ def open_store(seed):
 def test_only_those_wait_whose_keys_are_on_the_dead_server(dead, seen):
     for seed in range(5):
         store = open_store(seed)
-        assert questions()["18/a-death"].seen(store) is None
+        assert questions()["18/server-crash"].seen(store) is None
         store.kill(dead)
         store.run(1_500)
-        assert questions()["18/a-death"].seen(store) == seen
+        assert questions()["18/server-crash"].seen(store) == seen
 
 
 def test_one_user_waits_for_a_dead_mover_and_nothing_is_lost():
-    plan = joining(SlotServer.group(4, serving=3))
+    plan = rebalancing_moves(SlotServer.group(4, serving=3))
     assert {move.slot for move in plan} == {0, 4, 8}
     assert {user: slot_of(user, 12) for user in USERS} == USERS
     for seed in range(5):
@@ -186,7 +186,7 @@ def test_each_law_has_a_shortest_run_that_breaks_it(law, seen):
 
 @pytest.mark.parametrize(("times", "seen"), [(50, 3), (10, None)])
 def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
-    sets = run_experiment("tombstones", engine="sim", times=times, say=None)
+    sets = run_experiment("tombstones", engine="sim", repetitions=times, say=None)
     kept = {name: row["entries kept"] for name, row in sets.table.rows.items()}
     assert kept == {"tombstones": 2 * times + 1, "a vector": 2}
     assert questions()["13/tombstones"].seen(sets) == seen
@@ -232,7 +232,7 @@ def test_one_request_is_made_never_once_or_twice_on_a_bad_link() -> None:
 
 @pytest.mark.parametrize(("bank", "seen"), [(Bank, 2), (IdempotentBank, 1)])
 def test_who_asks_again_pays_twice_unless_the_bank_recognises_it(bank: type[Bank], seen: int):
-    question = questions()["03/ask-again"]
+    question = questions()["03/retries"]
     for seed in SEEDS:
         network = Network(delay_ms=(10, 30), loss=0.2)
         cluster = Cluster([bank("bank")], engine="sim", seed=seed, network=network)

@@ -7,7 +7,7 @@ import pytest
 from clusterlab import Cluster, Get, Network, Put, check_exercise, volatile
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.base import RunContext
-from clusterlab.experiments.clocks.causality import Happened, order_of
+from clusterlab.experiments.clocks.causality import Happened, causal_order
 from clusterlab.experiments.clocks.hybrid import HybridClock
 from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore, WallClockStore
 from clusterlab.protocols.snapshot import Account, Balance, TakeSnapshot
@@ -37,8 +37,8 @@ def two_writes(store, seed, *, ahead_ms, pause_ms):
         ("02/late-write", WallClockStore, 98, 100, 0),
         ("02/late-write", LamportStore, 5_000, 100, 0),
         ("02/late-write", HybridStore, 5_000, 100, 0),
-        ("02/led-to", WallClockStore, 0, 10, 1),
-        ("02/led-to", WallClockStore, 0, 100, 0),
+        ("02/causality", WallClockStore, 0, 10, 1),
+        ("02/causality", WallClockStore, 0, 100, 0),
         ("02/both-safe", LamportStore, 0, 0, 1),
         ("02/both-safe", HybridStore, 0, 0, 1),
         ("02/both-safe", VectorStore, 0, 0, 0),
@@ -85,7 +85,7 @@ def test_before_is_a_way_along_machines_and_messages():
         (one("n2", "writes", "b"), one("n2", "hears of", "a"), one("n2", "writes", "c")),
         (one("n3", "hears of", "c"),),
     )
-    before = order_of(past).before
+    before = causal_order(past).before
     assert before[0] == before[2] == frozenset()  # a and b are concurrent
     assert before[1] == {0, 2}
     assert before[5] == {0, 2, 3, 4}

@@ -8,7 +8,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import CATALOGUE, known, run_experiment
 from clusterlab.experiments.base import Check, Comparison, RunContext
-from clusterlab.experiments.cap.comparison import CapDial
+from clusterlab.experiments.cap.comparison import CapComparison
 from tests.effort import THOROUGH, some
 from tests.labs.notebooks import experiments_of_labs
 
@@ -80,8 +80,8 @@ def test_a_quiet_run_shows_the_elapsed_time(
 
 def test_a_subclass_can_extend_an_experiments_results() -> None:
     class CountedTwice(CATALOGUE["commit-in-doubt"]):  # type: ignore[misc]  # a script that yields
-        def script(self, cluster: BaseCluster, story: RunContext) -> None:
-            super().script(cluster, story)
+        def script(self, cluster: BaseCluster, context: RunContext) -> None:
+            super().script(cluster, context)
             self.calls = len(cluster.history)
 
         def checks(self, cluster: BaseCluster) -> list[Check]:
@@ -104,4 +104,4 @@ def test_a_comparison_without_parts_gets_a_clear_error() -> None:
 
 
 def test_a_store_has_measured_nothing_before_it_ran() -> None:
-    assert CapDial().parts()[0].measures is None
+    assert CapComparison().parts()[0].measures is None

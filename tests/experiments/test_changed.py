@@ -23,9 +23,9 @@ from clusterlab.experiments.paxos.single_decree import (
 )
 from clusterlab.experiments.raft.elections import (
     RaftDisruptiveServer,
+    RaftDisruptiveServerFixed,
     RaftRandomTimeouts,
     RaftSplitVote,
-    RaftUndisturbed,
 )
 from clusterlab.experiments.raft.figure_8 import RaftFigure8, RaftFigure8Counting
 from clusterlab.experiments.raft.membership import RaftMembershipSafe, RaftMembershipUnsafe
@@ -76,7 +76,7 @@ CHANGED: list[tuple[type[Experiment], dict[str, Any], set[str]]] = [
     (RaftFigure8Counting, {"raft": Raft}, {"the acknowledged write is lost"}),
     (RaftSplitVote, {"timeout_ms": (300, 600)}, {"the vote is split repeatedly"}),
     (RaftRandomTimeouts, {"timeout_ms": (300, 300)}, {"a leader is elected within a few timeouts"}),
-    (RaftUndisturbed, {"raft": Raft}, {"the leader doesn't change"}),
+    (RaftDisruptiveServerFixed, {"raft": Raft}, {"the leader doesn't change"}),
     (RaftDisruptiveServer, {"raft": PreVote}, {"leaders are deposed repeatedly"}),
     (RaftMembershipUnsafe, {"raft": RaftMembershipSafe.raft}, {"both leaders acknowledge a write"}),
     (RaftMembershipSafe, {"raft": RaftMembershipUnsafe.raft}, {"the run completed"}),

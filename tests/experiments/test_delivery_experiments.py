@@ -1,12 +1,12 @@
 """The delivery experiments respond correctly to different link settings and timeouts."""
 
-from clusterlab.experiments.delivery.strategies import DeliveryTimeout, DeliveryWays
+from clusterlab.experiments.delivery.strategies import DeliveryStrategies, DeliveryTimeout
 
 
 def test_ordering_is_slower_with_message_loss_but_not_with_duplicates() -> None:
     def last_s(**link: float) -> tuple[float, float]:
         link = {"loss": 0.0, "duplicate": 0.0, "reorder": 0.0, **link}
-        rows = DeliveryWays(**link).run().table.rows  # type: ignore[arg-type]
+        rows = DeliveryStrategies(**link).run().table.rows  # type: ignore[arg-type]
         numbers, order = rows["retry with numbers"], rows["numbers and order"]
         column = "until all were told, s"
         return float(numbers[column] or 0), float(order[column] or 0)

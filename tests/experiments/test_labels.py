@@ -11,7 +11,7 @@ class Part(Experiment):
     group = Raft.group(1)
     labels = {"column key": "Column", "value key": "Value"}
 
-    def script(self, cluster, story):
+    def script(self, cluster, context):
         yield Check("ran", True, "")
         yield {"column key": 7, "kind": "value key"}
 

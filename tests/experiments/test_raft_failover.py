@@ -25,7 +25,7 @@ def test_a_handler_that_raises_is_a_failed_check_with_an_explanation():
 
 def test_no_write_is_a_failed_check_not_a_pass():
     class Idle(RaftFailover):
-        def script(self, cluster, story):
+        def script(self, cluster, context):
             cluster.run_until_leader()
 
     names = {check.name for check in Idle().run().failures()}

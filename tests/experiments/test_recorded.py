@@ -33,8 +33,10 @@ def test_a_recorded_run_shows_what_its_experiment_expects(name, monkeypatch):
 def test_what_a_learner_wrote_for_a_run_is_not_said_to_be_in_the_recorded_one(monkeypatch):
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
     said: list[str] = []
-    run_experiment("etcd-lost-write", load=lambda writer: ["one"], kills=10, say=said.append)
-    assert "without your `load`:" in said[0]
+    run_experiment(
+        "etcd-lost-write", transaction_keys=lambda writer: ["one"], kills=10, say=said.append
+    )
+    assert "without your `transaction_keys`:" in said[0]
 
 
 def test_where_a_server_is_missing_the_first_words_say_what_to_install(monkeypatch):

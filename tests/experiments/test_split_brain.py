@@ -3,7 +3,7 @@
 from clusterlab.core.spec import Put
 from clusterlab.experiments.split_brain.damage import Damage, divergent_keys
 from clusterlab.experiments.split_brain.disk import (
-    SharedDisk,
+    SharedDiskRun,
     SplitBrainSharedStorage,
     SplitBrainStonith,
 )
@@ -33,7 +33,7 @@ def test_a_round_robin_client_writes_to_both_sides() -> None:
         and type(event.data["msg"]).__name__ == "Reply"
     }
     assert answered == {"n1", "n2"}
-    assert issubclass(SplitBrainSharedStorage, SharedDisk)
+    assert issubclass(SplitBrainSharedStorage, SharedDiskRun)
 
 
 def test_damage_is_described_in_a_sentence() -> None:

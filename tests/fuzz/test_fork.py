@@ -9,7 +9,7 @@ import pytest
 from clusterlab import Client, Kill, Network, Put, Raft, Trace, explore
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
-from clusterlab.experiments.raft.failover import committed_logs_agree, one_leader_a_term
+from clusterlab.experiments.raft.failover import check_election_safety, check_state_machine_safety
 from clusterlab.fuzz.fork import fork
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
@@ -35,8 +35,8 @@ def test_a_fork_at_any_event_is_a_valid_run(at: int) -> None:
     found = replay(sim.trace, NODES)
     assert not found, str(found)
     assert sum(found.steps.values()) > 100
-    assert one_leader_a_term(sim.trace).ok
-    assert committed_logs_agree(sim).ok
+    assert check_election_safety(sim.trace).ok
+    assert check_state_machine_safety(sim).ok
     assert [event.seq for event in sim.trace] == list(range(len(sim.trace)))
     arrivals = [event.cause for event in sim.trace.of("deliver", "drop") if event.cause is not None]
     assert len(arrivals) == len(set(arrivals)), "nothing arrives twice"
@@ -172,7 +172,7 @@ def test_a_counterexample_can_be_forked() -> None:
     sim = fork(report.trace, Raft.group(3), len(report.trace) - 1)
     assert sim.leader() is not None
     sim.run(1_000)
-    assert one_leader_a_term(sim.trace).ok
+    assert check_election_safety(sim.trace).ok
     assert sim.state(sim.leader() or "")["commit_index"] > 0
     assert not replay(sim.trace, Raft.group(3))
 

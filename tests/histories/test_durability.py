@@ -6,7 +6,7 @@ from clusterlab import Client, Raft, counting_writes, lost_writes
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Add
 from clusterlab.exercises.catalog import questions
-from clusterlab.experiments.raft.failover import no_acknowledged_write_lost
+from clusterlab.experiments.raft.failover import check_no_lost_writes
 from clusterlab.protocols.crdt.counters import GrowOnlyCounter
 from clusterlab.sim import Simulation
 
@@ -26,7 +26,7 @@ def test_a_healthy_store_is_not_accused() -> None:
     cluster.add_client(Client("c", servers=cluster.servers, workload=counting_writes(), every_ms=5))
     cluster.run(1_000)
     assert lost_writes(cluster) == []
-    check = no_acknowledged_write_lost(cluster)
+    check = check_no_lost_writes(cluster)
     assert check.ok, check.explanation
 
 
@@ -37,4 +37,4 @@ def test_no_like_that_is_given_meanwhile_looks_lost() -> None:
     )
     cluster.heal()
     cluster.run(1_000)
-    assert questions("13")["13/mended"].seen(cluster) == 1
+    assert questions("13")["13/after-healing"].seen(cluster) == 1

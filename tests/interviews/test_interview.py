@@ -217,7 +217,7 @@ def test_in_a_terminal_it_is_the_same_interview(monkeypatch, typed):
         "A strong answer adds",
         "1 of 6",
         "You missed: - Each app server reserves",
-        "lab 06, clusterlab run popular-key",
+        "lab 06, clusterlab run bounded-loads",
         "Reads: 39 × 100 = 3,900",
     ):
         assert words in output

@@ -131,7 +131,9 @@ def test_a_solution_runs_from_top_to_bottom_and_its_exercises_pass(kernel, name,
     cells = run_all(kernel, "solutions", name, engine, take)
     assert not errors_of(cells), "\n\n".join(errors_of(cells))
     for cell in cells:
-        if name.startswith("12") and "dial = compare(" in cell.source:  # the same on both engines
+        if (
+            name.startswith("12") and "comparison = compare(" in cell.source
+        ):  # the same on both engines
             linearizable = re.findall(r"(?m)^(\w+) .* (yes|no) ", shown(cell))
             assert [store for store, is_so in linearizable if is_so == "yes"] == CONSISTENT
         for answer in re.findall(r"check_exercise\(\s*\"[^\"]+\",\s*(\w+)", cell.source):

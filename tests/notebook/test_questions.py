@@ -48,46 +48,46 @@ def test_the_right_option_is_not_always_in_the_same_place():
     first = [option_order(name)[0] == question.answer for name, question in questions().items()]
     assert 0.2 < sum(first) / len(first) < 0.5
     assert (
-        option_order("09/the-cable")
-        == option_order("09/the-cable")
-        != option_order("09/the-witness")
+        option_order("09/partition")
+        == option_order("09/partition")
+        != option_order("09/with-witness")
     )
     assert option_order("task-size") != sorted(option_order("task-size"))
 
 
 def test_nothing_is_said_about_a_guess_and_the_reason_comes_with_what_was_seen():
-    question = questions()["14/second-wish"]
-    guess = predict("14/second-wish")
+    question = questions()["14/second-proposal"]
+    guess = predict("14/second-proposal")
     assert question.question in guess.asked
     guess.choose(0)
     assert "Your prediction is saved" in guess.said
     assert question.because[:20] not in guess.said
 
-    seen = observe("14/second-wish", "red")
+    seen = observe("14/second-proposal", "red")
     assert seen.asked == f"What did you see? {question.question}"
     assert seen.said == ""
     seen.choose(question.answer)
     for text in ("<b>Correct:</b>", question.options[0], question.because[:20]):
         assert text in seen.said
-    assert progress.latest_value("saw", "14/second-wish") == question.answer
+    assert progress.latest_value("saw", "14/second-proposal") == question.answer
 
 
 def test_what_was_answered_is_there_when_the_cell_is_run_again():
-    predict("14/second-wish").choose(0)
-    again = predict("14/second-wish")
+    predict("14/second-proposal").choose(0)
+    again = predict("14/second-proposal")
     assert again.options[again.chosen] == again.question.options[0]
     assert "is saved" in again.said
 
-    observe("14/second-wish", "red").choose(1)
-    again = observe("14/second-wish", "red")
+    observe("14/second-proposal", "red").choose(1)
+    again = observe("14/second-proposal", "red")
     assert again.options[again.chosen] == again.question.options[1]
     assert "<b>Correct:</b>" in again.said
 
 
 def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
-    question = questions()["14/second-wish"]
+    question = questions()["14/second-proposal"]
     for go_on in (lambda seen: seen.choose(2), lambda seen: seen.reveal()):
-        seen = observe("14/second-wish", "red")
+        seen = observe("14/second-proposal", "red")
         progress.progress_path().unlink(missing_ok=True)
         seen.choose(0)
         assert question.hint_for(question.options[0]) in seen.said
@@ -101,7 +101,7 @@ def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
 
 
 def test_the_run_decides_and_not_what_happens_as_a_rule():
-    seen = observe("14/second-wish", "green")
+    seen = observe("14/second-proposal", "green")
     seen.choose(0)
     assert "<b>Correct:</b>" in seen.said
     assert "Most runs have a different outcome" in seen.said
@@ -112,11 +112,11 @@ def test_a_run_that_does_not_show_it_says_so_and_counts_as_nothing():
         for run in (None, 7, (), Cluster(Raft.group(1), engine="sim")):
             seen = observe(name, run)
             assert "<b>" not in seen.said
-    seen = observe("14/second-wish", None)
+    seen = observe("14/second-proposal", None)
     assert "doesn't show the answer yet" in seen.said, "before anything is chosen"
     seen.choose(1)
     assert "doesn't show the answer yet" in seen.said
-    assert progress.latest_value("saw", "14/second-wish") is None
+    assert progress.latest_value("saw", "14/second-proposal") is None
 
 
 def test_a_misspelt_question_is_a_sentence():

@@ -7,8 +7,8 @@ import pytest
 
 from clusterlab import Network, Node
 from clusterlab.core.errors import ClusterlabError, ScenarioError
-from clusterlab.experiments.computing.collectives import messages_in_a_row
-from clusterlab.experiments.computing.scheduling import mixed
+from clusterlab.experiments.computing.collectives import count_sequential_messages
+from clusterlab.experiments.computing.scheduling import mixed_jobs
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
@@ -113,7 +113,7 @@ def test_a_ring_takes_two_steps_per_other_member() -> None:
 
 @pytest.mark.parametrize(("kind", "steps"), [(Star, 2), (Tree, 6), (Ring, 14)])
 def test_messages_in_a_row(kind: type[Member], steps: int) -> None:
-    assert messages_in_a_row(kind, 8) == steps
+    assert count_sequential_messages(kind, 8) == steps
 
 
 @pytest.mark.parametrize("kind", [Star, Tree, Ring])
@@ -159,7 +159,7 @@ class Promises(Backfill):
 def test_backfill_never_delays_the_first_queued_job(seed: int) -> None:
     """Lifka 1995: a job is moved forward if it does not delay the first job in the queue."""
     cluster = Simulation(batch_cluster(16, Promises), network=Network(delay_ms=(0.5, 1.5)))
-    cluster.add_client(Submitter("users", jobs=mixed(Random(seed))))
+    cluster.add_client(Submitter("users", jobs=mixed_jobs(Random(seed))))
     cluster.run(40_000)
     assert len(cluster.history.ok()) == 80
     begun = dict(event.data["data"] for event in cluster.trace.notes("begins"))

@@ -6,7 +6,7 @@ from inspect import getattr_static, isclass
 from pathlib import Path
 from typing import NamedTuple
 
-from clusterlab.core.naming.aliases import aliases_of, experiment_name
+from clusterlab.core.naming.aliases import aliases_of, question_name
 from tests.releases.offer import TABLES, arguments, commands, listed, targets
 
 ROOT = Path(__file__).parents[2]
@@ -35,7 +35,7 @@ def breaks(record):
             elif now[command][flag] != default:
                 yield Break(name, f"the default changed from {default} to {now[command][flag]}.")
     for kind, places in TABLES.items():
-        for name in sorted(set(map(experiment_name, record[kind])) - set(listed(places))):
+        for name in sorted(set(map(question_name, record[kind])) - set(listed(places))):
             yield Break(f"{kind} {name}", "is gone. Keep it as an alias of its replacement.")
     for target in sorted(set(record["make"]) - set(targets(ROOT))):
         yield Break(f"make {target}", "is gone. Keep it as an alias of its replacement.")

@@ -19,9 +19,9 @@ CELLS = (
     nbformat.v4.new_code_cell("from clusterlab import *"),
     nbformat.v4.new_code_cell("print(*check_exercise('19/faults'))  # shows the task"),
     nbformat.v4.new_code_cell("cluster = Cluster(Raft.group(3))\nwatch(cluster)"),
-    nbformat.v4.new_code_cell("predict('14/second-wish')"),
+    nbformat.v4.new_code_cell("predict('14/second-proposal')"),
     nbformat.v4.new_code_cell("# BEGIN SOLUTION\nprint('forty')\n# END SOLUTION"),
-    nbformat.v4.new_code_cell("observe('14/second-wish', cluster)"),
+    nbformat.v4.new_code_cell("observe('14/second-proposal', cluster)"),
 )
 
 

@@ -22,19 +22,19 @@ def write(*records):
 
 
 def test_predictions_and_observations_are_stored_by_name():
-    predict("14/second-wish").choose(0)
-    observe("14/second-wish", "red").choose(1)
+    predict("14/second-proposal").choose(0)
+    observe("14/second-proposal", "red").choose(1)
     lines = progress.progress_path().read_text(encoding="utf-8").splitlines()
     assert [json.loads(line)["value"] for line in lines] == ["green", "red", "red"]
 
 
 @pytest.mark.parametrize("value", [0, "green"], ids=["position", "name"])
 def test_a_stored_prediction_survives_rewording_and_reordering(monkeypatch, value):
-    text = write((AFTER_B263D25, "guessed", "14/second-wish", value))
+    text = write((AFTER_B263D25, "guessed", "14/second-proposal", value))
     options = NamedOptions.of({"red": "Red!", "error": "An error!", "green": "Green!"})
-    rewritten = questions("14")["14/second-wish"]._replace(options=options, answer=0)
+    rewritten = questions("14")["14/second-proposal"]._replace(options=options, answer=0)
     monkeypatch.setattr("clusterlab.notebook.questions.find_question", lambda _: rewritten)
-    widget = predict("14/second-wish")
+    widget = predict("14/second-proposal")
     assert widget.options[widget.chosen] == "Green!"
     assert progress.progress_path().read_text(encoding="utf-8") == text
 

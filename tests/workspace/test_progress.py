@@ -21,9 +21,9 @@ def file(tmp_path, monkeypatch):
 
 
 def test_what_was_done_stands_beside_the_learner_s_labs_and_is_counted(file):
-    progress.add_record("guessed", "14/second-wish", 0)
-    progress.add_record("guessed", "14/second-wish", 1)
-    progress.add_record("saw", "14/second-wish", 1)
+    progress.add_record("guessed", "14/second-proposal", 0)
+    progress.add_record("guessed", "14/second-proposal", 1)
+    progress.add_record("saw", "14/second-proposal", 1)
     progress.add_record("passed", "14/acceptor")
     assert len(file.read_text().splitlines()) == 4
     row = clusterlab.progress().rows["lab 14"]

@@ -5,7 +5,7 @@ the run doesn't answer the question.
 """
 
 from clusterlab.core.cluster import BaseCluster
-from clusterlab.experiments.load_balancing.plots import slow_share, throughput
+from clusterlab.experiments.load_balancing.plots import slow_fraction, throughput
 
 
 def worker_dies(cluster: BaseCluster) -> str | None:
@@ -20,7 +20,7 @@ def worker_dies(cluster: BaseCluster) -> str | None:
     return "partial-answers" if any(parts < of for parts, of in values) else "full-answers"
 
 
-def good_enough(cluster: BaseCluster) -> str | None:
+def partial_results(cluster: BaseCluster) -> str | None:
     """Report what fraction of the data was missing from the average response."""
     values = [op.value for op in cluster.history.ok()]
     if not values:
@@ -37,7 +37,7 @@ def bottleneck(cluster: BaseCluster) -> str:
 
 def fan_out(cluster: BaseCluster) -> str:
     """Report how many requests were slow."""
-    share = slow_share(cluster, 100)
+    share = slow_fraction(cluster, 100)
     if share < 0.3:
         return "1-percent" if share < 0.04 else "10-percent"
     return "60-percent" if share < 0.95 else "always"
@@ -45,4 +45,4 @@ def fan_out(cluster: BaseCluster) -> str:
 
 def hedge_at_once(cluster: BaseCluster) -> str | None:
     """Report whether hedging every part overloaded the workers."""
-    return "overload" if slow_share(cluster, 500) > 0.5 else None
+    return "overload" if slow_fraction(cluster, 500) > 0.5 else None

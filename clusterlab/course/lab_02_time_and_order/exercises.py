@@ -20,7 +20,7 @@ from clusterlab.experiments.clocks.causality import (
     EFFECTS_HAVE_MORE,
     KEY,
     NOTHING_IS_LOST,
-    witnessed,
+    with_event_recording,
 )
 from clusterlab.protocols.clocks import LamportStore, VectorStore, Written
 
@@ -39,7 +39,7 @@ def _model_check(says: str, size: int, *at: NodeId, **world: Any) -> Look:
     """Return a model check of writes at these nodes, with message reordering and loss."""
     return every_schedule(
         says,
-        lambda answer: witnessed(answer).group(size),
+        lambda answer: with_event_recording(answer).group(size),
         network="multiset",
         invoke=_writes(*at),
         **{"ticks": 0, **world},

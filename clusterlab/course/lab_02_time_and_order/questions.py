@@ -9,7 +9,7 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import Operation
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.clocks.bank import ALL
+from clusterlab.experiments.clocks.bank import TOTAL_BALANCE
 from clusterlab.protocols.snapshot import Balance
 
 
@@ -44,7 +44,7 @@ def late_write(cluster: BaseCluster) -> str | None:
     return "replicas-differ"
 
 
-def led_to(cluster: BaseCluster) -> str | None:
+def causality(cluster: BaseCluster) -> str | None:
     """Report whether the earlier write causally precedes the later one."""
     if len(_writes(cluster)) < 2:
         return None
@@ -66,7 +66,7 @@ def bank(cluster: BaseCluster) -> str | None:
     sums = [sum(balances[at : at + size]) for at in range(0, len(balances) - size + 1, size)]
     if not sums:
         return None
-    wrong = sum(item != ALL for item in sums)
+    wrong = sum(item != TOTAL_BALANCE for item in sums)
     if not wrong:
         return "always-right"
     if wrong > len(sums) / 2:

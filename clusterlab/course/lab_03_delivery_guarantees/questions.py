@@ -27,7 +27,7 @@ def one_link(cluster: BaseCluster) -> str | None:
     return "exactly-once"
 
 
-def ask_again(cluster: BaseCluster) -> str | None:
+def retries(cluster: BaseCluster) -> str | None:
     """Report whether the bank charged too little or too much when requests were retried."""
     seen = deliveries(cluster.trace)  # a stopped live bank can't report its state
     if seen["payments"] < ENOUGH:

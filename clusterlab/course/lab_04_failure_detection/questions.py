@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.node import NodeId
-from clusterlab.experiments.detection.detection_run import accusations
+from clusterlab.experiments.detection.detection_run import suspicion_events
 from clusterlab.experiments.detection.plots import wrongly_suspected
 from clusterlab.protocols.membership import Swim
 
@@ -54,7 +54,7 @@ def one_way(cluster: BaseCluster) -> str | None:
 def gossip(cluster: BaseCluster) -> str | None:
     """Report how many protocol periods it took for every node to learn of a crash."""
     dead = [node for node in cluster.servers if cluster.health(node) == "dead"]
-    known = [one for one in accusations(cluster.trace) if one.of in dead[:1] and one.since_ms]
+    known = [one for one in suspicion_events(cluster.trace) if one.of in dead[:1] and one.since_ms]
     if not known or len({one.by for one in known}) < len(cluster.servers) - len(dead):
         return None
     periods = (known[-1].at_ms - known[0].at_ms) / Swim.period_ms

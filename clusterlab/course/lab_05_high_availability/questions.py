@@ -35,7 +35,7 @@ def comes_back(cluster: BaseCluster) -> str | None:
     return "discarded" if first_note(cluster.trace, "given up", back[-1], -1.0) > 0 else "diverge"
 
 
-def hasty(run: BaseCluster | tuple[int, int]) -> str:
+def short_timeout(run: BaseCluster | tuple[int, int]) -> str:
     """Classify a run, given as a cluster or as its numbers of promotions and lost writes."""
     promotions, lost = run if isinstance(run, tuple) else (failovers(run), len(lost_writes(run)))
     return "no-effect" if not promotions else "writes-lost" if lost else "failovers-only"

@@ -16,7 +16,7 @@ def nearly_full(means_ms: tuple[float, float]) -> str:
     return "hardly-longer" if longer < 1.5 else "twice" if longer < 3 else "several-times"
 
 
-def a_death(cluster: BaseCluster) -> str | None:
+def server_crash(cluster: BaseCluster) -> str | None:
     """Report whether requests failed after the last crash, and for how long."""
     if not cluster.trace.of("kill"):
         return None

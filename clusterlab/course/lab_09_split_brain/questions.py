@@ -41,7 +41,7 @@ def late_fence(found: Report) -> str:
     return "unsafe" if found.verdict == "violated" else "safe"
 
 
-def the_cable(acknowledged: Iterable[int]) -> str:
+def partition(acknowledged: Iterable[int]) -> str:
     """Report which offices were served.
 
     `acknowledged` contains each office's number of acknowledged writes, starting with the primary's
@@ -57,4 +57,4 @@ def the_cable(acknowledged: Iterable[int]) -> str:
     return "neither-side"
 
 
-the_witness = the_cable
+with_witness = partition

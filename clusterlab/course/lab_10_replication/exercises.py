@@ -14,7 +14,7 @@ from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import has, same
 from clusterlab.experiments.failover.models import DEATH, servers_and_client
 from clusterlab.experiments.replication.models import read_from_copies, write_then_read
-from clusterlab.experiments.replication.stale_reads import refreshing
+from clusterlab.experiments.replication.stale_reads import refresh_workload
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record
 from clusterlab.protocols.replication import ReadReplicas, SemiSynchronous, WithToken
@@ -128,7 +128,7 @@ def _learners_replicas(answer: Answer) -> Demo:
     """Create three of the learner's servers, and a client with a session token."""
     return Demo(
         answer.group(3),
-        clients=[WithToken("ann", servers=SERVERS, workload=refreshing, every_ms=100)],
+        clients=[WithToken("ann", servers=SERVERS, workload=refresh_workload, every_ms=100)],
         network=Network(delay_ms=(10, 30)),
         invitation="Right-click the link between the primary and a follower, and slow it down. "
         "After Ann's next write, that follower should redirect her reads instead of "
@@ -203,7 +203,7 @@ def _learners_client(answer: Answer) -> Demo:
     """Create three lagging replicas, and the learner's client."""
     return Demo(
         ReadReplicas.group(3, lag_ms=600),
-        clients=[answer("ann", servers=SERVERS, workload=refreshing, every_ms=100)],
+        clients=[answer("ann", servers=SERVERS, workload=refresh_workload, every_ms=100)],
         network=Network(delay_ms=(10, 30)),
         invitation="The followers lag by 600 ms, so they redirect Ann after each write. Open "
         "State of the nodes, and watch her token while you crash and restart servers. "

@@ -17,7 +17,7 @@ A normal write takes about 80 ms, or 240 ms with a retry.
 """
 
 
-def copy_dies(cluster: BaseCluster) -> str | None:
+def replica_crash(cluster: BaseCluster) -> str | None:
     """Report whether writes paused or stopped after a replica crashed."""
     killed_ms = next((event.at_ms for event in cluster.trace.of("kill")), None)
     if killed_ms is None:

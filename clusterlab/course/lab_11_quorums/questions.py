@@ -21,7 +21,7 @@ A normal write takes about 80 ms, and a retry adds 200 ms.
 """
 
 
-def a_death(cluster: BaseCluster) -> str | None:
+def coordinator_crash(cluster: BaseCluster) -> str | None:
     """Report whether writes continued after a server crashed."""
     killed = cluster.trace.of("kill")
     if not killed:

@@ -13,7 +13,7 @@ from clusterlab.exercises.feedback import Feedback
 SMALLER_SIDE = "smaller side answered, %"
 
 
-def after_the_cut(carts: Mapping[str, Sequence[str]]) -> str:
+def after_healing(carts: Mapping[str, Sequence[str]]) -> str:
     """Report whose writes survived.
 
     `carts` contains each replica's items. An item names its writer, as in `east: pen`.
@@ -26,16 +26,16 @@ def after_the_cut(carts: Mapping[str, Sequence[str]]) -> str:
     return "last-write-wins"
 
 
-def the_dial(dial: Table) -> str:
+def comparison(table: Table) -> str:
     """Report which stores were both linearizable and available on the minority side."""
-    rows = dial.rows.items()
+    rows = table.rows.items()
     both = [store for store, row in rows if row["linearizable"] and row[SMALLER_SIDE]]
     return "none" if not both else "quorum-store" if both == ["quorum"] else "enough-replicas"
 
 
-def without_a_cut(dial: Table) -> str:
+def no_partition(table: Table) -> str:
     """Report whether the quorum store had the fastest reads."""
-    reads = {store: row["read, ms"] for store, row in dial.rows.items()}
+    reads = {store: row["read, ms"] for store, row in table.rows.items()}
     if min(reads, key=lambda store: reads[store] or 0) == "quorum":
         return "quorum-store"
     return "local-reads"
@@ -59,7 +59,7 @@ def one_winner(feedback: Feedback) -> str:
     return "never-converges" if feedback.property == "ReplicasConverge" else "write-lost"
 
 
-def smaller_side(answered: Mapping[str, int]) -> str | None:
+def minority_side(answered: Mapping[str, int]) -> str | None:
     """Report whether the west client was served, based on each client's completed operations."""
     if answered["west"] == 0:
         return "no-service"

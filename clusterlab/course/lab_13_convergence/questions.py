@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
 
 
-def mended(cluster: BaseCluster) -> str | None:
+def after_healing(cluster: BaseCluster) -> str | None:
     """Report what the servers show after the partition has healed."""
     emptied = any(event.data["disk"] == "lose" for event in cluster.trace.of("restart"))
     if emptied or not cluster.trace.of("heal"):

@@ -11,7 +11,7 @@ from clusterlab.check.search.report import Report
 from clusterlab.notebook.network_game import NetworkGame
 
 
-def second_wish(chosen: str) -> str | None:
+def second_proposal(chosen: str) -> str | None:
     return chosen if chosen in ("green", "red") else None
 
 

@@ -16,7 +16,9 @@ def _count_writes(cluster: BaseCluster) -> dict[NodeId, int]:
     return {node: sum(entry.command is not None for entry in log) for node, log in logs.items()}
 
 
-def cut_off(run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]] | BaseCluster) -> str | None:
+def minority_leader(
+    run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]] | BaseCluster,
+) -> str | None:
     """Report which logs contain the writes after the partition has healed."""
     if isinstance(run, BaseCluster):
         is_ready, after = bool(run.history.operations and run.trace.of("heal")), _count_writes(run)
@@ -31,7 +33,7 @@ def cut_off(run: tuple[Mapping[NodeId, int], Mapping[NodeId, int]] | BaseCluster
     return "two-logs"
 
 
-def long_away(run: tuple[int, int]) -> str:
+def catch_up(run: tuple[int, int]) -> str:
     """Report how the number of rejections compares with the number of missed entries."""
     refusals, missed = run
     if refusals <= 2:
@@ -41,7 +43,7 @@ def long_away(run: tuple[int, int]) -> str:
     return "binary-search"
 
 
-def quiet_leader(run: tuple[Collection[Mapping[str, int]], Collection[int]] | BaseCluster) -> str:
+def without_no_op(run: tuple[Collection[Mapping[str, int]], Collection[int]] | BaseCluster) -> str:
     """Report whether the write is committed, uncommitted or lost on the running servers."""
     if isinstance(run, BaseCluster):
         states = [run.state(node) for node in run.servers if run.health(node) == "up"]

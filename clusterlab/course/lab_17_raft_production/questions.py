@@ -12,7 +12,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.notebook.network_game import NetworkGame
 
 
-def away(cluster: BaseCluster) -> str | None:
+def lagging_follower(cluster: BaseCluster) -> str | None:
     """Report whether the restarted server was sent a snapshot."""
     back = cluster.trace.of("restart")
     if not back:
@@ -25,7 +25,7 @@ def away(cluster: BaseCluster) -> str | None:
     return "snapshot" if sent["InstallSnapshot"] else "all-entries"
 
 
-def hand_over(pauses_ms: Mapping[str, float]) -> str | None:
+def leadership_transfer(pauses_ms: Mapping[str, float]) -> str | None:
     """Compare the longest pause in writes after a leadership transfer and after a leader crash."""
     killed, handed = pauses_ms["killed"], pauses_ms["handed over"]
     return "shorter" if handed < killed / 2 else "same" if handed < 2 * killed else "longer"

@@ -21,7 +21,7 @@ def _waiting(cluster: BaseCluster, dead: NodeId) -> tuple[list[NodeId], list[Nod
     return [one for one in users if one not in served], [one for one in users if one in served]
 
 
-def a_death(cluster: BaseCluster) -> str | None:
+def server_crash(cluster: BaseCluster) -> str | None:
     """Report whose writes stopped after a server crashed."""
     killed = [event.node for event in cluster.trace.of("kill") if event.node in cluster.servers]
     dead = [node for node in killed if cluster.health(node) == "dead"]

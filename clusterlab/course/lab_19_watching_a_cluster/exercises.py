@@ -13,8 +13,8 @@ from clusterlab.experiments.operations.synthetic_metrics import (
     NOTICED,
     SETTLED,
     Nights,
-    judged,
-    nights,
+    generate_nights,
+    score_alerts,
 )
 from clusterlab.protocols.monitoring.alerts import Alarm, Sample
 from clusterlab.protocols.monitoring.collector import Collector
@@ -208,9 +208,9 @@ class WholeNights:
     def __call__(self, answer: Answer, say: Say) -> Finding:
         """Report the first missed outage or false alarm, if there is one."""
         say("ten nights")
-        measured = nights(self.seed)
+        measured = generate_nights(self.seed)
         rings = _rings(answer, measured.samples)
-        rung = judged(rings, measured.outages)
+        rung = score_alerts(rings, measured.outages)
         for outage, noticed in zip(measured.outages, rung.noticed, strict=True):
             if noticed is None or noticed > NOTICED:
                 few = measured.samples[outage.start].requests < 100

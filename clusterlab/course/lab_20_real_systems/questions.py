@@ -31,9 +31,9 @@ def leader_dies(cluster: BaseCluster) -> str | None:
     return "a-few-seconds" if pause_ms > SHORT_PAUSE_MS else "under-a-second"
 
 
-def the_map(dial: Table) -> str | None:
+def comparison(table: Table) -> str | None:
     """Report whether every non-linearizable store kept serving the minority side."""
-    alone = [row[SERVED] for row in dial.rows.values() if row["linearizable"] is False]
+    alone = [row[SERVED] for row in table.rows.values() if row["linearizable"] is False]
     return "keeps-answering" if alone and all(alone) else None
 
 

@@ -14,8 +14,8 @@ from clusterlab.core.display.tables import Metric
 from clusterlab.experiments import ON_REAL_SERVERS
 from clusterlab.experiments.base import Experiment, Outcome
 from clusterlab.experiments.real.fifty_faults import FiftyFaults
-from clusterlab.experiments.real.recorded import PROGRAMS, keep
-from clusterlab.experiments.systems.comparison import SERVED, SYSTEMS, Real
+from clusterlab.experiments.real.recorded import PROGRAMS, save_recording
+from clusterlab.experiments.systems.comparison import SERVED, SYSTEMS, RealSystemRun
 
 OPTIONS: Mapping[str, Mapping[str, Any]] = {
     name: {"node_timeout_ms": 3000}
@@ -32,7 +32,7 @@ def _experiments() -> Iterable[tuple[str, Experiment]]:
         if name.partition("-")[0] in PROGRAMS and not issubclass(experiment, FiftyFaults):
             yield name, experiment(**OPTIONS.get(name, {}))
     for one in SYSTEMS.values():
-        if isinstance(one, Real):
+        if isinstance(one, RealSystemRun):
             yield one.recording, one
 
 
@@ -64,9 +64,9 @@ def typical(runs: list[Outcome]) -> Outcome:
 
 def _run(experiment: Experiment) -> tuple[Outcome, list[str]]:
     """Run an experiment on real servers. Return its outcome and its output."""
-    times = RUNS_OF_A_ROW if isinstance(experiment, Real) else 1
+    times = RUNS_OF_A_ROW if isinstance(experiment, RealSystemRun) else 1
     output: list[list[str]] = [[] for _ in range(times)]
-    runs = [Experiment.carry_out(experiment, "real", 0, lines.append) for lines in output]
+    runs = [Experiment.execute(experiment, "real", 0, lines.append) for lines in output]
     if times == 1:
         return runs[0], output[0]
     sys.stdout.writelines(f"  {run.figures}\n" for run in runs)
@@ -86,7 +86,11 @@ def main(names: list[str]) -> int:
             continue
         outcome, output = _run(experiment)
         failed += not outcome.ok
-        kept = f"{keep(name, outcome, output).stat().st_size:,} bytes" if outcome.ok else "failed"
+        kept = (
+            f"{save_recording(name, outcome, output).stat().st_size:,} bytes"
+            if outcome.ok
+            else "failed"
+        )
         sys.stdout.write(f"{name}: {kept}\n{outcome.findings}\n")
     return failed
 

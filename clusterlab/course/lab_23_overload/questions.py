@@ -13,7 +13,7 @@ FULL_MS = 5_000
 """By this time, the overloaded server's queueing delay exceeds the client timeout."""
 
 
-def mended(cluster: BaseCluster) -> str | None:
+def after_restart(cluster: BaseCluster) -> str | None:
     """Report whether the success rate recovered after the crashed server restarted."""
     back = cluster.trace.of("restart")
     if not back:
@@ -28,7 +28,7 @@ def mended(cluster: BaseCluster) -> str | None:
     return "partly-recovers"
 
 
-def too_many(cluster: BaseCluster) -> str | None:
+def overload(cluster: BaseCluster) -> str | None:
     """Report what fraction of the requests succeeded once the queue had built up."""
     later = ServiceStats.of(cluster.history, since_ms=FULL_MS)
     if not later.offered:

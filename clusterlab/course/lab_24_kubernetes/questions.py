@@ -64,6 +64,6 @@ def stateful(cluster: BaseCluster) -> str | None:
     return "both" if "db" in replaced else "deployment-only" if replaced else "neither"
 
 
-def forced(cluster: BaseCluster) -> str | None:
+def force_delete(cluster: BaseCluster) -> str | None:
     """Report whether two processes are running as db-0."""
     return "two-pods" if _running(cluster, "db-0") > 1 else None

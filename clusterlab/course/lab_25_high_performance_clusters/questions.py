@@ -22,6 +22,6 @@ def dead_member(cluster: BaseCluster) -> str | None:
     return "all-wait" if len(rounds) < 2 else "slower"
 
 
-def half_gangs(cluster: BaseCluster) -> str | None:
+def partial_gangs(cluster: BaseCluster) -> str | None:
     """Report whether the two jobs behind the first one finished."""
     return {1: "deadlock", 3: "in-turn"}.get(len(cluster.history.ok()))

@@ -6,15 +6,15 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment
 from clusterlab.experiments.cap import models as quorum_models
-from clusterlab.experiments.cap.partition_run import STORES, CapStore, Measures, Store
+from clusterlab.experiments.cap.partition_run import STORES, PartitionRun, StoreMetrics, StoreSetup
 
-KNOWN = {store.name: store for store in STORES}
+KNOWN_STORES = {store.name: store for store in STORES}
 
 
-class CapDial(Comparison):
+class CapComparison(Comparison):
     """Compare the availability, latency and lost updates of several stores during a partition."""
 
-    name = "cap-dial"
+    name = "cap-comparison"
     worlds = (
         quorum_models.write_then_read(
             "Two replicas; a read or a write waits for only one", quorum_models.AsksTooFew
@@ -26,7 +26,7 @@ class CapDial(Comparison):
 
     def __init__(
         self,
-        stores: Iterable[str] = tuple(KNOWN),
+        stores: Iterable[str] = tuple(KNOWN_STORES),
         own: Mapping[str, Callable[[], Sequence[Node]]] | None = None,
     ) -> None:
         """Choose the stores to compare.
@@ -37,18 +37,18 @@ class CapDial(Comparison):
                 These stores are treated as leaderless, so each client uses its nearest server.
         """
         for name in stores:
-            check_name(name, KNOWN, "store")
+            check_name(name, KNOWN_STORES, "store")
         further = (
-            Store(name, "is your own store.", make, leads=False, consistent=None)
+            StoreSetup(name, "is your own store.", make, leads=False, consistent=None)
             for name, make in (own or {}).items()
         )
-        self.stores = [*(KNOWN[name] for name in stores), *further]
+        self.stores = [*(KNOWN_STORES[name] for name in stores), *further]
 
     def parts(self) -> Sequence[Experiment]:
-        return [CapStore(store) for store in self.stores]
+        return [PartitionRun(store) for store in self.stores]
 
     @property
-    def measures(self) -> list[Measures]:
+    def measures(self) -> list[StoreMetrics]:
         return [run.measures for run in self.runs if run.measures is not None]
 
     table = measures  # the old name, from the first release
@@ -63,7 +63,7 @@ class CapDial(Comparison):
         yield Check("local reads are faster than quorum reads", held, detail)
 
 
-class CapMinorityClient(CapDial):
+class CapMinorityClient(CapComparison):
     """Compare what a client on the minority side of a partition gets from Raft and from a CRDT."""
 
     name = "cap-minority-client"

@@ -9,6 +9,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.history import Operation
 from clusterlab.core.message import Message
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import ok_or_unknown
@@ -27,7 +28,7 @@ from clusterlab.protocols.raft.production import LeasedRaft
 KEYS = ("x", "y", "z")
 
 
-class Pace(NamedTuple):
+class PhaseDurations(NamedTuple):
     """The duration of each phase of the run. Stores differ in how fast they detect failures."""
 
     whole_ms: float = 800
@@ -41,11 +42,11 @@ class Pace(NamedTuple):
     """The minimum and maximum pause before each operation."""
 
 
-AS_EVER = Pace()
+DEFAULT_DURATIONS = PhaseDurations()
 
 
 @dataclass(frozen=True)
-class Store:
+class StoreSetup:
     """A store under test: its servers, how clients find a server, and its CAP trade-off."""
 
     name: str
@@ -58,11 +59,11 @@ class Store:
 
     None means that the choice is unknown, so neither property is checked.
     """
-    pace: Pace = AS_EVER
+    pace: PhaseDurations = DEFAULT_DURATIONS
 
 
-STORES: tuple[Store, ...] = (
-    Store(
+STORES: tuple[StoreSetup, ...] = (
+    StoreSetup(
         "raft",
         "is unavailable on the minority side, and every operation needs a round trip to a "
         "majority.",
@@ -70,14 +71,14 @@ STORES: tuple[Store, ...] = (
         leads=True,
         consistent=True,
     ),
-    Store(
+    StoreSetup(
         "lease",
         "is unavailable on the minority side, and relies on clocks to read without a round trip.",
         lambda: LeasedRaft.group(5),
         leads=True,
         consistent=True,
     ),
-    Store(
+    StoreSetup(
         "quorum",
         "is unavailable on the minority side. It has no leader, so an operation needs two round "
         "trips instead of one.",
@@ -85,7 +86,7 @@ STORES: tuple[Store, ...] = (
         leads=False,
         consistent=True,
     ),
-    Store(
+    StoreSetup(
         "sloppy",
         "is available on both sides. When writes conflict, only the write with the latest "
         "timestamp is kept.",
@@ -93,7 +94,7 @@ STORES: tuple[Store, ...] = (
         leads=False,
         consistent=False,
     ),
-    Store(
+    StoreSetup(
         "async",
         "is available on both sides, acknowledges writes before replicating them, and discards "
         "one side's log when the partition heals.",
@@ -101,7 +102,7 @@ STORES: tuple[Store, ...] = (
         leads=True,
         consistent=False,
     ),
-    Store(
+    StoreSetup(
         "crdt",
         "is available on both sides, keeps both sides' writes, and leaves conflicts for you to "
         "resolve.",
@@ -123,7 +124,7 @@ LABELS = {
 
 
 @dataclass(frozen=True)
-class Measures:
+class StoreMetrics:
     """The results for one store, all measured from the client history."""
 
     store: str
@@ -169,24 +170,25 @@ class _GetsAndPuts:
         return Get(key) if draw // 10 % 2 else Put(key, f"{self.client}:{serial}")
 
 
-class CapStore(Experiment):
+@aliases(smaller_side="minority_side")
+class PartitionRun(Experiment):
     """Run one store with a client on each side of a partition, and measure both clients."""
 
     network = Network(delay_ms=(2, 8))
     readers: tuple[NodeId, NodeId] = ("r1", "r2")
     """The two clients, one on each side, that read every key so that the sides can be compared."""
-    measures: Measures = None  # type: ignore[assignment]  # None until it has run
+    measures: StoreMetrics = None  # type: ignore[assignment]  # None until it has run
     labels = LABELS
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: StoreSetup) -> None:
         self.store = store
         self.name = store.name
         self.keys: tuple[str, ...] = KEYS
         self.group = store.nodes()
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         pace = self.store.pace
-        few = self.smaller_side(cluster)
+        few = self.minority_side(cluster)
         one, other = self.readers
         many = [node for node in cluster.servers if node not in few]
         for number, side in enumerate((few, many), 1):
@@ -197,7 +199,7 @@ class CapStore(Experiment):
         cluster.run(pace.whole_ms)
         self.cut_ms = cluster.now_ms
         cluster.partition([*few, "c1", one], [*many, "c2", other])
-        story.say(f"the network is partitioned: {' '.join(few)} | {' '.join(many)}")
+        context.say(f"the network is partitioned: {' '.join(few)} | {' '.join(many)}")
         cluster.run(pace.cut_ms)
         for client in ("c1", "c2"):
             cluster.kill(client)
@@ -209,9 +211,9 @@ class CapStore(Experiment):
         cluster.run(pace.mended_ms / 3)
         self.healed = {reader: self._read_all(cluster, reader) for reader in self.readers}
         self.measures = self._measure(cluster.history.operations)
-        story.say(told(self.measures))
+        context.say(describe_metrics(self.measures))
 
-    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+    def minority_side(self, cluster: BaseCluster) -> list[NodeId]:
         """Return the minority side of the partition. If there is a leader, it is on that side."""
         if not self.store.leads:
             return list(cluster.servers[: (len(cluster.servers) - 1) // 2])
@@ -246,11 +248,11 @@ class CapStore(Experiment):
             seen[key] = answer
         return seen
 
-    def _measure(self, history: Sequence[Operation]) -> Measures:
+    def _measure(self, history: Sequence[Operation]) -> StoreMetrics:
         whole = [op for op in history if op.outcome == "ok" and self._began(op, whole=True)]
         last = self.healed[self.readers[1]]
         here, there = self.apart.values()
-        return Measures(
+        return StoreMetrics(
             store=self.store.name,
             chose=self.store.chose,
             read_ms=_median(op.latency_ms or 0.0 for op in whole if isinstance(op.call, Get)),
@@ -350,7 +352,7 @@ class CapStore(Experiment):
             )
             yield self._merge_check(m)
 
-    def _merge_check(self, m: Measures) -> Check:
+    def _merge_check(self, m: StoreMetrics) -> Check:
         if self.store.name == "crdt":
             counts = f"{m.lost} lost, {m.siblings} keys with siblings"
             return Check(
@@ -359,7 +361,7 @@ class CapStore(Experiment):
         return Check("updates are lost when the partition heals", m.lost > 0, f"{m.lost} lost")
 
 
-def told(m: Measures) -> str:
+def describe_metrics(m: StoreMetrics) -> str:
     """Summarize the results for one store."""
     consistency = "linearizable" if m.linearizable else f"{m.stale_reads} stale reads"
     return (

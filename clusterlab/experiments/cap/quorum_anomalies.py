@@ -18,12 +18,12 @@ KEY = "seat"
 """The key under test. Its replicas are n1, n2 and n3."""
 
 
-def ask(cluster: BaseCluster, name: NodeId, server: NodeId) -> None:
+def add_pinned_client(cluster: BaseCluster, name: NodeId, server: NodeId) -> None:
     """Add a client that uses one server. It never retries, because a retry would be a new write."""
     cluster.add_client(Client(name, servers=(server,), retry_ms=60_000, give_up_ms=30_000))
 
 
-class Inversion(Experiment):
+class ReadInversionRun(Experiment):
     """Two reads overlap a slow write, and the later read may return the older value."""
 
     network = Network(delay_ms=(1, 3))
@@ -34,9 +34,9 @@ class Inversion(Experiment):
             6, n=3, write_back=write_back, read_repair=False, abandon_ms=9_000
         )
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         for name, server in (("writer", "n4"), ("alice", "n5"), ("bob", "n6")):
-            ask(cluster, name, server)
+            add_pinned_client(cluster, name, server)
         cluster.invoke("writer", Put(KEY, "old"))
         cluster.run(100)
         for src, dst in (("n4", "n2"), ("n4", "n3"), ("n5", "n3"), ("n6", "n1")):
@@ -48,11 +48,11 @@ class Inversion(Experiment):
             lambda: cluster.state("n1")["versions"][KEY][0].value == "new",
             what="the new value to reach n1",
         )
-        story.say("the new value has reached n1, and is still in flight to n2 and n3")
+        context.say("the new value has reached n1, and is still in flight to n2 and n3")
         first = cluster.invoke("alice", Get(KEY))
-        story.say(f"Alice reads {first!r}")
+        context.say(f"Alice reads {first!r}")
         second = cluster.invoke("bob", Get(KEY))
-        story.say(f"then Bob reads {second!r}")
+        context.say(f"then Bob reads {second!r}")
         cluster.run(2 * SLOW_MS)
         detail = f"Alice read {first!r}, then Bob read {second!r}"
         if self.write_back:
@@ -74,12 +74,12 @@ class QuorumNotLinearizable(Comparison):
         quorum_models.two_reads(quorum_models.WritesAll),
     )
     compared = (
-        Inversion("without write-back", write_back=False),
-        Inversion("with write-back", write_back=True),
+        ReadInversionRun("without write-back", write_back=False),
+        ReadInversionRun("with write-back", write_back=True),
     )
 
 
-class Skewed(Experiment):
+class SkewedWritesRun(Experiment):
     """Two sequential writes go through two servers whose clocks differ."""
 
     network = Network(delay_ms=(1, 5))
@@ -88,18 +88,20 @@ class Skewed(Experiment):
         self.name, self.order = name, order
         self.group = QuorumStore.group(3, order=order)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
-        ask(cluster, "fast", "n1")
-        ask(cluster, "slow", "n2")
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
+        add_pinned_client(cluster, "fast", "n1")
+        add_pinned_client(cluster, "slow", "n2")
         cluster.run(50)
         cluster.skew("n1", offset_ms=10_000)
-        story.say("n1's clock is set ten seconds forward")
+        context.say("n1's clock is set ten seconds forward")
         cluster.invoke("fast", Put("x", "first"))
         cluster.run(200)
         cluster.invoke("slow", Put("x", "second"))
         cluster.run(200)
         read = cluster.invoke("slow", Get("x"))
-        story.say(f"the writes 'first' and 'second' are acknowledged in that order; x is {read!r}")
+        context.say(
+            f"the writes 'first' and 'second' are acknowledged in that order; x is {read!r}"
+        )
         verdict = check_linearizability(cluster.history, KeyValue())
         if self.order == "counter":
             yield Check("the later write survives", read == "second", verdict.explain())
@@ -116,5 +118,5 @@ class ClockSkewLww(Comparison):
         quorum_models.two_writes(quorum_models.ByTheClock, LINEARIZABLE),
         quorum_models.two_writes(quorum_models.WritesAll),
     )
-    compared = (Skewed("by clock", "clock"), Skewed("by count", "counter"))
+    compared = (SkewedWritesRun("by clock", "clock"), SkewedWritesRun("by count", "counter"))
     labels = {"by clock": "wall-clock timestamps", "by count": "logical counters"}

@@ -9,7 +9,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.cap.comparison import KNOWN
+from clusterlab.experiments.cap.comparison import KNOWN_STORES
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
 
@@ -47,7 +47,7 @@ def read_latency(delay_ms: int = 1) -> Plot:
 
 
 def _reads(name: str, delay_ms: int) -> list[float]:
-    store = KNOWN[name]
+    store = KNOWN_STORES[name]
     cluster = Simulation(store.nodes(), network=Network(delay_ms=(1, 1)))
     server = cluster.run_until_leader() if store.leads else "n1"
     for src, dst in permutations(cluster.servers, 2):

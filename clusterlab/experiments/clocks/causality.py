@@ -1,8 +1,8 @@
 """Properties that compare the nodes' timestamps with the true causal order of events.
 
-`witnessed` subclasses a store so that it records each event with its timestamp. During model
-checking, a ghost variable collects these records. The happens-before relation (Lamport 1978) is
-computed from the order of writes and message deliveries, independently of the clocks under test.
+`with_event_recording` subclasses a store so that it records each event with its timestamp. During
+model checking, a ghost variable collects these records. The happens-before relation (Lamport 1978)
+is computed from the order of writes and message deliveries, independently of the clocks under test.
 """
 
 from collections.abc import Callable, Iterator
@@ -38,7 +38,7 @@ Past: TypeAlias = tuple[tuple[Happened, ...], ...]
 """Each node's events, in local order."""
 
 
-def witnessed(store: type[Any]) -> type[Any]:
+def with_event_recording(store: type[Any]) -> type[Any]:
     """Return a subclass of `store` that records each event with its timestamp."""
 
     def note_event(self: Any, what: str, about: Written) -> None:
@@ -59,7 +59,7 @@ def _remember(past: Past, node: NodeId, name: str, data: Any) -> Past:
     return tuple(rows[name] for name in sorted(rows))
 
 
-class Order(NamedTuple):
+class CausalOrder(NamedTuple):
     """The events of a run. For each event, `before` has the indexes of its causal predecessors."""
 
     events: tuple[Happened, ...]
@@ -67,7 +67,7 @@ class Order(NamedTuple):
 
 
 @lru_cache(maxsize=100_000)
-def order_of(past: Past) -> Order:
+def causal_order(past: Past) -> CausalOrder:
     """Compute Lamport's happens-before relation."""
     events = tuple(one for row in past for one in row)
     writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
@@ -81,12 +81,12 @@ def order_of(past: Past) -> Order:
             before[at] = frozenset(direct).union(*map(ancestors, direct))
         return before[at]
 
-    return Order(events, tuple(ancestors(at) for at in range(len(events))))
+    return CausalOrder(events, tuple(ancestors(at) for at in range(len(events))))
 
 
 def _causes(world: GlobalState) -> Iterator[tuple[Happened, Happened]]:
     """Yield every pair of events in which the first happened before the second."""
-    events, before = order_of(world.ghost)
+    events, before = causal_order(world.ghost)
     for effect, causes in zip(events, before, strict=True):
         yield from ((events[at], effect) for at in sorted(causes))
 
@@ -100,7 +100,7 @@ def _numbers_rise(world: GlobalState) -> PredicateResult:
 
 
 def _counts_tell(world: GlobalState) -> PredicateResult:
-    events, before = order_of(world.ghost)
+    events, before = causal_order(world.ghost)
     for at, one in enumerate(events):
         for place, other in enumerate(events):
             by_clock, actual = _is_below(one.time, other.time), at in before[place]
@@ -128,7 +128,7 @@ def _is_below(one: Vector, other: Vector) -> bool:
 
 
 def _keeps_what_nobody_replaced(world: GlobalState) -> PredicateResult:
-    events, before = order_of(world.ghost)
+    events, before = causal_order(world.ghost)
     writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
     for node in world.nodes:
         known = {one.value for one in events if one.node == node.id}

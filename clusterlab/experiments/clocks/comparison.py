@@ -5,7 +5,12 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.network import Network
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
-from clusterlab.experiments.clocks.causality import COUNTS_TELL, EFFECTS_ARE_LATER, KEY, witnessed
+from clusterlab.experiments.clocks.causality import (
+    COUNTS_TELL,
+    EFFECTS_ARE_LATER,
+    KEY,
+    with_event_recording,
+)
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.clocks import (
     ClockStore,
@@ -22,7 +27,7 @@ KEYS = 5
 AFTERWARDS, AT_ONCE = "replacing writes lost", "concurrent writes lost"
 
 
-class OneClock(Experiment):
+class ClockRun(Experiment):
     """Count the writes that a store loses with one kind of clock."""
 
     network = Network(delay_ms=(100, 150))
@@ -32,7 +37,7 @@ class OneClock(Experiment):
         self.name, self.store, self.numbers = name, store, numbers
         self.group = store.group(3)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.skew("n1", offset_ms=AHEAD_MS)
         for key in range(KEYS):
             cluster.invoke("n1", Put(f"seat {key}", "first"))
@@ -51,7 +56,7 @@ class OneClock(Experiment):
         detail = ", ".join(
             f"{count} of {KEYS} {self.labels.get(what, what)}" for what, count in lost.items()
         )
-        story.say(detail)
+        context.say(detail)
         yield {**lost, "numbers with each write": self.numbers}
         clocks_lie, tells_apart = self.store is WallClockStore, self.store is VectorStore
         after, at_once = lost[AFTERWARDS], lost[AT_ONCE]
@@ -67,7 +72,7 @@ def _in_every_run(store: type[ClockStore], clocks: str, order: Property, breaks:
     return SmallWorld(
         f"Three servers with {clocks}, and two writes in the same millisecond",
         store,
-        lambda kind: witnessed(kind).group(3),
+        lambda kind: with_event_recording(kind).group(3),
         breaks=breaks or None,
         properties=order,
         network="multiset",
@@ -87,8 +92,8 @@ class FourClocks(Comparison):
         _in_every_run(VectorStore, "vector clocks", COUNTS_TELL, ""),
     )
     compared = (
-        OneClock("wall clock", WallClockStore, 1),
-        OneClock("Lamport clock", LamportStore, 1),
-        OneClock("hybrid clock", HybridStore, 2),
-        OneClock("vector clock", VectorStore, 3),
+        ClockRun("wall clock", WallClockStore, 1),
+        ClockRun("Lamport clock", LamportStore, 1),
+        ClockRun("hybrid clock", HybridStore, 2),
+        ClockRun("vector clock", VectorStore, 3),
     )

@@ -6,16 +6,16 @@ from math import sqrt
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments.base import Check, Comparison
-from clusterlab.experiments.computing.failures import LongJob
+from clusterlab.experiments.computing.failures import CheckpointedJobRun
 
 SAVE_S = 0.2
-FAILS_S = 10_000
+MTBF_S = 10_000
 """The mean time between failures (MTBF) of a single machine, in seconds."""
 FACTORS = (0.2, 1, 5)
 """The checkpoint intervals to try, as multiples of the interval from Young's formula."""
 
 
-def young(fails_s: float) -> float:
+def young_interval_s(fails_s: float) -> float:
     """Return the optimal checkpoint interval in seconds for an MTBF of `fails_s` (Young 1974)."""
     return sqrt(2 * SAVE_S * fails_s)
 
@@ -43,14 +43,16 @@ class CheckpointsAtScale(Comparison):
             )
         self.machines = tuple(sorted({*machines}))
 
-    def parts(self) -> Sequence[LongJob]:
+    def parts(self) -> Sequence[CheckpointedJobRun]:
         self.counts = (3_000,) if self.live else self.machines
         jobs = []
         for count in self.counts:
-            fails_s = FAILS_S / count
+            fails_s = MTBF_S / count
             for factor in FACTORS:
                 for_s = 8 if self.live else 50 * fails_s
-                job = LongJob(factor * young(fails_s), live=self.live, for_s=for_s, fails_s=fails_s)
+                job = CheckpointedJobRun(
+                    factor * young_interval_s(fails_s), live=self.live, for_s=for_s, fails_s=fails_s
+                )
                 job.name = f"{count:,} machines, {job.name}"
                 jobs.append(job)
         return jobs
@@ -61,8 +63,8 @@ class CheckpointsAtScale(Comparison):
         columns = ("time that was of use, %", "5 times as often, %", "5 times as seldom, %")
         return {
             f"{count:,} machines": {
-                "a failure every, s": FAILS_S / count,
-                "it saves every, s": round(young(FAILS_S / count), 2),
+                "a failure every, s": MTBF_S / count,
+                "it saves every, s": round(young_interval_s(MTBF_S / count), 2),
                 **{
                     name: shares[3 * place + which]
                     for name, which in zip(columns, order, strict=True)

@@ -18,10 +18,10 @@ from clusterlab.sim import Simulation
 
 LIMIT_MS = 120_000
 MEMBERS_MAX = 200
-LOOK_MS = 20
+POLL_MS = 20
 
 
-class Rounds(Experiment):
+class CollectiveRun(Experiment):
     """Run a group of members through rounds of computation, each followed by an all-reduce.
 
     Args:
@@ -47,19 +47,19 @@ class Rounds(Experiment):
         self.options: dict[str, Any] = {"timeout_ms": None, **options}
         self.group = kind.group(size, **self.options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         while any(cluster.state(name)["round"] <= self.rounds for name in cluster.servers[::-1]):
             if cluster.now_ms > LIMIT_MS:
                 raise LimitReached(f"{self.rounds} rounds didn't finish within {LIMIT_MS:,} ms.")
-            cluster.run(LOOK_MS)
+            cluster.run(POLL_MS)
         begun = [event.at_ms for event in cluster.trace.notes("task begins")]
         ended = [event.at_ms for event in cluster.trace.notes("task counts")]
         self.took_ms = max(ended) - min(begun)
         self.sums = {cluster.state(name)["sums"] for name in cluster.servers}
-        story.say(f"{self.took_ms:,.0f} ms")
+        context.say(f"{self.took_ms:,.0f} ms")
 
 
-class Reduced(Rounds):
+class AllReduceRun(CollectiveRun):
     """A run that measures the duration and network traffic of one all-reduce."""
 
     def figures(self, cluster: BaseCluster) -> Metrics:
@@ -69,12 +69,12 @@ class Reduced(Rounds):
                 numbers[event.node] += len(event.data["msg"].numbers)
         return {
             "ms": round(self.took_ms, 1),
-            "messages one after the other": messages_in_a_row(self.kind, self.size),
+            "messages one after the other": count_sequential_messages(self.kind, self.size),
             "numbers through the busiest card": max(numbers.values()),
         }
 
 
-def messages_in_a_row(kind: type[Member], size: int) -> int:
+def count_sequential_messages(kind: type[Member], size: int) -> int:
     """Count the sequential messages in an all-reduce by simulating it with a 1 ms message delay."""
     cluster = Simulation(kind.group(size, vector_size=size), network=Network(delay_ms=(1, 1)))
     cluster.run(2 * size)
@@ -103,12 +103,12 @@ class AllReduce(Comparison):
             raise ScenarioError(f"members must be between 2 and {MEMBERS_MAX}, but got {members}.")
         self.members = members
 
-    def parts(self) -> Sequence[Reduced]:
+    def parts(self) -> Sequence[AllReduceRun]:
         size = min(self.members, 5) if self.live else self.members
         algorithms = {"all to one": Star, "a tree": Tree, "a ring": Ring}
         amounts, each_ms = ((1_600,), 0.1) if self.live else ((1_600, 16), 0.01)
         return [
-            Reduced(
+            AllReduceRun(
                 f"{name}, {numbers:,} numbers", kind, size, numbers=numbers, ms_per_value=each_ms
             )
             for numbers in amounts
@@ -137,10 +137,10 @@ class Coupling(Comparison):
 
     name = "coupling"
 
-    def parts(self) -> Sequence[Rounds]:
+    def parts(self) -> Sequence[CollectiveRun]:
         sizes, sums = ((1, 4), (1, 100)) if self.live else ((1, 8, 64), (1, 100))
         return [
-            Coupled(f"{_counted(size, 'machine')}, {_counted(count, 'sum')}", size, count)
+            CoupledJobRun(f"{_counted(size, 'machine')}, {_counted(count, 'sum')}", size, count)
             for count in sums
             for size in sizes
         ]
@@ -159,7 +159,7 @@ WORK_MS = 1_000
 """The time that one machine needs for the whole job."""
 
 
-class Coupled(Rounds):
+class CoupledJobRun(CollectiveRun):
     """A job that is split evenly across machines. `sums` is the number of all-reduces."""
 
     def __init__(self, name: str, size: int, sums: int) -> None:
@@ -179,7 +179,7 @@ class SlowSteps(Comparison):
 
     name = "slow-steps"
 
-    def parts(self) -> Sequence[Rounds]:
+    def parts(self) -> Sequence[CollectiveRun]:
         step = Sometimes(50, 500, 0.05) if self.live else Sometimes(10, 110, 0.002)
         options = {
             "numbers": 1,
@@ -188,7 +188,7 @@ class SlowSteps(Comparison):
             "compute_ms": step,
         }
         sizes = (1, 6) if self.live else (1, 30, 1_000)
-        return [Step(_counted(size, "machine"), Tree, size, **options) for size in sizes]
+        return [StepTimeRun(_counted(size, "machine"), Tree, size, **options) for size in sizes]
 
     def compare(self) -> Iterable[Check]:
         alone, *_, together = self.runs
@@ -201,7 +201,7 @@ class SlowSteps(Comparison):
         )
 
 
-class Step(Rounds):
+class StepTimeRun(CollectiveRun):
     """A run that measures the mean step time. Each step waits for the slowest machine."""
 
     record = False  # a full trace of a thousand machines would be huge

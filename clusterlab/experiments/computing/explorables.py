@@ -13,7 +13,7 @@ from statistics import fmean
 
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
-from clusterlab.experiments.computing.checkpoint_scaling import FAILS_S, SAVE_S, young
+from clusterlab.experiments.computing.checkpoint_scaling import MTBF_S, SAVE_S, young_interval_s
 from clusterlab.experiments.computing.collectives import WORK_MS
 from clusterlab.protocols.computing.all_reduce import Member, Ring, Star, Tree
 from clusterlab.sim import Simulation
@@ -102,12 +102,12 @@ def useful_work(machines: int = 10) -> Plot:
     curve is calculated with the model of Daly 2006, "A Higher Order Estimate of the Optimum
     Checkpoint Interval for Restart Dumps", with no restart time.
     """
-    mtbf_s = FAILS_S / machines
+    mtbf_s = MTBF_S / machines
 
     def percent(interval_s: float) -> float:
         return 100 * interval_s / (mtbf_s * expm1((interval_s + SAVE_S) / mtbf_s))
 
-    best_s = young(mtbf_s)
+    best_s = young_interval_s(mtbf_s)
     return Plot(
         {
             "Useful work": [(tenths / 10, percent(tenths / 10)) for tenths in range(1, 301)],

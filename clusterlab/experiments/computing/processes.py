@@ -33,7 +33,7 @@ TEXT_MAX = 1_500_000
 Watch: TypeAlias = Callable[[Trace], None]
 
 
-class WorkedOut:
+class SequentialPool:
     """A stand-in for `Pool` that runs tasks sequentially and estimates the parallel time."""
 
     def __init__(self, processes: int) -> None:
@@ -99,8 +99,8 @@ def _write(trace: Trace, events: Iterable[tuple[float, str, str, int]]) -> None:
             trace.append(1000 * at_s, process, "note", data)
 
 
-def workers(processes: int, engine: str, say: Say) -> "Pool | WorkedOut":
-    """Return a pool of Ray processes for the `live` engine, and a `WorkedOut` for other engines.
+def create_pool(processes: int, engine: str, say: Say) -> "Pool | SequentialPool":
+    """Return a pool of Ray processes for the `live` engine, and else a `SequentialPool`.
 
     Raises:
         ScenarioError: `processes` isn't between 1 and `PROCESSES_MAX`.
@@ -118,10 +118,10 @@ def workers(processes: int, engine: str, say: Say) -> "Pool | WorkedOut":
         "In simulation mode, one process runs and times all the tasks. The parallel "
         "schedule is estimated from those times."
     )
-    return WorkedOut(processes)
+    return SequentialPool(processes)
 
 
-def texts_of_python() -> tuple[str, ...]:
+def standard_library_texts() -> tuple[str, ...]:
     """Return the source code of the standard library as sample text.
 
     If the standard library is zipped, return the docstrings of the `os` module instead.
@@ -136,7 +136,7 @@ def texts_of_python() -> tuple[str, ...]:
     return tuple(texts) or tuple(str(member.__doc__) for member in members)
 
 
-def in_pieces(texts: Sequence[str], pieces: int) -> list[str]:
+def split_evenly(texts: Sequence[str], pieces: int) -> list[str]:
     """Join the strings, and split the result into chunks of about equal length."""
     whole, size = "\n".join(texts), -(-sum(map(len, texts)) // pieces)
     return [whole[place : place + size] for place in range(0, len(whole), size)]
@@ -171,7 +171,7 @@ class SpeedUp(Experiment):
 
     def jobs(self) -> dict[str, Callable[[MapFunction, int], Any]]:
         """Return the jobs by name. Each takes a `map`-like function and a workload multiplier."""
-        texts, count = texts_of_python(), self.processes
+        texts, count = standard_library_texts(), self.processes
 
         def plate(spread: MapFunction, times: int) -> Any:
             return heat(spread, pieces=count, size=75, steps=100 * times // SLOW)
@@ -181,13 +181,13 @@ class SpeedUp(Experiment):
                 spread, pieces=4 * count * times, points=300_000 // SLOW // count // 4
             ),
             "words of a text": lambda spread, times: words(
-                spread, in_pieces(texts[::SLOW], 4 * count) * times
+                spread, split_evenly(texts[::SLOW], 4 * count) * times
             ),
             "a plate that warms up": plate,
         }
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
-        pool, count = workers(self.processes, engine, say), self.processes
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+        pool, count = create_pool(self.processes, engine, say), self.processes
         figures: dict[str, dict[str, Metric]] = {}
         same, gained = True, []
         try:
@@ -215,15 +215,15 @@ class SpeedUp(Experiment):
             checks.append(Check("the parallel and sequential results match", same, ""))
         return Outcome(self.name, engine, seed, checks, {}, {}, 0.0, Trace(), figures)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         """Do nothing, because this experiment has no cluster."""
 
 
 def _timed(
-    job: Callable[[], Any], pool: "Pool | WorkedOut | None" = None
+    job: Callable[[], Any], pool: "Pool | SequentialPool | None" = None
 ) -> tuple[Any, float, float]:
     """Run a job. Return its result, and its sequential and parallel times in seconds."""
-    if isinstance(pool, WorkedOut):
+    if isinstance(pool, SequentialPool):
         alone_s, shared_s = pool.alone_s, pool.shared_s
         result = job()
         return result, pool.alone_s - alone_s, pool.shared_s - shared_s
@@ -258,10 +258,10 @@ class KilledProcess(Experiment):
     ) -> None:
         self.processes, self.pieces, self.kill, self.watch = processes, pieces, tuple(kill), watch
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         points = 600_000 if engine == "live" else 100_000 // SLOW
         work = [(piece, points) for piece in range(1, self.pieces + 1)]
-        trace, pool = Trace(engine=engine, seed=seed), workers(self.processes, engine, say)
+        trace, pool = Trace(engine=engine, seed=seed), create_pool(self.processes, engine, say)
         try:
             inside = pool.told(points_inside, work, kill=self.kill, watch=self.watch, trace=trace)
         finally:
@@ -279,5 +279,5 @@ class KilledProcess(Experiment):
         end_ms = trace.events[-1].at_ms if len(trace) else 0.0
         return Outcome(self.name, engine, seed, checks, trace.fault_counts(), {}, end_ms, trace)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         """Do nothing, because this experiment has no cluster."""

@@ -17,7 +17,7 @@ Jobs: TypeAlias = tuple[tuple[int, Job], ...]
 """Pairs of a submission time (ms) and a job."""
 
 
-class Line(Experiment):
+class SchedulerRun(Experiment):
     """Run one scheduler on a stream of jobs.
 
     Args:
@@ -49,8 +49,8 @@ class Line(Experiment):
         self.jobs, self.limit_ms = jobs, limit_ms
         self.group = policies.batch_cluster(machines, scheduler)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
-        jobs = self.jobs(story.random)
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
+        jobs = self.jobs(context.random)
         cluster.add_client(Submitter("users", jobs=jobs))
         begun_ms = cluster.now_ms
         while len(cluster.history.ok()) < len(jobs) and cluster.now_ms < begun_ms + self.limit_ms:
@@ -67,7 +67,7 @@ class Line(Experiment):
             for op in done
         }
         self.wait_s = fmean(self.waits_s.values()) if done else 0.0
-        story.say(f"{self.done} of {len(jobs)} jobs finished, at {self.busy:.0%} utilization")
+        context.say(f"{self.done} of {len(jobs)} jobs finished, at {self.busy:.0%} utilization")
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         return {
@@ -77,18 +77,18 @@ class Line(Experiment):
         }
 
 
-class HalfGangs(Comparison):
+class GangScheduling(Comparison):
     """Compare incremental and all-or-nothing allocation when two jobs each need 3 of 4 machines."""
 
-    name = "half-gangs"
+    name = "gang-scheduling"
     labels = {"one by one": "one machine at a time", "all or none": "gang scheduling"}
     worlds = (gangs(policies.FirstCome), gangs(policies.OneByOne, breaks=GOES_ON))
 
-    def parts(self) -> Sequence[Line]:
+    def parts(self) -> Sequence[SchedulerRun]:
         ms = 1_000 if self.live else 400
         jobs = ((0, Job(1, 4, ms)), (100, Job(2, 3, ms)), (150, Job(3, 3, ms)))
         return [
-            Line(name, kind, 4, lambda _: jobs, limit_ms=10 * ms)
+            SchedulerRun(name, kind, 4, lambda _: jobs, limit_ms=10 * ms)
             for name, kind in (
                 ("one by one", policies.OneByOne),
                 ("all or none", policies.FirstCome),
@@ -107,7 +107,7 @@ class HalfGangs(Comparison):
         )
 
 
-def mixed(random: Random) -> Jobs:
+def mixed_jobs(random: Random) -> Jobs:
     """Generate many small jobs and a few wide jobs. Most jobs overestimate their running time."""
     jobs = []
     at_ms = 0.0
@@ -120,20 +120,20 @@ def mixed(random: Random) -> Jobs:
     return tuple(jobs)
 
 
-def few(_: Random) -> Jobs:
+def few_jobs(_: Random) -> Jobs:
     """Return jobs for a live four-machine run, in which small jobs can overtake a wide job."""
     sizes = ((3, 2_000), (4, 1_000), (1, 800), (1, 800))
     return tuple((100 * n, Job(n, size, ms)) for n, (size, ms) in enumerate(sizes, 1))
 
 
-class SmallAndWide(Line):
+class WaitTimeRun(SchedulerRun):
     """A run that measures wait times separately for small jobs and wide jobs.
 
     A job is wide if it needs at least half of the machines.
     """
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
-        super().script(cluster, story)
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
+        super().script(cluster, context)
         waits: dict[bool, list[float]] = {True: [], False: []}
         for op in cluster.history.ok():
             is_wide = 2 * op.call.machines >= self.machines  # type: ignore[attr-defined]
@@ -148,16 +148,16 @@ class SmallAndWide(Line):
         }
 
 
-class BackfillLine(Comparison):
+class BackfillScheduling(Comparison):
     """Schedule 80 jobs on 16 machines, in arrival order and with backfill."""
 
     name = "backfill"
 
-    def parts(self) -> Sequence[SmallAndWide]:
-        size, jobs = (4, few) if self.live else (16, mixed)
+    def parts(self) -> Sequence[WaitTimeRun]:
+        size, jobs = (4, few_jobs) if self.live else (16, mixed_jobs)
         return [
-            SmallAndWide("first come, first served", policies.FirstCome, size, jobs),
-            SmallAndWide("with backfill", policies.Backfill, size, jobs),
+            WaitTimeRun("first come, first served", policies.FirstCome, size, jobs),
+            WaitTimeRun("with backfill", policies.Backfill, size, jobs),
         ]
 
     def compare(self) -> Iterable[Check]:
@@ -180,13 +180,13 @@ LATE = 99
 """The number of Bob's job, which is submitted last."""
 
 
-def greedy(random: Random) -> Jobs:
+def unequal_users_jobs(random: Random) -> Jobs:
     """Generate forty jobs from Ann, followed a moment later by one from Bob."""
     many = ((n, Job(n, 1, random.randint(200, 400), 400, "ann")) for n in range(1, 41))
     return (*many, (100, Job(LATE, 1, 200, 200, "bob")))
 
 
-class FairShareLine(Comparison):
+class FairShareScheduling(Comparison):
     """Compare arrival order with fair-share scheduling when one user submits forty jobs."""
 
     name = "fair-share"
@@ -195,8 +195,8 @@ class FairShareLine(Comparison):
         "by what each owner has had": "fair share",
     }
     compared = (
-        Line("in the order in which they come", policies.Backfill, 4, greedy),
-        Line("by what each owner has had", policies.FairShare, 4, greedy),
+        SchedulerRun("in the order in which they come", policies.Backfill, 4, unequal_users_jobs),
+        SchedulerRun("by what each owner has had", policies.FairShare, 4, unequal_users_jobs),
     )
 
     def compare(self) -> Iterable[Check]:

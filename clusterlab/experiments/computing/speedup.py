@@ -5,7 +5,7 @@ from typing import Any
 
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison
-from clusterlab.experiments.computing.jobs import Job, words
+from clusterlab.experiments.computing.jobs import WordCountRun, sample_text
 from clusterlab.protocols.computing import computing_cluster
 
 WORD_MS = (4, 6)
@@ -26,14 +26,14 @@ class Amdahl(Comparison):
     def __init__(self, workers: Sequence[int] = (5, 50)) -> None:
         self.workers = tuple(sorted({*workers} - {1}))
 
-    def parts(self) -> Sequence[Job]:
+    def parts(self) -> Sequence[WordCountRun]:
         self.counts = (1, 5) if self.live else (1, *self.workers)
         all_ = [self._run(f"{n} workers" if n > 1 else "1 worker", n, 1) for n in self.counts]
         return all_ if self.live else [*all_, self._run("50 workers, 50 times the text", 50, 50)]
 
-    def _run(self, name: str, workers: int, texts: int) -> Job:
+    def _run(self, name: str, workers: int, texts: int) -> WordCountRun:
         nodes = computing_cluster(workers, word_ms=10, pieces=workers, prepare_ms=500)
-        return Job(name, nodes, words(950 * texts))
+        return WordCountRun(name, nodes, sample_text(950 * texts))
 
     def compare(self) -> list[Check]:
         alone, *more = self.runs
@@ -62,12 +62,12 @@ class Straggler(Comparison):
         "one slow, 20 pieces, copies": "straggler, 20 tasks with backups",
     }
 
-    def parts(self) -> Sequence[Job]:
-        text = words(200 if self.live else 1_000)
+    def parts(self) -> Sequence[WordCountRun]:
+        text = sample_text(200 if self.live else 1_000)
 
-        def run(name: str, pieces: int, *speeds: float, backup_tasks: bool = False) -> Job:
+        def run(name: str, pieces: int, *speeds: float, backup_tasks: bool = False) -> WordCountRun:
             nodes = _five(speeds, pieces=pieces, backup_tasks=backup_tasks)
-            return Job(name, nodes, text)
+            return WordCountRun(name, nodes, text)
 
         return [
             run("all equal, 5 pieces", 5),
@@ -85,23 +85,23 @@ class Straggler(Comparison):
         yield Check("backup tasks help further", with_backups < 0.85 * small, detail)
 
 
-class LargePiece(Comparison):
+class DataSkew(Comparison):
     """Compare backup tasks with longest-first scheduling on a job with one very large task."""
 
-    name = "large-piece"
+    name = "data-skew"
     labels = {
         "the long one last": "long task last",
         "the same, with copies": "long task last, with backups",
         "the long one first": "long task first",
     }
 
-    def parts(self) -> Sequence[Job]:
+    def parts(self) -> Sequence[WordCountRun]:
         size = 9 if self.live else 45
-        texts = (*[words(size)] * 19, words(5 * size))
+        texts = (*[sample_text(size)] * 19, sample_text(5 * size))
         return [
-            Job("the long one last", _five(), texts),
-            Job("the same, with copies", _five(backup_tasks=True), texts),
-            Job("the long one first", _five(), texts[::-1]),
+            WordCountRun("the long one last", _five(), texts),
+            WordCountRun("the same, with copies", _five(backup_tasks=True), texts),
+            WordCountRun("the long one first", _five(), texts[::-1]),
         ]
 
     def compare(self) -> Iterable[Check]:

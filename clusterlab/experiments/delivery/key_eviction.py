@@ -5,14 +5,14 @@ from collections.abc import Iterable
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.experiments.base import Check, Comparison, Results, RunContext
 from clusterlab.experiments.delivery import models as delivery_models
-from clusterlab.experiments.delivery.one_bank import OneBank
+from clusterlab.experiments.delivery.one_bank import BankRun
 from clusterlab.protocols.delivery import BoundedDedupBank, IdempotentBank, Shop, deliveries
 
 OTHERS = 40
 """How many payments the other shop makes. This is twice the capacity of `BoundedDedupBank`."""
 
 
-class SleepsMeanwhile(OneBank):
+class PausedShopRun(BankRun):
     """One shop loses a reply and is then paused, while another shop keeps making payments."""
 
     labels = {
@@ -23,13 +23,13 @@ class SleepsMeanwhile(OneBank):
         "what shops still wait for": "keep keys until acknowledged",
     }
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.add_client(Shop("sleeper", sales=1))
         cluster.link("bank", "sleeper", loss=1.0)
         cluster.run_until(lambda: self.made(cluster) == 1, what="the payment to be made")
         cluster.pause("sleeper")
         cluster.heal()
-        story.say("the payment is made, the reply is lost, and the shop is paused")
+        context.say("the payment is made, the reply is lost, and the shop is paused")
         cluster.add_client(Shop("busy", sales=OTHERS, every_ms=20))
         cluster.run_until(
             lambda: len(cluster.trace.of("return", node="busy")) == OTHERS, what="the other shop"
@@ -42,7 +42,7 @@ class SleepsMeanwhile(OneBank):
             what="the paused shop to get a reply",
         )
         self.times = self.made(cluster)
-        story.say("the shop resumes and retries, and the bank confirms the payment")
+        context.say("the shop resumes and retries, and the bank confirms the payment")
         yield {
             "payments meanwhile": deliveries(cluster.trace, "busy")["once"],
             "numbers remembered": self.remembers,
@@ -54,13 +54,13 @@ class SleepsMeanwhile(OneBank):
         return int(cluster.state("bank")["taken"].get("sleeper", 0)) // Shop("sleeper").price
 
 
-class DeliverySleeper(Comparison):
+class DeliveryKeyEviction(Comparison):
     """Compare two retention policies for idempotency keys.
 
     One bank keeps only the most recent keys. The other keeps each key until it is acknowledged.
     """
 
-    name = "delivery-sleeper"
+    name = "delivery-key-eviction"
     worlds = (
         delivery_models.payments(
             "The bank stores only one idempotency key",
@@ -71,8 +71,8 @@ class DeliverySleeper(Comparison):
         ),
     )
     compared = (
-        SleepsMeanwhile("the last 20 payments", BoundedDedupBank),
-        SleepsMeanwhile("what shops still wait for", IdempotentBank),
+        PausedShopRun("the last 20 payments", BoundedDedupBank),
+        PausedShopRun("what shops still wait for", IdempotentBank),
     )
 
     def compare(self) -> Iterable[Check]:

@@ -9,18 +9,18 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.experiments.delivery import models as delivery_models
-from clusterlab.experiments.delivery.one_bank import OneBank
+from clusterlab.experiments.delivery.one_bank import BankRun
 from clusterlab.protocols import delivery
 
 SALES = 40
 DELAY_MS = (10.0, 30.0)
-PATIENCE_MS = 200.0
+TIMEOUT_MS = 200.0
 SLOW_MS = (400.0, 450.0)
 LATE_MS = 500
 """How long to wait for the last delayed message to arrive."""
 
 
-class Way(NamedTuple):
+class DeliveryStrategy(NamedTuple):
     """A delivery strategy, which consists of a client class and a bank class."""
 
     name: str
@@ -28,15 +28,15 @@ class Way(NamedTuple):
     bank: type[delivery.Bank]
 
 
-WAYS = (
-    Way("send once", delivery.AtMostOnceShop, delivery.Bank),
-    Way("retry", delivery.Shop, delivery.Bank),
-    Way("retry with numbers", delivery.Shop, delivery.IdempotentBank),
-    Way("numbers and order", delivery.Shop, delivery.OrderedBank),
+STRATEGIES = (
+    DeliveryStrategy("send once", delivery.AtMostOnceShop, delivery.Bank),
+    DeliveryStrategy("retry", delivery.Shop, delivery.Bank),
+    DeliveryStrategy("retry with numbers", delivery.Shop, delivery.IdempotentBank),
+    DeliveryStrategy("numbers and order", delivery.Shop, delivery.OrderedBank),
 )
 
 
-class Payments(OneBank):
+class PaymentsRun(BankRun):
     """Make `SALES` payments with one delivery strategy, and count how often each was applied."""
 
     labels = {
@@ -45,11 +45,11 @@ class Payments(OneBank):
         "until all were told, s": "total time (s)",
     }
 
-    def __init__(self, way: Way, network: Network) -> None:
+    def __init__(self, way: DeliveryStrategy, network: Network) -> None:
         super().__init__(way.name, way.bank)
         self.way, self.network = way, network
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.add_client(self.way.shop("shop", sales=SALES, every_ms=30))
         cluster.run_until(
             lambda: len(cluster.trace.of("return")) == SALES, what="every payment to return"
@@ -60,10 +60,10 @@ class Payments(OneBank):
         yield {**self.counts, "until all were told, s": round(self.last_ms / 1000, 1)}
 
 
-class DeliveryWays(Comparison):
+class DeliveryStrategies(Comparison):
     """Compare four strategies: send once, retry, add idempotency keys, and also enforce order."""
 
-    name = "delivery-ways"
+    name = "delivery-strategies"
     worlds = (
         delivery_models.payments(
             "The shop retries without idempotency keys",
@@ -89,7 +89,7 @@ class DeliveryWays(Comparison):
         self.network = Network(delay_ms, loss, duplicate, reorder)
 
     def parts(self) -> Sequence[Experiment]:
-        return [Payments(way, self.network) for way in WAYS]
+        return [PaymentsRun(way, self.network) for way in STRATEGIES]
 
     def compare(self) -> Iterable[Check]:
         once, retry, numbers, order = (run.counts for run in self.runs)
@@ -115,7 +115,7 @@ class DeliveryWays(Comparison):
 
 
 @aliases(patience_ms="timeout_ms")
-class Silence(OneBank):
+class TimeoutRun(BankRun):
     """A single payment request that times out.
 
     Args:
@@ -140,13 +140,13 @@ class Silence(OneBank):
         there: Mapping[str, float] | None = None,
         back: Mapping[str, float] | None = None,
         delay_ms: Range | None = None,
-        timeout_ms: float = PATIENCE_MS,
+        timeout_ms: float = TIMEOUT_MS,
     ) -> None:
         super().__init__(name)
         self.there, self.back, self.delay_ms = there or {}, back or {}, delay_ms
         self.timeout_ms = timeout_ms
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.add_client(delivery.AtMostOnceShop("shop", sales=1, timeout_ms=self.timeout_ms))
         cluster.link("shop", "bank", delay_ms=self.delay_ms, **self.there)  # type: ignore[arg-type]
         cluster.link("bank", "shop", **self.back)  # type: ignore[arg-type]
@@ -154,7 +154,7 @@ class Silence(OneBank):
         self.at_timeout = delivery.deliveries(cluster.trace)["once"]
         cluster.run(LATE_MS)
         self.later = delivery.deliveries(cluster.trace)["once"]
-        story.say("the shop stops waiting, and half a second later we check the bank's records")
+        context.say("the shop stops waiting, and half a second later we check the bank's records")
         heard = cluster.trace.of("return")[0].data["outcome"]
         yield {
             "the shop heard": "nothing" if heard == "info" else "an answer",
@@ -169,16 +169,16 @@ class DeliveryTimeout(Comparison):
 
     name = "delivery-timeout"
 
-    def __init__(self, timeout_ms: float = PATIENCE_MS) -> None:
+    def __init__(self, timeout_ms: float = TIMEOUT_MS) -> None:
         """`timeout_ms` is how long the shop waits for a reply."""
         self.timeout_ms = timeout_ms
 
     def parts(self) -> Sequence[Experiment]:
         wait: dict[str, Any] = {"timeout_ms": self.timeout_ms}
         return [
-            Silence("the request is lost", there={"loss": 1.0}, **wait),
-            Silence("the answer is lost", back={"loss": 1.0}, **wait),
-            Silence("the request is late", delay_ms=SLOW_MS, **wait),
+            TimeoutRun("the request is lost", there={"loss": 1.0}, **wait),
+            TimeoutRun("the answer is lost", back={"loss": 1.0}, **wait),
+            TimeoutRun("the request is late", delay_ms=SLOW_MS, **wait),
         ]
 
     def compare(self) -> Iterable[Check]:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
@@ -16,7 +17,7 @@ SUSPECTS, DEAD = "suspects", "dead"
 MINUTE_MS = 60_000
 
 
-class Accusation(NamedTuple):
+class SuspicionEvent(NamedTuple):
     """An event in which one node starts to suspect another node or declares it dead."""
 
     at_ms: float
@@ -26,7 +27,7 @@ class Accusation(NamedTuple):
     """How many milliseconds the suspected node had been down, or None for a false positive."""
 
 
-def accusations(trace: Trace, what: str = SUSPECTS) -> list[Accusation]:
+def suspicion_events(trace: Trace, what: str = SUSPECTS) -> list[SuspicionEvent]:
     """List the events in which a node added another node to a list in its `status()`.
 
     `what` is the key of that list.
@@ -46,11 +47,12 @@ def accusations(trace: Trace, what: str = SUSPECTS) -> list[Accusation]:
             now = set(event.data.get(what, ()))
             for node in sorted(now - suspected.get(event.node, set())):
                 since_ms = event.at_ms - crashed_ms[node] if node in crashed_ms else None
-                found.append(Accusation(event.at_ms, event.node, node, since_ms))
+                found.append(SuspicionEvent(event.at_ms, event.node, node, since_ms))
             suspected[event.node] = now
     return found
 
 
+@aliases(found_ms="detection_ms", wrong_a_minute="false_positives_per_minute")
 class DetectionRun(Experiment):
     """Run a group of failure detectors under faults and crashes, and record their suspicions.
 
@@ -93,7 +95,7 @@ class DetectionRun(Experiment):
         self._deaths = deaths
         self.group = nodes()
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         cluster.run(1_000)
         begin_ms = cluster.now_ms
         play(cluster, self._faults)
@@ -102,28 +104,32 @@ class DetectionRun(Experiment):
         end_ms = cluster.now_ms
         for victim in cluster.servers[: self._deaths]:
             cluster.kill(victim)
-            cluster.run(2_000 + story.random.randrange(100))
+            cluster.run(2_000 + context.random.randrange(100))
             cluster.restart(victim)
             cluster.run(1_000)
-        self.all = accusations(cluster.trace)
+        self.all = suspicion_events(cluster.trace)
         self.wrong = [a for a in self.all if a.since_ms is None and begin_ms < a.at_ms <= end_ms]
         """The false positives that occurred before the first crash."""
-        self.buried = [a for a in accusations(cluster.trace, DEAD) if a.since_ms is None]
+        self.buried = [a for a in suspicion_events(cluster.trace, DEAD) if a.since_ms is None]
         """The cases in which a healthy node was declared dead."""
-        story.say(f"false positives: {len(self.wrong)}")
+        context.say(f"false positives: {len(self.wrong)}")
 
     @property
-    def found_ms(self) -> float:
+    def detection_ms(self) -> float:
         """The mean time (ms) from a crash until another member suspects the crashed node."""
         took = [suspicion.since_ms for suspicion in self.all if suspicion.since_ms is not None]
         return sum(took) / len(took) if took else float("inf")
 
     @property
-    def wrong_a_minute(self) -> float:
+    def false_positives_per_minute(self) -> float:
         """The number of false positives per minute."""
         return len(self.wrong) / self.minutes
 
     def figures(self, cluster: BaseCluster) -> Metrics:
-        after_ms = self.found_ms if self.found_ms < float("inf") else None
+        after_ms = self.detection_ms if self.detection_ms < float("inf") else None
         found = {"a death is found after, ms": after_ms} if self._deaths else {}
-        return {**self._labels, **found, "false accusations a minute": self.wrong_a_minute}
+        return {
+            **self._labels,
+            **found,
+            "false accusations a minute": self.false_positives_per_minute,
+        }

@@ -7,7 +7,7 @@ from clusterlab.core.delays import Exponential
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.experiments.detection.detection_run import accusations
+from clusterlab.experiments.detection.detection_run import suspicion_events
 from clusterlab.sim import Simulation
 
 __all__ = ["compare_detectors", "suspicions_plot", "wrongly_suspected"]
@@ -18,7 +18,7 @@ AFTER_CRASH_MS = 5_000
 
 def wrongly_suspected(cluster: BaseCluster, by: NodeId) -> list[tuple[float, NodeId]]:
     """Return the time (s) and the suspect of each of one node's false positives."""
-    found = accusations(cluster.trace)
+    found = suspicion_events(cluster.trace)
     return [(one.at_ms / 1000, one.of) for one in found if one.by == by and one.since_ms is None]
 
 
@@ -65,7 +65,7 @@ def compare_detectors(detectors: Mapping[str, Sequence[Node]], mean_delay_ms: fl
         cluster.kill("n2")
         cluster.run(AFTER_CRASH_MS)
         if cluster.status("n1")["suspects"]:
-            last = [one for one in accusations(cluster.trace) if one.by == "n1"][-1]
+            last = [one for one in suspicion_events(cluster.trace) if one.by == "n1"][-1]
             results.append(f"{name} {last.since_ms or 0:,.0f} ms")
         else:
             results.append(f"{name} not detected")

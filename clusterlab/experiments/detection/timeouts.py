@@ -10,7 +10,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison
 from clusterlab.experiments.detection.detection_run import DetectionRun
-from clusterlab.experiments.load_balancing.service import compared
+from clusterlab.experiments.load_balancing.service import check_with_values
 from clusterlab.protocols.membership import HeartbeatDetector, PhiDetector
 
 SIZE = 6
@@ -21,7 +21,7 @@ Detectors = Mapping[str, Callable[[int], Sequence[Node]]]
 
 
 @aliases(patience_ms="timeout_ms")
-def fixed(timeout_ms: int) -> Callable[[int], Sequence[Node]]:
+def fixed_timeout(timeout_ms: int) -> Callable[[int], Sequence[Node]]:
     """Return a function that creates a group of detectors with a fixed timeout."""
     return partial(HeartbeatDetector.group, timeout_ms=timeout_ms, timeout_increment_ms=0)
 
@@ -37,7 +37,7 @@ class TimeoutTradeoff(Comparison):
 
     def parts(self) -> Sequence[DetectionRun]:
         self.timeout_ms = (250, 500) if self.live else (200, 250, 300, 500)
-        detectors: Detectors = {f"{ms} ms": fixed(ms) for ms in self.timeout_ms}
+        detectors: Detectors = {f"{ms} ms": fixed_timeout(ms) for ms in self.timeout_ms}
         ms, crashes = (10_000, 1) if self.live else (40_000, 4)
         return [
             DetectionRun(
@@ -57,9 +57,9 @@ class TimeoutTradeoff(Comparison):
         ratio = len(short.wrong) / max(1, len(long.wrong))
         yield Check(
             "halving the timeout detects crashes sooner",
-            short.found_ms < 0.75 * long.found_ms,
-            f"after {short.found_ms:.0f} ms with a 250 ms timeout, and after "
-            f"{long.found_ms:.0f} ms with a 500 ms timeout",
+            short.detection_ms < 0.75 * long.detection_ms,
+            f"after {short.detection_ms:.0f} ms with a 250 ms timeout, and after "
+            f"{long.detection_ms:.0f} ms with a 500 ms timeout",
         )
         yield Check(
             "halving the timeout causes over ten times as many false positives",
@@ -81,8 +81,8 @@ class AdaptiveTimeout(Comparison):
 
     def parts(self) -> Sequence[DetectionRun]:
         detectors: Detectors = {
-            "150 ms": fixed(150),
-            "600 ms": fixed(600),
+            "150 ms": fixed_timeout(150),
+            "600 ms": fixed_timeout(600),
             "phi 8": partial(PhiDetector.group, threshold=8.0),
         }
         ms, crashes = (10_000, 1) if self.live else (20_000, 4)
@@ -98,10 +98,10 @@ class AdaptiveTimeout(Comparison):
         """Return one row per detector, combining its daytime and nighttime results."""
         return {
             name: {
-                "found at night, ms": night.found_ms,
-                "found by day, ms": day.found_ms,
-                "false at night, a minute": night.wrong_a_minute,
-                "false by day, a minute": day.wrong_a_minute,
+                "found at night, ms": night.detection_ms,
+                "found by day, ms": day.detection_ms,
+                "false at night, a minute": night.false_positives_per_minute,
+                "false by day, a minute": day.false_positives_per_minute,
             }
             for name, night, day in zip(
                 ("150 ms", "600 ms", "phi 8"), self.runs[::2], self.runs[1::2], strict=True
@@ -110,24 +110,25 @@ class AdaptiveTimeout(Comparison):
 
     def compare(self) -> Iterable[Check]:
         _, short, long_night, _, phi_night, phi_day = self.runs
-        held = short.wrong_a_minute > 20 * phi_day.wrong_a_minute
-        yield compared(
+        held = short.false_positives_per_minute > 20 * phi_day.false_positives_per_minute
+        yield check_with_values(
             "150 ms is too short during the day",
             held,
-            false_positives_per_minute=short.wrong_a_minute,
+            false_positives_per_minute=short.false_positives_per_minute,
         )
-        held = long_night.found_ms > 500
-        yield compared(
-            "600 ms is needlessly long at night", held, ms_to_detect_a_crash=long_night.found_ms
+        held = long_night.detection_ms > 500
+        yield check_with_values(
+            "600 ms is needlessly long at night", held, ms_to_detect_a_crash=long_night.detection_ms
         )
         yield Check(
             "the phi detector waits longer during the day",
-            phi_day.found_ms > 2 * phi_night.found_ms,
-            f"{phi_night.found_ms:.0f} ms at night, {phi_day.found_ms:.0f} ms during the day",
+            phi_day.detection_ms > 2 * phi_night.detection_ms,
+            f"{phi_night.detection_ms:.0f} ms at night, "
+            f"{phi_day.detection_ms:.0f} ms during the day",
         )
         yield Check(
             "the phi detector has few false positives, both at night and during the day",
-            phi_night.wrong_a_minute + phi_day.wrong_a_minute < 100,
-            f"{phi_night.wrong_a_minute:.0f} per minute at night, "
-            f"{phi_day.wrong_a_minute:.0f} during the day",
+            phi_night.false_positives_per_minute + phi_day.false_positives_per_minute < 100,
+            f"{phi_night.false_positives_per_minute:.0f} per minute at night, "
+            f"{phi_day.false_positives_per_minute:.0f} during the day",
         )

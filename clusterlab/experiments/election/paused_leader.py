@@ -18,12 +18,12 @@ class LeaseElection(Experiment):
     )
     group = (*Worker.candidates(3), LeaseStore("store"))
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         old = cluster.run_until_leader()
         cluster.run(1_000)
         cluster.pause(old)
         begun_ms = cluster.now_ms
-        story.say(f"{old}, the leader, is paused")
+        context.say(f"{old}, the leader, is paused")
         cluster.run_until(
             lambda: any(note.at_ms > begun_ms for note in cluster.trace.notes("leader")),
             what="another leader",
@@ -37,10 +37,10 @@ class LeaseElection(Experiment):
         first = next(number for number, (_, epoch) in enumerate(acts) if epoch == newest)
         late = [node for node, epoch in acts[first:] if epoch < newest]
         detail = f"a new leader was elected after {took_ms:.0f} ms"
-        story.say(detail)
+        context.say(detail)
         yield Check("a new leader is elected after the lease expires", took_ms > 500, detail)
         detail = f"{old} resumed and acted {pluralize(len(late), 'time')} under its expired lease"
-        story.say(detail)
+        context.say(detail)
         role = cluster.status(old).get("role")
         yield Check("the old leader still acts as leader when it resumes", old in late, detail)
         yield Check("the old leader soon steps down", role != LEADER, f"{old} is a {role}")

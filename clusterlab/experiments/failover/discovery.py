@@ -4,17 +4,17 @@ from collections.abc import Iterable, Sequence
 
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment
-from clusterlab.experiments.failover.recovery import PATIENCE_MS, TakeOver, Way
+from clusterlab.experiments.failover.recovery import FAILURE_TIMEOUT_MS, FailoverRun, FailoverSetup
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.failover import discovery
 
 TTL_MS = 5_000
 
 
-def found_by(name: str, client: type[Client], *guides: Node) -> Way:
+def discovery_setup(name: str, client: type[Client], *guides: Node) -> FailoverSetup:
     """Return a setup with a primary, a hot standby and nodes that point clients to the primary."""
     listeners = tuple(node.id for node in guides)
-    manager_options = {"failure_timeout_ms": PATIENCE_MS, "listeners": listeners}
+    manager_options = {"failure_timeout_ms": FAILURE_TIMEOUT_MS, "listeners": listeners}
 
     def nodes() -> list[Node]:
         return [
@@ -22,10 +22,10 @@ def found_by(name: str, client: type[Client], *guides: Node) -> Way:
             *guides,
         ]
 
-    return Way(name, nodes, client, listeners)
+    return FailoverSetup(name, nodes, client, listeners)
 
 
-class Found(TakeOver):
+class DiscoveryRun(FailoverRun):
     """Measures how long a client needs to find the new primary."""
 
     columns = ("without service, ms", "redirect, ms")
@@ -48,14 +48,16 @@ class FindingThePrimary(Comparison):
     def parts(self) -> Sequence[Experiment]:
         dns = f"DNS, kept for {self.ttl_ms / 1000:g} s"
         return [
-            Found(found_by("names of all servers", Client)),
-            Found(
-                found_by(
+            DiscoveryRun(discovery_setup("names of all servers", Client)),
+            DiscoveryRun(
+                discovery_setup(
                     "an address that moves", discovery.OneAddress, discovery.Address("address")
                 )
             ),
-            Found(
-                found_by(dns, discovery.OneName, discovery.NameServer("dns", ttl_ms=self.ttl_ms))
+            DiscoveryRun(
+                discovery_setup(
+                    dns, discovery.OneName, discovery.NameServer("dns", ttl_ms=self.ttl_ms)
+                )
             ),
         ]
 

@@ -28,7 +28,7 @@ class FailoverFailback(Experiment):
         "switchover, ms": "switchover (ms)",
     }
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.run_until_leader()
         work = counting_writes("x")
         client = Client("c1", servers=("n1", "n2"), workload=work, every_ms=40, retry_ms=200)
@@ -37,13 +37,13 @@ class FailoverFailback(Experiment):
         cluster.kill("n1")
         cluster.run_until(lambda: cluster.leader() == "n2", what="n2 to take over")
         cluster.run(300)
-        story.say("n1 crashes, and n2 takes over")
+        context.say("n1 crashes, and n2 takes over")
         cluster.restart("n1")
         cluster.run_until(lambda: "n1" in cluster.state("m")["complete"], what="n1 to catch up")
         given_up = sum(
             note.data["data"] for note in cluster.trace.notes("given up") if note.node == "n1"
         )
-        story.say(f"n1 restarts, discards {given_up} unreplicated writes, and catches up")
+        context.say(f"n1 restarts, discards {given_up} unreplicated writes, and catches up")
         failed_over = self.lost(cluster)
         begun_ms = cluster.now_ms
         cluster.invoke("m", SwitchOver("n1"))
@@ -51,7 +51,7 @@ class FailoverFailback(Experiment):
         took_ms = cluster.now_ms - begun_ms
         cluster.run(500)
         switched_over = self.lost(cluster) - failed_over
-        story.say(f"the switchover to n1 takes {took_ms:.0f} ms and loses {switched_over} writes")
+        context.say(f"the switchover to n1 takes {took_ms:.0f} ms and loses {switched_over} writes")
         yield {
             "lost by the failover": failed_over,
             "lost by the switchover": switched_over,

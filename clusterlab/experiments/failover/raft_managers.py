@@ -12,11 +12,11 @@ from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.failover.raft_managers import Leased, behind_managers
 from clusterlab.protocols.replication import Asynchronous
 
-CUT_MS = 3_000
+PARTITION_MS = 3_000
 LEASE_MS = 300
 
 
-class ManagersCut(Experiment):
+class PartitionedManagersRun(Experiment):
     """One site has the primary and one manager. The other has the standby and two managers."""
 
     network = Network(delay_ms=(1, 5))
@@ -29,7 +29,7 @@ class ManagersCut(Experiment):
         self.name = name
         self.group = behind_managers(store, lease_ms=lease_ms)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.run_until_leader()
         for client, near, far in (("c1", "n1", "n2"), ("c2", "n2", "n1")):
             work = counting_writes(client)
@@ -38,10 +38,10 @@ class ManagersCut(Experiment):
         cluster.run(800)
         cut_ms = cluster.now_ms
         cluster.partition(["n1", "m1", "c1"], ["n2", "m2", "m3", "c2"])
-        story.say("the two sites are partitioned: n1 m1 | n2 m2 m3")
-        cluster.run(CUT_MS)
+        context.say("the two sites are partitioned: n1 m1 | n2 m2 m3")
+        cluster.run(PARTITION_MS)
         during = [
-            op for op in cluster.history.ok() if cut_ms + 50 < op.invoked_ms < cut_ms + CUT_MS
+            op for op in cluster.history.ok() if cut_ms + 50 < op.invoked_ms < cut_ms + PARTITION_MS
         ]
         here = max((op.returned_ms or 0 for op in during if op.client == "c1"), default=cut_ms)
         there = next((op.returned_ms or 0 for op in during if op.client == "c2"), here)
@@ -50,7 +50,7 @@ class ManagersCut(Experiment):
         cluster.heal()
         cluster.run(1_500)
         self.lost = len(lost_writes(cluster))
-        story.say(
+        context.say(
             f"there were two primaries for {self.both_ms:.0f} ms, and {self.lost} acknowledged "
             "writes were lost"
         )
@@ -59,22 +59,22 @@ class ManagersCut(Experiment):
         yield Check("a majority of the managers promotes the standby", promoted, detail)
 
 
-class ElectedAndSplit(Comparison):
+class FailoverSplitBrain(Comparison):
     """Compare the same partition without fencing and with a lease."""
 
-    name = "elected-and-split"
+    name = "failover-split-brain"
 
     worlds = (failover_models.elected_manager(Asynchronous),)
     compared = (
-        ManagersCut("no fence", Asynchronous, None),
-        ManagersCut("a lease", Leased, LEASE_MS),
+        PartitionedManagersRun("no fence", Asynchronous, None),
+        PartitionedManagersRun("a lease", Leased, LEASE_MS),
     )
     labels = {"no fence": "no fencing", "a lease": "with a lease"}
 
     def compare(self) -> Iterable[Check]:
         bare, leased = self.runs
-        held = bare.both_ms > CUT_MS / 2
-        detail = f"{bare.both_ms:.0f} of {CUT_MS} ms"
+        held = bare.both_ms > PARTITION_MS / 2
+        detail = f"{bare.both_ms:.0f} of {PARTITION_MS} ms"
         yield Check(
             "without fencing, there are two primaries for most of the partition", held, detail
         )

@@ -14,12 +14,12 @@ from clusterlab.experiments.load_balancing.service import ServiceRun
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.policies import TwoChoices
 
-DIES_MS = 2_000
-PATIENCE_MS = 500
+CRASH_MS = 2_000
+TIMEOUT_MS = 500
 """The timeout after which a user retries."""
 
 
-class WithDeadBalancer(ServiceRun):
+class BalancerCrashRun(ServiceRun):
     """Measure the requests that are sent after a load balancer has crashed."""
 
     labels = {
@@ -29,7 +29,7 @@ class WithDeadBalancer(ServiceRun):
     }
 
     def figures(self, cluster: BaseCluster) -> Metrics:
-        all_, first_attempt = self.served(DIES_MS), self.served(DIES_MS, within_ms=PATIENCE_MS)
+        all_, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
         return {
             "no answer, %": round(100 * (1 - all_.share)),
             "at the second attempt, %": round(100 * (all_.share - first_attempt.share)),
@@ -48,21 +48,21 @@ class BalancerDies(Comparison):
             names = tuple(f"lb{number}" for number in range(1, balancers + 1))
             all_ = tuple(node.id for node in servers)
             nodes: list[Node] = [*(TwoChoices(name, servers=all_) for name in names), *servers]
-            retrying_users = Users("users", to=names, per_s=100, timeout_ms=PATIENCE_MS, attempts=2)
-            return WithDeadBalancer(
-                name, nodes, retrying_users, 7_000, [(DIES_MS, Kill("lb1")), *faults]
+            retrying_users = Users("users", to=names, per_s=100, timeout_ms=TIMEOUT_MS, attempts=2)
+            return BalancerCrashRun(
+                name, nodes, retrying_users, 7_000, [(CRASH_MS, Kill("lb1")), *faults]
             )
 
         return [
             run("one balancer", 1),
             # The balancer is stateless, so a standby that takes over its address is equivalent to a
             # restart.
-            run("one, and a standby after 2 s", 1, (DIES_MS + 2_000, Restart("lb1"))),
+            run("one, and a standby after 2 s", 1, (CRASH_MS + 2_000, Restart("lb1"))),
             run("four balancers", 4),
         ]
 
     def compare(self) -> Iterable[Check]:
-        one, standby, four = (run.served(DIES_MS).share for run in self.runs)
+        one, standby, four = (run.stats(CRASH_MS).share for run in self.runs)
         yield Check("with one balancer, all requests fail", one == 0, f"{one:.0%} succeed")
         yield Check(
             "with a standby balancer, some requests fail",

@@ -20,15 +20,15 @@ def users(per_s: float, **options: Any) -> Users:
     return Users("users", to=("lb",), per_s=per_s, **{"timeout_ms": None, **options})
 
 
-def waiting(run: ServiceRun, name: NodeId) -> int:
+def final_queue_length(run: ServiceRun, name: NodeId) -> int:
     """Return a server's queue length at the end of the load period."""
     return len(run.states[name]["queue"])
 
 
-class EqualShares(Comparison):
+class RoundRobinSlowServer(Comparison):
     """Compare round robin with the power of two choices when one server is slow."""
 
-    name = "equal-shares"
+    name = "round-robin-slow-server"
 
     def parts(self) -> Sequence[ServiceRun]:
         make = partial(behind_balancer, speeds=(0.5,), service_ms=Exponential(SERVICE_MS))
@@ -43,10 +43,10 @@ class EqualShares(Comparison):
     def compare(self) -> Iterable[Check]:
         round_robin, two = self.runs
         slow, fast = (
-            waiting(round_robin, "n1"),
-            max(waiting(round_robin, f"n{i}") for i in range(2, 6)),
+            final_queue_length(round_robin, "n1"),
+            max(final_queue_length(round_robin, f"n{i}") for i in range(2, 6)),
         )
-        most = max(waiting(two, f"n{i}") for i in range(1, 6))
+        most = max(final_queue_length(two, f"n{i}") for i in range(1, 6))
         detail = (
             f"with round robin, the slow server's queue has {slow} requests, and the others "
             f"have at most {fast}"
@@ -75,7 +75,7 @@ class TwoChoices(Comparison):
 
     def compare(self) -> Iterable[Check]:
         random, two, least = (
-            (run.served(1_500).mean_ms - 4) / self.service.mean for run in self.runs
+            (run.stats(1_500).mean_ms - 4) / self.service.mean for run in self.runs
         )
         detail = (
             f"mean latency is {random:.1f} times the service time with random choice, "
@@ -110,7 +110,7 @@ class StaleLoadBoard(Comparison):
         return [ServiceRun(name, nodes, users(per_s), 5_000) for name, nodes in clusters.items()]
 
     def compare(self) -> Iterable[Check]:
-        fresh, older, old, none = (run.served(1_000).mean_ms for run in self.runs)
+        fresh, older, old, none = (run.stats(1_000).mean_ms for run in self.runs)
         detail = (
             f"mean latency is {none:.0f} ms with random choice, and {fresh:.0f}, {older:.0f} and "
             f"{old:.0f} ms with increasingly stale load reports"
@@ -141,7 +141,7 @@ class Sinkhole(Comparison):
         return [run("errors do not count"), run("errors count as load", error_penalty_ms=1_000)]
 
     def compare(self) -> Iterable[Check]:
-        lost, mitigated = (1 - run.served().share for run in self.runs)
+        lost, mitigated = (1 - run.stats().share for run in self.runs)
         detail = f"{lost:.0%} of requests fail"
         yield Check("the broken server attracts most of the traffic", lost > 0.5, detail)
         yield Check(
@@ -151,10 +151,10 @@ class Sinkhole(Comparison):
         )
 
 
-class PopularKey(Comparison):
+class BoundedLoadsComparison(Comparison):
     """Compare consistent hashing with and without bounded loads when one key is hot."""
 
-    name = "popular-key"
+    name = "bounded-loads"
 
     def parts(self) -> Sequence[ServiceRun]:
         servers = 5 if self.live else 20
@@ -168,7 +168,7 @@ class PopularKey(Comparison):
 
     def compare(self) -> Iterable[Check]:
         names = [name for name in self.runs[0].states if name.startswith("n")]
-        ring, bounded = (max(waiting(run, name) for name in names) for run in self.runs)
+        ring, bounded = (max(final_queue_length(run, name) for name in names) for run in self.runs)
         detail = f"with plain consistent hashing, the longest queue has {ring} requests"
         yield Check("the hot key overloads one server", ring > 50, detail)
         detail = f"with bounded loads, the longest queue has {bounded} requests"

@@ -10,7 +10,7 @@ from clusterlab.experiments.load_balancing.service import ServiceRun
 from clusterlab.protocols.load_balancing import Server, behind_balancer
 from clusterlab.protocols.load_balancing.server import Crashes
 
-NOTICED_MS = 1_400
+DETECTION_MS = 1_400
 """Enough time for four health checks at 200 ms intervals, with slack for a busy CPU."""
 
 
@@ -37,10 +37,10 @@ class HealthChecksEjectAll(Comparison):
 
     def compare(self) -> Iterable[Check]:
         deep, shallow, panic = (
-            run.served(run.struck_ms["pause"] + NOTICED_MS, run.struck_ms["resume"] - 100).share
+            run.stats(run.fault_ms["pause"] + DETECTION_MS, run.fault_ms["resume"] - 100).share
             for run in self.runs
         )
-        after = self.runs[0].served(self.runs[0].struck_ms["resume"] + 1_000).share
+        after = self.runs[0].stats(self.runs[0].fault_ms["resume"] + 1_000).share
         yield Check(
             "with deep checks, the whole service goes down",
             deep < 0.1,
@@ -75,8 +75,8 @@ class ActiveActiveNoSpare(Comparison):
         return [run(0.3), run(0.6)]
 
     def compare(self) -> Iterable[Check]:
-        spare, none = (run.served(13_000).share for run in self.runs)
-        before = self.runs[1].served(0, 1_400).share
+        spare, none = (run.stats(13_000).share for run in self.runs)
+        before = self.runs[1].stats(0, 1_400).share
         yield Check("requests succeed before the crash", before > 0.95, f"{before:.0%} succeed")
         yield Check(
             "at 60% utilization, the remaining server is overloaded",
@@ -90,10 +90,10 @@ class ActiveActiveNoSpare(Comparison):
         )
 
 
-class PoisonousRequest(Comparison):
+class PoisonRequest(Comparison):
     """Compare random routing with shuffle sharding when one customer's requests crash servers."""
 
-    name = "poisonous-request"
+    name = "poison-request"
     labels = {"anywhere": "random routing", "two servers a customer": "shuffle sharding"}
 
     def parts(self) -> Sequence[ServiceRun]:
@@ -108,7 +108,8 @@ class PoisonousRequest(Comparison):
 
     def compare(self) -> Iterable[Check]:
         anywhere, own = (
-            share_of(run, lambda key: key != Crashes.poison, since_ms=3_000) for run in self.runs
+            success_rate(run, lambda key: key != Crashes.poison, since_ms=3_000)
+            for run in self.runs
         )
         yield Check(
             "with random routing, retries spread the crash to all servers",
@@ -119,7 +120,7 @@ class PoisonousRequest(Comparison):
         yield Check("shuffle sharding limits the blast radius", own > anywhere + 0.3, detail)
 
 
-def share_of(run: ServiceRun, whose: Callable[[Any], bool], since_ms: float) -> float:
+def success_rate(run: ServiceRun, whose: Callable[[Any], bool], since_ms: float) -> float:
     """Return the success rate of the requests whose key satisfies `whose`."""
     successes = [
         operation.outcome == "ok"

@@ -31,8 +31,8 @@ class MetastableRetries(Comparison):
         return [run("a budget for retries", 0.1), run("free retries", None)]
 
     def compare(self) -> Iterable[Check]:
-        budget, free = (run.served(20_000).share for run in self.runs)
-        before = self.runs[1].served(0, 2_000).share
+        budget, free = (run.stats(20_000).share for run in self.runs)
+        before = self.runs[1].stats(0, 2_000).share
         yield Check("requests succeed before the fault", before > 0.95, f"{before:.0%} succeed")
         yield Check(
             "without a retry budget, the service stays down", free < 0.3, f"{free:.0%} succeed"
@@ -68,7 +68,7 @@ class GoodputCollapse(Comparison):
         ]
 
     def compare(self) -> Iterable[Check]:
-        shedding, newest, first = (run.served(8_000, 15_000).share for run in self.runs)
+        shedding, newest, first = (run.stats(8_000, 15_000).share for run in self.runs)
         yield Check("with FIFO, goodput collapses", first < 0.1, f"{first:.0%} succeed")
         yield Check(
             "dropping expired requests restores goodput", shedding > 0.85, f"{shedding:.0%} succeed"
@@ -103,7 +103,7 @@ class RetryBudget(Comparison):
         ]
 
     def compare(self) -> Iterable[Check]:
-        none, some = (run.served().share for run in self.runs[:2])
+        none, some = (run.stats().share for run in self.runs[:2])
         counts = [run.states["users"] for run in self.runs[2:]]
         bounded, free = (1 + count["retries"] / count["number"] for count in counts)
         detail = f"1 of 20 servers down, no retries: {none:.1%} of requests succeed"

@@ -9,7 +9,7 @@ from clusterlab.experiments.load_balancing.service import NEAR
 from clusterlab.protocols.load_balancing import Users
 from clusterlab.sim import Simulation
 
-__all__ = ["latency_plot", "send_requests", "slow_share", "throughput", "throughput_plot"]
+__all__ = ["latency_plot", "send_requests", "slow_fraction", "throughput", "throughput_plot"]
 
 DURATION_MS = 4_000
 
@@ -32,7 +32,7 @@ def throughput(cluster: BaseCluster) -> float:
     return len(cluster.history.ok()) / (cluster.now_ms / 1000)
 
 
-def slow_share(cluster: BaseCluster, slow_ms: float) -> float:
+def slow_fraction(cluster: BaseCluster, slow_ms: float) -> float:
     """Return the fraction of the responses that took longer than `slow_ms`."""
     latencies = _latencies(cluster)
     return sum(ms > slow_ms for _, ms in latencies) / max(1, len(latencies))
@@ -63,7 +63,7 @@ def latency_plot(cluster: BaseCluster, slow_ms: float) -> Plot:
     """Plot the latency of each response, and report how many took longer than `slow_ms`."""
     latencies = _latencies(cluster)
     caption = (
-        f"{slow_share(cluster, slow_ms):.0%} of the {len(latencies)} responses took longer than "
+        f"{slow_fraction(cluster, slow_ms):.0%} of the {len(latencies)} responses took longer than "
         f"{slow_ms:g} ms."
     )
     leader = cluster.state("leader")

@@ -37,7 +37,7 @@ class TailAtScale(Comparison):
     def compare(self) -> list[Check]:
         checks = []
         for count, run in zip(self.counts, self.runs, strict=True):
-            served = run.served()
+            served = run.stats()
             slow = sum(ms >= SLOW_MS for ms in served.latencies_ms) / served.answered
             formula = 1 - (1 - self.share) ** count
             error = math.sqrt(formula * (1 - formula) / served.answered)
@@ -80,10 +80,10 @@ class HedgedRequests(Comparison):
 
     def compare(self) -> Iterable[Check]:
         plain, hedged, busy, doubled = self.runs
-        before, after = plain.served().p95_ms, hedged.served().p95_ms
+        before, after = plain.stats().p95_ms, hedged.stats().p95_ms
         state = hedged.states["leader"]
         more = state["hedges"] / (state["gathered"] * len(hedged.nodes()[1:]))
-        unhedged, overloaded = (run.served(3_000, within_ms=500).share for run in (busy, doubled))
+        unhedged, overloaded = (run.stats(3_000, within_ms=500).share for run in (busy, doubled))
         yield Check(
             "hedging reduces tail latency",
             after < SLOW_MS <= before,
@@ -99,10 +99,10 @@ class HedgedRequests(Comparison):
         )
 
 
-class GoodEnough(Comparison):
+class PartialResults(Comparison):
     """Compare waiting for every worker with returning partial results at a deadline."""
 
-    name = "good-enough"
+    name = "partial-results"
     labels = {"all": "wait for all workers", "after 50 ms": "50 ms deadline"}
 
     def parts(self) -> Sequence[ServiceRun]:
@@ -118,9 +118,9 @@ class GoodEnough(Comparison):
         whole, partial = self.runs
         parts = [operation.value for operation in partial.history.ok()]
         completeness = sum(some for some, _ in parts) / sum(every for _, every in parts)
-        slow = partial.served().p95_ms
-        detail = f"p95 {whole.served().p95_ms:.0f} ms"
-        yield Check("waiting for every worker is slow", whole.served().p95_ms >= SLOW_MS, detail)
+        slow = partial.stats().p95_ms
+        detail = f"p95 {whole.stats().p95_ms:.0f} ms"
+        yield Check("waiting for every worker is slow", whole.stats().p95_ms >= SLOW_MS, detail)
         yield Check("a deadline keeps latency low", slow < SLOW_MS, f"p95 {slow:.0f} ms")
         held = completeness > (0.6 if self.live else 0.97)
         yield Check("responses are nearly complete", held, f"{completeness:.1%} of the data")
@@ -163,7 +163,7 @@ class LeaderSinglePoint(Comparison):
 
     def compare(self) -> Iterable[Check]:
         (run,) = self.runs
-        one, none = run.served(2_000, 3_500), run.served(4_200)
+        one, none = run.stats(2_000, 3_500), run.stats(4_200)
         incomplete = [op.value for op in run.history.ok() if op.value == (3, 4)]
         detail = f"after a worker crashes, {one.share:.0%} of requests succeed"
         yield Check("the service survives a worker crash", one.share > 0.9, detail)

@@ -8,6 +8,7 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.core.faults import Fault
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import FAULT_KINDS
@@ -19,6 +20,7 @@ NEAR = Network(delay_ms=(0.5, 1.5))
 """A network with the latency of a single data center."""
 
 
+@aliases(happens="inject_faults", served="stats", missed="failed_requests")
 class ServiceRun(Experiment):
     """One run of a service under load, with optional faults.
 
@@ -58,7 +60,7 @@ class ServiceRun(Experiment):
         self._before = list(before)
         self.group = nodes
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         """Generate load while injecting the faults, and save the history and the nodes' states."""
         if self._before:
             play(cluster, self._before)
@@ -67,28 +69,28 @@ class ServiceRun(Experiment):
         if cluster.engine == "live":  # the client process takes a moment to start
             cluster.run_until(lambda: bool(cluster.trace.of("invoke")), what="the first request")
         self.begin_ms = cluster.now_ms
-        self.happens(cluster, story)
+        self.inject_faults(cluster, context)
         cluster.run(max(0.0, self.begin_ms + self.ms - cluster.now_ms))
         self.states: dict[NodeId, Mapping[str, Any]] = {
             name: cluster.state(name) for name in (*cluster.servers, *cluster.clients)
         }
         cluster.run(self.rest_ms)
         self.history = cluster.history
-        self.struck_ms = {
+        self.fault_ms = {
             event.kind: event.at_ms - self.begin_ms for event in cluster.trace.of(*FAULT_KINDS)
         }
         """When each kind of fault last occurred. On a busy machine, faults can be delayed."""
         arrived = [event.node for event in cluster.trace.of("deliver") if event.cause is not None]
         self.messages = len(arrived)
         self.calls = Counter(arrived)
-        story.say(str(self.served()))
+        context.say(str(self.stats()))
 
-    def happens(self, cluster: BaseCluster, story: RunContext) -> None:
+    def inject_faults(self, cluster: BaseCluster, context: RunContext) -> None:
         """Inject the faults. Subclasses override this to do something else under load."""
         play(cluster, self._faults)
 
     def figures(self, cluster: BaseCluster) -> Metrics:
-        served = self.served()
+        served = self.stats()
         return {
             "requests": served.offered,
             "answered": served.share,
@@ -97,7 +99,7 @@ class ServiceRun(Experiment):
             "p99, ms": served.p99_ms if served.answered else None,
         }
 
-    def served(
+    def stats(
         self, since_ms: float = 0.0, until_ms: float = math.inf, within_ms: float = math.inf
     ) -> ServiceStats:
         """Summarize the requests sent in a time range. Time 0 is the start of the load."""
@@ -110,18 +112,18 @@ class ServiceRun(Experiment):
         )
 
     @property
-    def missed(self) -> int:
+    def failed_requests(self) -> int:
         """The number of requests that failed or got no response."""
-        served = self.served()
+        served = self.stats()
         return served.offered - served.answered
 
 
-def compared(name: str, holds: bool, **values: object) -> Check:
+def check_with_values(name: str, holds: bool, **values: object) -> Check:
     """Build a check whose explanation lists `values`, with spaces in place of underscores.
 
-    >>> compared("faster", True, random=5.1, two_choices=1.9).explanation
+    >>> check_with_values("faster", True, random=5.1, two_choices=1.9).explanation
     'random 5.1, two choices 1.9'
-    >>> compared("flaps", True, promotions=20).explanation
+    >>> check_with_values("flaps", True, promotions=20).explanation
     '20 promotions'
     """
     pairs = [(key.replace("_", " "), _format(value)) for key, value in values.items()]

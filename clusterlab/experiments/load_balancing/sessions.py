@@ -22,9 +22,9 @@ EVENT_MS = 4_000
 KEYS = 250
 
 
-def forgotten(run: ServiceRun) -> float:
+def lost_session_fraction(run: ServiceRun) -> float:
     """Return the fraction of returning users whose session was lost when the servers changed."""
-    event_ms = run.begin_ms + max(run.struck_ms.values())
+    event_ms = run.begin_ms + max(run.fault_ms.values())
     known, logged_out, seen = set[Any](), 0, set[Any]()
     for operation in run.history.ok():
         key = getattr(operation.call, "key", None)
@@ -36,7 +36,7 @@ def forgotten(run: ServiceRun) -> float:
     return logged_out / max(1, len(seen))
 
 
-class Remembering(ServiceRun):
+class SessionRun(ServiceRun):
     """A run that measures how many users lose their session."""
 
     labels = {
@@ -46,10 +46,10 @@ class Remembering(ServiceRun):
     }
 
     def figures(self, cluster: BaseCluster) -> Metrics:
-        return {"users forgotten, %": round(100 * forgotten(self))}
+        return {"users forgotten, %": round(100 * lost_session_fraction(self))}
 
 
-class Priced(Remembering):
+class SessionCostRun(SessionRun):
     """A run that also measures messages per request, which requires a full trace."""
 
     def figures(self, cluster: BaseCluster) -> Metrics:
@@ -57,12 +57,12 @@ class Priced(Remembering):
         return {**super().figures(cluster), "messages for each request": per_request}
 
 
-def run_of(
+def session_run(
     name: str,
     nodes: list[Node],
     fault: Fault,
     before: Sequence[tuple[float, Fault]] = (),
-    kind: type[ServiceRun] = Remembering,
+    kind: type[ServiceRun] = SessionRun,
 ) -> ServiceRun:
     """Create a run with sessions and a single fault."""
     return kind(
@@ -92,17 +92,19 @@ class StickySessions(Comparison):
         six: dict[str, Any] = {"servers": 6, "balancer": checked, **options}
         not_joined = [(0, Kill("n6"))]
         grown = [
-            run_of(f"a sixth, {policy}", behind_balancer(policy, **six), Restart("n6"), not_joined)
+            session_run(
+                f"a sixth, {policy}", behind_balancer(policy, **six), Restart("n6"), not_joined
+            )
             for policy in ("hash modulo", "consistent hashing")
         ]
         return [
-            run_of("sessions in memory", in_memory, Kill("n1")),
-            run_of("sessions outside", [*outside, store], Kill("n1")),
+            session_run("sessions in memory", in_memory, Kill("n1")),
+            session_run("sessions outside", [*outside, store], Kill("n1")),
             *grown,
         ]
 
     def compare(self) -> Iterable[Check]:
-        memory, outside, modulo, ring = map(forgotten, self.runs)
+        memory, outside, modulo, ring = map(lost_session_fraction, self.runs)
         for name, holds, lost in (
             ("a crash logs out about a fifth of the users", 0.08 < memory < 0.35, memory),
             (
@@ -132,16 +134,16 @@ class ClusteringOrBalancing(Comparison):
         independent = behind_balancer("sticky sessions", server=SessionServer, **options)
         members = behind_balancer("sticky sessions", server=MemberServer, members=names, **options)
         runs = [
-            run_of("behind a balancer", independent, Kill("n1"), kind=Priced),
-            run_of("a cluster", members, Kill("n1"), kind=Priced),
+            session_run("behind a balancer", independent, Kill("n1"), kind=SessionCostRun),
+            session_run("a cluster", members, Kill("n1"), kind=SessionCostRun),
         ]
         runs[0].record = True  # the trace is needed to count its messages
         return runs
 
     def compare(self) -> Iterable[Check]:
         alone, together = self.runs
-        lost, kept = forgotten(alone), forgotten(together)
-        after = [run.served(EVENT_MS + 1_000).share for run in self.runs]
+        lost, kept = lost_session_fraction(alone), lost_session_fraction(together)
+        after = [run.stats(EVENT_MS + 1_000).share for run in self.runs]
         cost = [run.messages / len(run.history) for run in self.runs]
         yield Check("independent servers lose sessions", lost > 0.08, f"{lost:.0%} lost")
         yield Check("the cluster keeps every session", kept == 0, f"{kept:.0%} lost")

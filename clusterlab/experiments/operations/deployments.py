@@ -7,7 +7,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.experiments.base import Check, Comparison, RunContext
-from clusterlab.experiments.load_balancing.service import ServiceRun, compared
+from clusterlab.experiments.load_balancing.service import ServiceRun, check_with_values
 from clusterlab.protocols.load_balancing import behind_balancer
 from clusterlab.protocols.load_balancing.balancer import Admit, Drain
 from clusterlab.protocols.load_balancing.deployments import Customers, Install, Version, Versioned
@@ -18,7 +18,7 @@ FINISHES_MS, STOPPED_MS, WARMS_UP_MS = 300, 2_000, 700
 """How long a server drains, stays down and warms up before the next server is replaced."""
 REPLACED_MS = 1_000
 """A shorter downtime, for runs that test only version compatibility."""
-AFTERWARDS_MS = 2_000
+AFTERWARD_MS = 2_000
 """How long the load continues after the last server is replaced."""
 WATCHED_MS = 1_500
 """How long a canary runs before it is compared with the other servers."""
@@ -26,7 +26,7 @@ ERRORS_MAX = 0.05
 """The amount by which a canary's error rate may exceed that of the other servers."""
 
 
-class Upgrade(ServiceRun):
+class RolloutRun(ServiceRun):
     """Roll out a sequence of versions to every server while the service is under load.
 
     Args:
@@ -56,7 +56,7 @@ class Upgrade(ServiceRun):
                 servers=SERVERS, server=Versioned, service_ms=SERVICE_MS, balancer={"check_ms": 500}
             ),
             Customers("users", to=("lb",), per_s=PER_S, keys=50, timeout_ms=1_000),
-            1_000 + rounds * each_ms + AFTERWARDS_MS,
+            1_000 + rounds * each_ms + AFTERWARD_MS,
         )
         self._versions, self._together = versions, together
         self._drains, self._canary, self._stopped_ms = drains, canary, stopped_ms
@@ -65,13 +65,13 @@ class Upgrade(ServiceRun):
         self.over_ms = 0.0
         """When the rollout finished. With real processes, this can be later than planned."""
 
-    def happens(self, cluster: BaseCluster, story: RunContext) -> None:
+    def inject_faults(self, cluster: BaseCluster, context: RunContext) -> None:
         cluster.run(1_000)
-        self._upgrade(cluster, story)
+        self._upgrade(cluster, context)
         self.over_ms = cluster.now_ms - self.begin_ms
-        self.ms = max(self.ms, self.over_ms + AFTERWARDS_MS)
+        self.ms = max(self.ms, self.over_ms + AFTERWARD_MS)
 
-    def _upgrade(self, cluster: BaseCluster, story: RunContext) -> None:
+    def _upgrade(self, cluster: BaseCluster, context: RunContext) -> None:
         servers = [name for name in cluster.servers if name != "lb"]
         for version in self._versions:
             done_ms: list[float] = []
@@ -80,7 +80,7 @@ class Upgrade(ServiceRun):
                 self._replace(cluster, servers[first : first + self._together], version)
                 done_ms.append(cluster.now_ms - self.begin_ms)
                 if self._canary and first == 0 and self._is_worse(cluster, servers[0]):
-                    story.say(
+                    context.say(
                         f"the canary {servers[0]} has more errors than the others; rolling back"
                     )
                     self._replace(cluster, servers[:1], Version())
@@ -111,8 +111,8 @@ class Upgrade(ServiceRun):
         return canary_share > max(shares.values()) + ERRORS_MAX
 
 
-def _upgrades(series: Comparison) -> list[Upgrade]:
-    return [run for run in series.runs if isinstance(run, Upgrade)]
+def _upgrades(series: Comparison) -> list[RolloutRun]:
+    return [run for run in series.runs if isinstance(run, RolloutRun)]
 
 
 def _errors(state: dict[str, Any]) -> float:
@@ -129,21 +129,23 @@ class RollingRestart(Comparison):
         "stopped at once": "rolling, without draining",
     }
     compared = (
-        Upgrade("drained first", Version(), stopped_ms=STOPPED_MS),
-        Upgrade("drained first, all at once", Version(), together=5, stopped_ms=STOPPED_MS),
-        Upgrade("stopped at once", Version(), drains=False, stopped_ms=STOPPED_MS),
+        RolloutRun("drained first", Version(), stopped_ms=STOPPED_MS),
+        RolloutRun("drained first, all at once", Version(), together=5, stopped_ms=STOPPED_MS),
+        RolloutRun("stopped at once", Version(), drains=False, stopped_ms=STOPPED_MS),
     )
 
     def compare(self) -> Iterable[Check]:
-        drained, together, at_once = (run.missed for run in self.runs)
-        yield compared("without draining, many requests fail", at_once > 50, failed=at_once)
-        yield compared("with draining, none fail", drained == 0, failed=drained)
-        yield compared(
+        drained, together, at_once = (run.failed_requests for run in self.runs)
+        yield check_with_values(
+            "without draining, many requests fail", at_once > 50, failed=at_once
+        )
+        yield check_with_values("with draining, none fail", drained == 0, failed=drained)
+        yield check_with_values(
             "restarting all servers at once causes an outage", together > 100, failed=together
         )
 
 
-class HalfUpgraded(Comparison):
+class VersionSkew(Comparison):
     """Compare ways to introduce a new data format while old and new versions run side by side.
 
     Args:
@@ -151,7 +153,7 @@ class HalfUpgraded(Comparison):
             is a pair: the newest format that the version can read, and the format that it writes.
     """
 
-    name = "half-upgraded"
+    name = "version-skew"
     labels = {
         "first read it, then write it": "two-phase rollout",
         "the new format at once": "single rollout",
@@ -166,23 +168,25 @@ class HalfUpgraded(Comparison):
                 f"1), (2, 2)], but got {plan!r}."
             ) from None
 
-    def parts(self) -> Sequence[Upgrade]:
+    def parts(self) -> Sequence[RolloutRun]:
         if self.plan:
-            return [Upgrade("my plan", *self.plan)]
+            return [RolloutRun("my plan", *self.plan)]
         reader, writes = Version(2, reads=2), Version(3, reads=2, writes=2)
         return [
-            Upgrade("first read it, then write it", reader, writes),
-            Upgrade("the new format at once", Version(2, reads=2, writes=2)),
+            RolloutRun("first read it, then write it", reader, writes),
+            RolloutRun("the new format at once", Version(2, reads=2, writes=2)),
         ]
 
     def compare(self) -> Iterable[Check]:
         if self.plan:
             (result,) = self.runs
-            yield compared("no requests fail", result.missed == 0, failed=result.missed)
+            yield check_with_values(
+                "no requests fail", result.failed_requests == 0, failed=result.failed_requests
+            )
             return
         steps, once = _upgrades(self)
-        during = once.served(*once.mixed_ms).share
-        after, two_phase = once.served(once.over_ms).share, steps.served().share
+        during = once.stats(*once.mixed_ms).share
+        after, two_phase = once.stats(once.over_ms).share, steps.stats().share
         held = during < 0.8
         yield Check("mixed versions cause errors", held, f"{during:.0%} succeed")
         yield Check("errors stop when the rollout ends", after == 1, f"{after:.0%} succeed")
@@ -197,19 +201,19 @@ class Canary(Comparison):
     name = "canary"
     labels = {"a canary": "with a canary", "no canary": "without a canary"}
 
-    def parts(self) -> Sequence[Upgrade]:
+    def parts(self) -> Sequence[RolloutRun]:
         broken = Version(2, broken=True)
-        return [Upgrade("a canary", broken, canary=True), Upgrade("no canary", broken)]
+        return [RolloutRun("a canary", broken, canary=True), RolloutRun("no canary", broken)]
 
     def compare(self) -> Iterable[Check]:
         canary, none = _upgrades(self)
-        yield compared(
+        yield check_with_values(
             "without a canary, every request eventually fails",
-            none.served(none.over_ms).share == 0,
-            succeed=f"{none.served(none.over_ms).share:.0%}",
+            none.stats(none.over_ms).share == 0,
+            succeed=f"{none.stats(none.over_ms).share:.0%}",
         )
-        yield compared(
+        yield check_with_values(
             "with a canary, only a few requests fail before the rollback",
-            canary.served().share > 0.9 and canary.served(canary.over_ms).share == 1,
-            succeed=f"{canary.served().share:.0%}",
+            canary.stats().share > 0.9 and canary.stats(canary.over_ms).share == 1,
+            succeed=f"{canary.stats().share:.0%}",
         )

@@ -8,14 +8,19 @@ from itertools import groupby
 
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.experiments.operations.synthetic_metrics import MINUTES, Nights, judged, nights
+from clusterlab.experiments.operations.synthetic_metrics import (
+    MINUTES,
+    Nights,
+    generate_nights,
+    score_alerts,
+)
 
 __all__ = ["alert_window"]
 
 
 @cache
 def _ten_nights() -> Nights:
-    return nights(seed=0)
+    return generate_nights(seed=0)
 
 
 def alert_window(window_minutes: int = 1, threshold_percent: float = 20) -> Plot:
@@ -37,7 +42,7 @@ def alert_window(window_minutes: int = 1, threshold_percent: float = 20) -> Plot
         rates.append(100 * sum(one.errors for one in window) / sum(one.requests for one in window))
     periods = groupby(range(len(rates)), lambda minute: rates[minute] > threshold_percent)
     firing = [[*minutes] for fires, minutes in periods if fires]
-    result = judged([range(minutes[0], minutes[-1] + 1) for minutes in firing], outages)
+    result = score_alerts([range(minutes[0], minutes[-1] + 1) for minutes in firing], outages)
     delays = [minutes for minutes in result.noticed if minutes is not None]
     delay = f", after {sum(delays) / len(delays):.1f} min on average" if delays else ""
     return Plot(

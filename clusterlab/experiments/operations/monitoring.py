@@ -11,8 +11,13 @@ from clusterlab.core.node import Node, Timer, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.experiments.load_balancing.balancing import users
-from clusterlab.experiments.load_balancing.service import ServiceRun, compared
-from clusterlab.experiments.operations.synthetic_metrics import NOTICED, Rung, judged, nights
+from clusterlab.experiments.load_balancing.service import ServiceRun, check_with_values
+from clusterlab.experiments.operations.synthetic_metrics import (
+    NOTICED,
+    AlertScore,
+    generate_nights,
+    score_alerts,
+)
 from clusterlab.protocols.load_balancing import behind_balancer
 from clusterlab.protocols.monitoring import alerts
 
@@ -45,12 +50,16 @@ class GrayFailure(Comparison):
     def compare(self) -> Iterable[Check]:
         counted, checks = self.runs
         up = len(checks.states["lb"]["up"])
-        share, better = checks.served(2_000).share, counted.served(2_000).share
-        yield compared("all five servers pass their health checks", up == 5, healthy_servers=up)
+        share, better = checks.stats(2_000).share, counted.stats(2_000).share
+        yield check_with_values(
+            "all five servers pass their health checks", up == 5, healthy_servers=up
+        )
         held = 0.7 < share < 0.85
-        yield compared("one request in five fails anyway", held, succeed=f"{share:.0%}")
+        yield check_with_values("one request in five fails anyway", held, succeed=f"{share:.0%}")
         held = better > 0.98
-        yield compared("outlier detection ejects the slow server", held, succeed=f"{better:.0%}")
+        yield check_with_values(
+            "outlier detection ejects the slow server", held, succeed=f"{better:.0%}"
+        )
 
 
 class NextMinute(Timer):
@@ -104,47 +113,51 @@ class AlertRules(Experiment):
         }
 
     def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
-        self.nights = nights(seed)
+        self.nights = generate_nights(seed)
         return super().start(engine, seed, **options)
 
     def nodes(self) -> list[Node]:
         alarms = [rule(name) for name, rule in self.rules.items()]
         return [Metrics("metrics", listeners=(*self.rules,), samples=self.nights.samples), *alarms]
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         last = len(self.nights.samples)
         cluster.run_until(lambda: cluster.state("metrics")["sent"] == last, what="the last minute")
         cluster.run(100)
         self.rung = {name: self._judged(cluster.trace, name) for name in self.rules}
         for name, rung in self.rung.items():
-            story.say(f"{self.labels.get(name, name)}: {len(rung.false)} false alarms")
+            context.say(f"{self.labels.get(name, name)}: {len(rung.false)} false alarms")
         minute, busy, hour, five = list(self.rung.values())[:4]
         outages = len(self.nights.outages)
         late = min((minutes for minutes in hour.noticed if minutes is not None), default=0)
         soon = [minutes for minutes in five.noticed if minutes is not None and minutes <= NOTICED]
         held = len(minute.false) > outages
-        yield compared("a 1-minute window is too noisy", held, false_alarms=len(minute.false))
+        yield check_with_values(
+            "a 1-minute window is too noisy", held, false_alarms=len(minute.false)
+        )
         held = not any(busy.noticed)
-        yield compared("CPU usage doesn't reveal outages", held, outages_detected=0)
-        yield compared("a 1-hour window is too slow", late > NOTICED, minutes_to_alert=late)
-        yield compared(
+        yield check_with_values("CPU usage doesn't reveal outages", held, outages_detected=0)
+        yield check_with_values(
+            "a 1-hour window is too slow", late > NOTICED, minutes_to_alert=late
+        )
+        yield check_with_values(
             "a 5-minute window alerts quickly, with no false alarms",
             len(soon) == outages and not five.false,
             false_alarms=len(five.false),
         )
 
-    def _judged(self, trace: Trace, name: str) -> Rung:
+    def _judged(self, trace: Trace, name: str) -> AlertScore:
         changes = [event.data["data"] for event in trace.of("note", node=name)]
         if len(changes) % 2:
             changes.append(len(self.nights.samples))
         rings = [range(*pair) for pair in list(pairwise(changes))[::2]]
-        return judged(rings, self.nights.outages)
+        return score_alerts(rings, self.nights.outages)
 
     def rows(self, figures: dict[str, Row]) -> dict[str, Row]:
         return {name: _row(rung) for name, rung in self.rung.items()}
 
 
-def _row(rung: Rung) -> Row:
+def _row(rung: AlertScore) -> Row:
     noticed = [minutes for minutes in rung.noticed if minutes is not None]
     return {
         "false alarms": len(rung.false),

@@ -31,7 +31,7 @@ class Nights(NamedTuple):
     """Each outage's range of minutes, counted from the start of the first night."""
 
 
-def nights(seed: int, count: int = 10) -> Nights:
+def generate_nights(seed: int, count: int = 10) -> Nights:
     """Generate `count` consecutive nights from the seed."""
     random = Random(seed)
     samples: list[Sample] = []
@@ -58,7 +58,7 @@ def nights(seed: int, count: int = 10) -> Nights:
     return Nights(tuple(samples), tuple(outages))
 
 
-class Rung(NamedTuple):
+class AlertScore(NamedTuple):
     """An alert rule's detection times and false alarms."""
 
     noticed: tuple[int | None, ...]
@@ -67,10 +67,12 @@ class Rung(NamedTuple):
     """The minutes of false alarms: the alert fired without an outage, or took too long to clear."""
 
 
-def judged(rings: Sequence[range], outages: Sequence[range]) -> Rung:
+def score_alerts(rings: Sequence[range], outages: Sequence[range]) -> AlertScore:
     """Compare the periods during which an alert fired with the actual outages.
 
-    >>> judged([range(3, 4), range(102, 131), range(210, 300)], [range(100, 130), range(200, 230)])
+    >>> score_alerts(
+    ...     [range(3, 4), range(102, 131), range(210, 300)], [range(100, 130), range(200, 230)]
+    ... )
     Rung(noticed=(3, 11), false=(3, 240))
     """
     noticed: list[int | None] = []
@@ -85,7 +87,9 @@ def judged(rings: Sequence[range], outages: Sequence[range]) -> Rung:
     false_starts = [
         next((minute for minute in period if minute not in allowed), None) for period in rings
     ]
-    return Rung(tuple(noticed), tuple(minute for minute in false_starts if minute is not None))
+    return AlertScore(
+        tuple(noticed), tuple(minute for minute in false_starts if minute is not None)
+    )
 
 
 def _overlap(a: range, b: range) -> bool:

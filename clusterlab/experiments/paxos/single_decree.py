@@ -22,16 +22,16 @@ SLOW = Network(delay_ms=(80.0, 100.0))
 NEVER_MS = 600_000
 ACCEPTORS = ("a1", "a2", "a3")
 LEARNERS = ("p1", "p2", "l1")
-PATIENCE_MS = 5_000
+TIMEOUT_MS = 5_000
 
 
-def ask(cluster: BaseCluster, node: NodeId, operation: Message) -> None:
+def invoke_async(cluster: BaseCluster, node: NodeId, operation: Message) -> None:
     """Invoke an operation on a node without waiting for the result."""
     with suppress(OperationUnknown):
         cluster.invoke(node, operation, limit_ms=1)
 
 
-def told(cluster: BaseCluster) -> dict[NodeId, list[Any]]:
+def reported_values(cluster: BaseCluster) -> dict[NodeId, list[Any]]:
     """Return the values that each proposer has reported to its callers as chosen."""
     found: dict[NodeId, list[Any]] = {}
     for operation in cluster.history.ok():
@@ -59,31 +59,31 @@ class PaxosByHand(SingleDecree):
     name = "paxos-by-hand"
     worlds = (paxos_models.ballots(Proposer),)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.kill("a3")
-        story.say("a3 is down")
-        ask(cluster, "p1", Propose("blue"))
+        context.say("a3 is down")
+        invoke_async(cluster, "p1", Propose("blue"))
         cluster.run_until(lambda: cluster.state("a2")["promised"] != ZERO, what="a2's promise")
         cluster.link("p1", "a2", block=True)
-        story.say("a1 and a2 send promises for p1's ballot; then the link from p1 to a2 fails")
+        context.say("a1 and a2 send promises for p1's ballot; then the link from p1 to a2 fails")
         cluster.run_until(
             lambda: cluster.state("a1")["accepted"] is not None, what="a1 to accept a value"
         )
         cluster.kill("p1")
         accepted = {name: cluster.state(name)["accepted"] for name in ("a1", "a2")}
-        story.say("a1 accepts blue, a2 doesn't, and p1 crashes")
-        value = cluster.invoke("p2", Propose("green"), PATIENCE_MS)
-        story.say(f"p2 is asked to propose green, and reports that {value} was chosen")
+        context.say("a1 accepts blue, a2 doesn't, and p1 crashes")
+        value = cluster.invoke("p2", Propose("green"), TIMEOUT_MS)
+        context.say(f"p2 is asked to propose green, and reports that {value} was chosen")
         cluster.heal()
         cluster.restart("a3")
         cluster.restart("p1")
-        value = cluster.invoke("p1", Propose("red"), PATIENCE_MS)
-        story.say(
+        value = cluster.invoke("p1", Propose("red"), TIMEOUT_MS)
+        context.say(
             f"a3 and p1 restart; p1 is asked to propose red, and reports that {value} was chosen"
         )
         cluster.run_until(lambda: cluster.state("l1")["chosen"] is not None, what="the learner")
         had = {name: proposal.value if proposal else None for name, proposal in accepted.items()}
-        values = told(cluster)
+        values = reported_values(cluster)
         learned = cluster.state("l1")["chosen"].value
         yield Check(
             "no value had been chosen when p1 crashed",
@@ -118,20 +118,24 @@ class PaxosNoPhase1(SingleDecree):
     proposer = SkipsPhase1
     worlds = (paxos_models.ballots(SkipsPhase1, CHOSEN_AGREEMENT.name),)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.isolate("p2")
-        value = cluster.invoke("p1", Propose("blue"), PATIENCE_MS)
-        story.say(f"p2 is isolated by a partition; p1 reports that {value} was chosen")
+        value = cluster.invoke("p1", Propose("blue"), TIMEOUT_MS)
+        context.say(f"p2 is isolated by a partition; p1 reports that {value} was chosen")
         cluster.run(500)
         cluster.heal()
-        value = cluster.invoke("p2", Propose("green"), PATIENCE_MS)
-        story.say(f"the partition heals; p2 reports that {value} was chosen")
+        value = cluster.invoke("p2", Propose("green"), TIMEOUT_MS)
+        context.say(f"the partition heals; p2 reports that {value} was chosen")
         cluster.run(500)
         notes = [note for note in cluster.trace.notes("chosen") if note.node == "l1"]
         learned = list(dict.fromkeys(note.data["data"].value for note in notes))
         events, found = shortest_disagreement()
-        held = told(cluster) == {"p1": ["blue"], "p2": ["green"]}
-        yield Check("the proposers report different values", held, f"they returned {told(cluster)}")
+        held = reported_values(cluster) == {"p1": ["blue"], "p2": ["green"]}
+        yield Check(
+            "the proposers report different values",
+            held,
+            f"they returned {reported_values(cluster)}",
+        )
         yield Check(
             "one learner learns both values", learned == ["blue", "green"], f"l1 learned {learned}"
         )

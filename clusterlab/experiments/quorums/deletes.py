@@ -3,7 +3,7 @@
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
-from clusterlab.experiments.cap.quorum_anomalies import ask
+from clusterlab.experiments.cap.quorum_anomalies import add_pinned_client
 from clusterlab.protocols.dynamo.tombstones import DeletingStore
 
 KEY = "cart"
@@ -11,7 +11,7 @@ GRACE_MS = 2_000
 """How long tombstones are kept. Real systems keep them for about ten days."""
 
 
-class Away(Experiment):
+class MissedDeleteRun(Experiment):
     """A server crashes, a key is deleted, and the server restarts."""
 
     group = DeletingStore.group(3, grace_ms=GRACE_MS)
@@ -21,8 +21,8 @@ class Away(Experiment):
         self.name = name  # each downtime is a separate experiment
         self.away_ms = away_ms
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
-        ask(cluster, "c1", "n1")
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
+        add_pinned_client(cluster, "c1", "n1")
         cluster.invoke("c1", Put(KEY, "pen"))
         cluster.run(100)
         cluster.kill("n3")
@@ -32,7 +32,7 @@ class Away(Experiment):
         cluster.run(GRACE_MS)
         found = cluster.invoke("c1", Get(KEY))
         detail = f"n3 was down for {self.away_ms:,} ms; after it restarts, a read returns {found!r}"
-        story.say(detail)
+        context.say(detail)
         yield {"away, ms": self.away_ms, "a read finds": found or "nothing"}
         if self.away_ms < GRACE_MS:
             yield Check("the deleted value stays deleted", found is None, detail)
@@ -40,9 +40,12 @@ class Away(Experiment):
         yield Check("the deleted value reappears", found == "pen", detail)
 
 
-class DeletedComesBack(Comparison):
+class TombstoneExpiry(Comparison):
     """Compare restarting a server before and after the tombstone expires."""
 
-    name = "deleted-comes-back"
-    compared = (Away("back in time", GRACE_MS // 4), Away("back too late", 2 * GRACE_MS))
+    name = "tombstone-expiry"
+    compared = (
+        MissedDeleteRun("back in time", GRACE_MS // 4),
+        MissedDeleteRun("back too late", 2 * GRACE_MS),
+    )
     labels = {"back in time": "within the grace period", "back too late": "after the grace period"}

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
 from clusterlab.protocols.dynamo import QuorumStore, Version
@@ -13,24 +14,24 @@ from clusterlab.protocols.dynamo.messages import Synchronize
 KEYS = 2_000
 
 
-class Synchronizes(Experiment):
+class AntiEntropyRun(Experiment):
     """Measure how much data two replicas exchange after one of them has missed some writes."""
 
     def __init__(self, name: str, node: type[QuorumStore], differ: int) -> None:
         self.name = name
-        self.node, self.differ = node, differ
+        self.node, self.differing_keys = node, differ
 
     def nodes(self) -> list[Node]:
         nodes = self.node.group(2, r=1, w=1, synchronize_ms=500)
         for node in nodes:
-            missed = self.differ if node.id == "n2" else 0
+            missed = self.differing_keys if node.id == "n2" else 0
             node.versions = {
                 f"key {i}": (Version("old" if i < missed else "new", (int(i >= missed), "c", i)),)
                 for i in range(KEYS)
             }
         return [*nodes]
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
 
         def equal() -> bool:
             one, other = (cluster.state(node)["versions"] for node in cluster.servers)
@@ -44,27 +45,30 @@ class Synchronizes(Experiment):
         detail = (
             f"{versions:,} versions and {hashes:,} hashes were sent to repair {self.differ} keys"
         )
-        story.say(detail)
+        context.say(detail)
         yield {"versions sent": versions, "hashes sent": hashes}
         if self.node is TreeStore:
             few = versions <= 20 * self.differ
-            yield Check("matching key ranges aren't sent", few or self.differ > KEYS // 20, detail)
+            yield Check(
+                "matching key ranges aren't sent", few or self.differing_keys > KEYS // 20, detail
+            )
             return
         yield Check("every key is sent", versions >= KEYS, detail)
 
 
-class HashTrees(Comparison):
+class MerkleTrees(Comparison):
     """Compare two kinds of anti-entropy: sending every key, and using Merkle trees."""
 
-    name = "hash-trees"
+    name = "merkle-trees"
     labels = {"everything": "full transfer", "hash trees": "Merkle trees"}
 
-    def __init__(self, differ: int = 3) -> None:
-        """`differ` is how many of the 2,000 keys differ between the replicas."""
-        self.differ = differ
+    @aliases(differ="differing_keys")
+    def __init__(self, differing_keys: int = 3) -> None:
+        """`differing_keys` is how many of the 2,000 keys differ between the replicas."""
+        self.differing_keys = differing_keys
 
     def parts(self) -> Sequence[Experiment]:
         return [
-            Synchronizes("everything", QuorumStore, self.differ),
-            Synchronizes("hash trees", TreeStore, self.differ),
+            AntiEntropyRun("everything", QuorumStore, self.differing_keys),
+            AntiEntropyRun("hash trees", TreeStore, self.differing_keys),
         ]

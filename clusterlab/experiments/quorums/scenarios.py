@@ -10,7 +10,7 @@ from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.experiments.cap.quorum_anomalies import KEY, ask
+from clusterlab.experiments.cap.quorum_anomalies import KEY, add_pinned_client
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.dynamo import ContextStore, QuorumStore, Shopper
 from clusterlab.protocols.dynamo.contexts import merge_carts
@@ -48,7 +48,7 @@ def stale_reads(r: int = 1, w: int = 1) -> Plot:
     nodes = QuorumStore.group(6, n=3, r=r, w=w, read_repair=False)
     cluster = Simulation(nodes, network=Network(delay_ms=Exponential(10)), record=False)
     for name, server in (("writer", "n4"), ("reader", "n5")):
-        ask(cluster, name, server)
+        add_pinned_client(cluster, name, server)
         cluster.link(name, server, delay_ms=(0, 0))
         cluster.link(server, name, delay_ms=(0, 0))
     shares = []

@@ -8,7 +8,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments.base import Experiment
 
 
-class Served(Experiment):
+class RealServerExperiment(Experiment):
     """An experiment on real servers. The seed identifies a run, but runs aren't repeatable."""
 
     engine: str | None = "real"

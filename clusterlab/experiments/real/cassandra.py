@@ -12,7 +12,7 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import CompareAndSet
 from clusterlab.experiments.base import Check, Results, RunContext
 from clusterlab.experiments.client_requests import linearizable
-from clusterlab.experiments.real.base import Served
+from clusterlab.experiments.real.base import RealServerExperiment
 from clusterlab.experiments.summary import summary
 from clusterlab.real.cassandra import CassandraCluster, GetAt, PutAt
 from clusterlab.real.cassandra.client import TABLE
@@ -39,13 +39,13 @@ def attempt(cluster: BaseCluster, client: NodeId, operation: Message) -> Any:
         return TIMED_OUT
 
 
-def cut_off_n3(cluster: CassandraCluster) -> None:
+def partition_n3(cluster: CassandraCluster) -> None:
     """Partition n3 and Bob from the others, and wait until both sides have noticed."""
     cluster.partition(["ann", "n1", "n2"], ["n3", "bob"])
     cluster.run_until_detected(["n1", "n2"], ["n3"])
 
 
-class OnCassandra(Served):
+class CassandraExperiment(RealServerExperiment):
     """An experiment on three nodes. Ann's coordinator is n1, and Bob's is n3."""
 
     settings: Mapping[str, Any] = {}
@@ -54,16 +54,16 @@ class OnCassandra(Served):
     def servers(self, **options: Any) -> CassandraCluster:
         return CassandraCluster(3, settings=self.settings, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         nodes = cast("CassandraCluster", cluster)
         nodes.start_client("ann", at="n1")
         nodes.start_client("bob", at="n3")
         for client in nodes.clients:  # a node's first request is slow, because it loads classes
             nodes.run_until(partial(_is_served, nodes, client), what="a first request")
-        yield from self.play(nodes, story)
+        yield from self.play(nodes, context)
 
     @abstractmethod
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         """Run the scenario, and yield its metrics and checks."""
 
 
@@ -71,21 +71,21 @@ def _is_served(cluster: BaseCluster, client: NodeId) -> bool:
     return attempt(cluster, client, GetAt("x", "ALL")) is None
 
 
-class CassandraStaleReads(OnCassandra):
+class CassandraStaleReads(CassandraExperiment):
     """Read at ONE and at QUORUM through a replica that missed a write."""
 
     name = "cassandra-stale-reads"
 
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         step(cluster, "ann", PutAt("x", "old", "ALL"))
-        cut_off_n3(cluster)
+        partition_n3(cluster)
         step(cluster, "ann", PutAt("x", "new", "QUORUM"))
-        story.say("n3 is partitioned, and Ann has written x=new at QUORUM")
+        context.say("n3 is partitioned, and Ann has written x=new at QUORUM")
         alone = [attempt(cluster, "bob", GetAt("x", level)) for level in ("ONE", "QUORUM")]
         # n1 holds the hint for n3, so the hint can't be delivered.
         cluster.partition(["ann", "n1"], ["n2", "n3", "bob"])
         cluster.run_until_detected(["n1"], ["n2", "n3"])
-        story.say("n3 can reach n2 again, but not n1")
+        context.say("n3 can reach n2 again, but not n1")
         joined = [attempt(cluster, "bob", GetAt("x", level)) for level in ("ONE", "QUORUM")]
         metrics = {
             "ONE, n3 alone": alone[0],
@@ -101,22 +101,22 @@ class CassandraStaleReads(OnCassandra):
         yield Check("with a majority, they return the new value", joined[1] == "new", detail)
 
 
-class CassandraLostWrite(OnCassandra):
+class CassandraLostWrite(CassandraExperiment):
     """Write through a coordinator whose clock is ahead, and then through another coordinator."""
 
     name = "cassandra-lost-write"
     skew_ms = 1500
     labels = {"at once": "read after Bob's write", "later": "read after Bob's retry"}
 
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         cluster.skew("n1", self.skew_ms)
         step(cluster, "ann", PutAt("x", "first", "ALL"))
         step(cluster, "bob", PutAt("x", "second", "ALL"))
-        story.say(f"n1's clock is {self.skew_ms} ms ahead; all replicas acknowledged both writes")
+        context.say(f"n1's clock is {self.skew_ms} ms ahead; all replicas acknowledged both writes")
         at_once = step(cluster, "bob", GetAt("x", "ALL"))
         cluster.run(self.skew_ms)
         step(cluster, "bob", PutAt("x", "second", "ALL"))
-        story.say("Bob writes again, after n3's clock has passed the timestamp of Ann's write")
+        context.say("Bob writes again, after n3's clock has passed the timestamp of Ann's write")
         later = step(cluster, "bob", GetAt("x", "ALL"))
         metrics = {"at once": at_once, "later": later}
         yield metrics
@@ -126,7 +126,7 @@ class CassandraLostWrite(OnCassandra):
         yield linearizable(cluster, "the history is not linearizable", expected=False)
 
 
-class CassandraHandoff(OnCassandra):
+class CassandraHandoff(CassandraExperiment):
     """Let n3 miss one write within the hint window, and another after the window."""
 
     name = "cassandra-handoff"
@@ -134,18 +134,20 @@ class CassandraHandoff(OnCassandra):
     """How long hints are stored for a node that is down. Cassandra's default is three hours."""
     settings = {"max_hint_window": f"{window_s}s"}
 
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         for key in "ab":
             step(cluster, "ann", PutAt(key, "old", "ALL"))
-        cut_off_n3(cluster)
+        partition_n3(cluster)
         step(cluster, "ann", PutAt("a", "new", "QUORUM"))
         cluster.run(1000 * (self.window_s + 3))
         step(cluster, "ann", PutAt("b", "new", "QUORUM"))
-        story.say(f"n3 missed a write to a within the {self.window_s} s window, and to b after it")
+        context.say(
+            f"n3 missed a write to a within the {self.window_s} s window, and to b after it"
+        )
         cluster.heal()
         cluster.run_until_detected()
         cluster.run_until(lambda: cluster.stored("n3", "a") == "new", what="the hint to arrive")
-        story.say("the partition has healed, and n1 has delivered its hint")
+        context.say("the partition has healed, and n1 has delivered its hint")
         cluster.run(1000)
         found = {"after the handoff": cluster.stored("n3", "b")}
         for level in ("ONE", "QUORUM"):
@@ -160,7 +162,7 @@ class CassandraHandoff(OnCassandra):
         yield Check("a read at QUORUM repairs the stale replica", quorum == "new", detail)
 
 
-class CassandraZombie(OnCassandra):
+class CassandraZombie(CassandraExperiment):
     """Delete two rows while n3 is partitioned. Only one tombstone outlasts the partition."""
 
     name = "cassandra-zombie"
@@ -169,19 +171,19 @@ class CassandraZombie(OnCassandra):
     settings = {"hinted_handoff_enabled": False}  # as in an outage that outlasts the hint window
     labels = {"a": "a (tombstone expired)", "b": "b (tombstone kept)"}
 
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
         cluster.ask("n1", f"ALTER TABLE {TABLE} WITH gc_grace_seconds = {self.grace_s}")
         for key in "ab":
             step(cluster, "ann", PutAt(key, "old", "ALL"))
-        cut_off_n3(cluster)
+        partition_n3(cluster)
         step(cluster, "ann", PutAt("a", None, "QUORUM"))
         deleted = step(cluster, "ann", GetAt("a", "QUORUM"))
-        story.say(f"n3 is partitioned; Ann deletes a, and its tombstone lasts {self.grace_s} s")
+        context.say(f"n3 is partitioned; Ann deletes a, and its tombstone lasts {self.grace_s} s")
         cluster.run(1000 * (self.grace_s + 2))
         for node in ("n1", "n2"):  # Cassandra would do this in the background, sooner or later
             cluster.compact(node)
         step(cluster, "ann", PutAt("b", None, "QUORUM"))
-        story.say("compaction has removed that tombstone; Ann deletes b, and the partition heals")
+        context.say("compaction has removed that tombstone; Ann deletes b, and the partition heals")
         cluster.heal()
         cluster.run_until_detected()
         found = {key: step(cluster, "ann", GetAt(key, "ALL")) for key in "ab"}
@@ -194,14 +196,14 @@ class CassandraZombie(OnCassandra):
         yield Check("the row with a tombstone stays deleted", stays, detail)
 
 
-class CassandraLwt(OnCassandra):
+class CassandraLwt(CassandraExperiment):
     """Let clients on both sides of a partition claim a name, with and without Paxos."""
 
     name = "cassandra-lwt"
 
-    def play(self, cluster: CassandraCluster, story: RunContext) -> Results:
-        cut_off_n3(cluster)
-        story.say("n3 and Bob are partitioned; Ann and Bob each try to claim the same username")
+    def play(self, cluster: CassandraCluster, context: RunContext) -> Results:
+        partition_n3(cluster)
+        context.say("n3 and Bob are partitioned; Ann and Bob each try to claim the same username")
         plain = []
         for client in ("ann", "bob"):
             if step(cluster, client, GetAt("plain", "ONE")) is None:
@@ -211,7 +213,7 @@ class CassandraLwt(OnCassandra):
         ann, bob = (_claim(cluster, client) for client in ("ann", "bob"))
         cluster.heal()
         cluster.run_until_detected()
-        story.say("the partition heals, and Bob retries his lightweight transaction")
+        context.say("the partition heals, and Bob retries his lightweight transaction")
         retry = _claim(cluster, "bob")
         owner = step(cluster, "bob", GetAt("lwt", "SERIAL"))
         metrics = {

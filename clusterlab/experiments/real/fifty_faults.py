@@ -16,7 +16,7 @@ from clusterlab.core.node import Message
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Outcome, Results, RunContext
 from clusterlab.experiments.client_requests import linearizable
-from clusterlab.experiments.real.base import Served
+from clusterlab.experiments.real.base import RealServerExperiment
 from clusterlab.histories.staleness import missing_writes
 from clusterlab.real.cassandra import CassandraCluster
 from clusterlab.real.cassandra.client import TABLE
@@ -32,7 +32,7 @@ def _writes(key: str, number: int) -> Message:
     return Get(key) if number % 4 == 0 else Put(key, number)
 
 
-class FiftyFaults(Served):
+class FiftyFaults(RealServerExperiment):
     """Inject crashes, pauses and partitions one at a time, and wait for recovery after each."""
 
     labels = {"acknowledged": "acknowledged operations", "slowest return s": "slowest recovery (s)"}
@@ -40,7 +40,7 @@ class FiftyFaults(Served):
     def __init__(self, faults: int = 50) -> None:
         self.faults = faults
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, ServerCluster)
         self.root = cluster.members.root
         slowest_s = 0.0
@@ -48,21 +48,21 @@ class FiftyFaults(Served):
             work = partial(_writes, f"w{number}")
             cluster.start_client(f"w{number}", workload=work, every_ms=100, give_up_ms=2000)
         for number in range(1, self.faults + 1):
-            node = story.random.choice(cluster.servers)
+            node = context.random.choice(cluster.servers)
             faults = (
                 (Kill(node), Restart(node)),
                 (Pause(node), Resume(node)),
                 (Isolate(node), Heal()),
             )
-            fault, repair = story.random.choice(faults)
+            fault, repair = context.random.choice(faults)
             cluster.apply(fault)
-            cluster.run(story.random.randrange(200, 2000))
+            cluster.run(context.random.randrange(200, 2000))
             cluster.apply(repair)
             repaired_ms = cluster.now_ms
             self.recover(cluster)
             back_s = (cluster.now_ms - repaired_ms) / 1000
             slowest_s = max(slowest_s, back_s)
-            story.say(f"{number}: {fault.kind} {node}; recovered after {back_s:.1f} s")
+            context.say(f"{number}: {fault.kind} {node}; recovered after {back_s:.1f} s")
         for name in cluster.clients:
             if name.startswith("w"):
                 cluster.pause(name)
@@ -134,10 +134,10 @@ class CassandraFiftyFaults(FiftyFaults):
     def servers(self, **options: Any) -> BaseCluster:
         return CassandraCluster(3, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, CassandraCluster)
         cluster.start_client("writer", workload=_new_rows, every_ms=100, give_up_ms=2000)
-        yield from super().script(cluster, story)
+        yield from super().script(cluster, context)
         rows = cluster.ask("n1", f"SELECT key, value FROM {TABLE}", "QUORUM")
         found = {row["key"]: row["value"] for row in rows}
         calls = [op.call for op in cluster.history.ok() if op.client == "writer"]

@@ -7,7 +7,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Read
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.base import Served
+from clusterlab.experiments.real.base import RealServerExperiment
 from clusterlab.real.kubernetes import (
     NO_ANSWER,
     ApiError,
@@ -17,7 +17,7 @@ from clusterlab.real.kubernetes import (
 )
 
 
-class OnKubernetes(Served):
+class KubernetesExperiment(RealServerExperiment):
     """The base class for experiments on a real Kubernetes cluster."""
 
     machines = 3
@@ -27,54 +27,54 @@ class OnKubernetes(Served):
     def servers(self, **options: Any) -> KubernetesCluster:
         return KubernetesCluster(self.machines, stores=self.stores, grace_s=self.grace_s, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, KubernetesCluster)
-        yield from self.play(cluster, story)
+        yield from self.play(cluster, context)
 
     @abstractmethod
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         """Run the scenario, and yield its checks and metrics."""
 
 
-def home_of(cluster: KubernetesCluster, pod: str) -> NodeId:
+def node_of(cluster: KubernetesCluster, pod: str) -> NodeId:
     """Return the node that is running a pod's process."""
     return next(name for name in cluster.machines if pod in cluster.running(name))
 
 
-class KubernetesDeadMachine(OnKubernetes):
+class KubernetesNodeCrash(KubernetesExperiment):
     """Crash a node that runs one Deployment pod and one StatefulSet pod."""
 
-    name = "kubernetes-dead-machine"
+    name = "kubernetes-node-crash"
     labels = {
         "counts as dead after s": "time to NotReady (s)",
         "web whole after s": "time to replace web pod (s)",
         "db whole after the machine's return s": "db recovery after node restart (s)",
     }
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.deployment("web", 3))
         cluster.api.apply(manifests.stateful_set("db", 1))
         cluster.run_until_ready(web=3, db=1)
-        victim = home_of(cluster, "db-0")
-        story.say(f"{victim} crashes while running {', '.join(cluster.running(victim))}")
+        victim = node_of(cluster, "db-0")
+        context.say(f"{victim} crashes while running {', '.join(cluster.running(victim))}")
         died_ms = cluster.now_ms
         cluster.kill(victim)
         cluster.run_until(
             lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
         )
         noticed_s = (cluster.now_ms - died_ms) / 1000
-        story.say(f"after {noticed_s:.1f} s, the node is marked NotReady")
+        context.say(f"after {noticed_s:.1f} s, the node is marked NotReady")
         cluster.run_until(lambda: cluster.ready("web") == 3, what="a replacement web pod")
         replaced_s = (cluster.now_ms - died_ms) / 1000
-        story.say(f"after {replaced_s:.1f} s, web has three pods again")
+        context.say(f"after {replaced_s:.1f} s, web has three pods again")
         cluster.run(10_000)
         left = cluster.phase("db-0")
-        story.say(f"10 s later, db-0 is still {left}; now its node restarts")
+        context.say(f"10 s later, db-0 is still {left}; now its node restarts")
         back_ms = cluster.now_ms
         cluster.restart(victim)
         cluster.run_until(lambda: cluster.ready("db") == 1, what="db-0")
         back_s = (cluster.now_ms - back_ms) / 1000
-        story.say(f"db-0 is running again {back_s:.1f} s later")
+        context.say(f"db-0 is running again {back_s:.1f} s later")
         yield {
             "counts as dead after s": round(noticed_s, 1),
             "web whole after s": round(replaced_s, 1),
@@ -86,37 +86,37 @@ class KubernetesDeadMachine(OnKubernetes):
         )
 
 
-class KubernetesForced(OnKubernetes):
+class KubernetesForceDelete(KubernetesExperiment):
     """Force-delete a pod whose node is partitioned but still running."""
 
-    name = "kubernetes-forced"
+    name = "kubernetes-force-delete"
     labels = {"pods called db-0": "pods named db-0", "together for s": "overlap (s)"}
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.stateful_set("db", 1))
         cluster.run_until_ready(db=1)
-        old = home_of(cluster, "db-0")
+        old = node_of(cluster, "db-0")
         cluster.isolate(old)
-        story.say(f"{old}, which runs db-0, is partitioned from the API server")
+        context.say(f"{old}, which runs db-0, is partitioned from the API server")
         cluster.run_until(lambda: cluster.phase("db-0") == "terminating", what="db-0 to be evicted")
-        story.say("db-0 is stuck terminating, so an administrator force-deletes it")
+        context.say("db-0 is stuck terminating, so an administrator force-deletes it")
         cluster.api.delete("pods", "db-0", gracePeriodSeconds=0)
         cluster.run_until(lambda: cluster.ready("db") == 1, what="a new db-0")
         both = [name for name in cluster.machines if "db-0" in cluster.running(name)]
         began_ms = cluster.now_ms
-        story.say(f"db-0 is now running on {' and '.join(both)}")
+        context.say(f"db-0 is now running on {' and '.join(both)}")
         cluster.run(3000)
         cluster.heal()
         cluster.run_until(lambda: "db-0" not in cluster.running(old), what="the old db-0 to stop")
         both_s = (cluster.now_ms - began_ms) / 1000
-        story.say(f"the partition heals, and {old} stops its db-0")
+        context.say(f"the partition heals, and {old} stops its db-0")
         yield {"pods called db-0": len(both), "together for s": round(both_s, 1)}
         detail = f"on {' and '.join(both)}"
         yield Check("two processes have the same identity", len(both) == 2, detail)
         yield Check("the old process stops when its node reconnects", both_s > 0, "")
 
 
-class KubernetesNoMajority(OnKubernetes):
+class KubernetesNoMajority(KubernetesExperiment):
     """Crash two of the three etcd members, so that etcd loses its quorum."""
 
     name = "kubernetes-no-majority"
@@ -132,7 +132,7 @@ class KubernetesNoMajority(OnKubernetes):
     def victims(self, cluster: KubernetesCluster) -> tuple[NodeId, ...]:
         return cluster.stores[:2]
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.service("web"))
         cluster.api.apply(manifests.deployment("web", 3))
         cluster.run_until_ready(web=3)
@@ -142,7 +142,7 @@ class KubernetesNoMajority(OnKubernetes):
         for name in self.victims(cluster):
             cluster.kill(name)
         began_ms = cluster.now_ms
-        story.say(f"{self.what} have crashed")
+        context.say(f"{self.what} have crashed")
         cluster.run(2000)
         machine = cluster.machines[0]
         pod = next(iter(cluster.running(machine)))
@@ -151,7 +151,7 @@ class KubernetesNoMajority(OnKubernetes):
             lambda: cluster.running(machine).get(pod, {}).get("restarts", 0) > 0,
             what="the container to restart",
         )
-        story.say(f"a container on {machine} crashed, and the kubelet restarted it")
+        context.say(f"a container on {machine} crashed, and the kubelet restarted it")
         try:
             cluster.api.patch("deployments", "web", {"spec": {"replicas": 5}})
             answer = "it was done"
@@ -159,7 +159,7 @@ class KubernetesNoMajority(OnKubernetes):
             answer = str(error)
         except NO_ANSWER:
             answer = "no answer"
-        story.say(f"request to add two pods: {self.labels.get(answer, answer)}")
+        context.say(f"request to add two pods: {self.labels.get(answer, answer)}")
         cluster.run(2000)
         ended_ms = cluster.now_ms
         for name in self.victims(cluster):
@@ -167,7 +167,7 @@ class KubernetesNoMajority(OnKubernetes):
         cluster.run_until(cluster.is_api_ready, what="the API server")
         cluster.api.patch("deployments", "web", {"spec": {"replicas": 5}})
         cluster.run_until_ready(web=5)
-        story.say("the control plane is back, and the Deployment scales to five pods")
+        context.say("the control plane is back, and the Deployment scales to five pods")
         during = [op for op in cluster.history if began_ms < op.invoked_ms < ended_ms - 1000]
         answered, asked = sum(op.outcome == "ok" for op in during), len(during)
         yield {"requests": asked, "answered": answered, "more pods": answer}

@@ -4,14 +4,14 @@ import threading
 from contextlib import suppress
 
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.kubernetes_nodes import OnKubernetes, home_of
+from clusterlab.experiments.real.kubernetes_nodes import KubernetesExperiment, node_of
 from clusterlab.protocols.systems.controller import Controller
 from clusterlab.real.kubernetes import Api, ApiError, KubernetesCluster, lean_python, manifests
 
 LEASE_S, WORK_S = 3, 1.0
 
 
-class KubernetesTwoLeaders(OnKubernetes):
+class KubernetesTwoLeaders(KubernetesExperiment):
     """Pause an operator's leader for longer than its lease, and then resume the leader."""
 
     name = "kubernetes-two-leaders"
@@ -20,7 +20,7 @@ class KubernetesTwoLeaders(OnKubernetes):
     grace_s = 20  # long enough that the paused node isn't marked NotReady
     fenced = False
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         self.cluster = cluster
         work = {"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "work"}}
         cluster.api.apply({**work, "data": {"count": "0", "by": "nobody"}}, "us")
@@ -35,23 +35,23 @@ class KubernetesTwoLeaders(OnKubernetes):
         cluster.run_until(lambda: self.count() >= 2, what="the operator to start counting")
         first = self.by()
         cluster.run(1000 * WORK_S / 2)  # pause between the leader's read and its write
-        machine = home_of(cluster, first)
+        machine = node_of(cluster, first)
         cluster.pause(machine)
         paused_at = self.count()
-        story.say(
+        context.say(
             f"{first} is the leader and has counted to {paused_at}; its node {machine} is paused"
         )
         cluster.run_until(lambda: self.by() != first and self.count() >= paused_at + 3, what="work")
         before = self.count()
         second = self.by()
-        story.say(f"{second} has taken over and counted to {before}; {first} resumes")
+        context.say(f"{second} has taken over and counted to {before}; {first} resumes")
         cluster.resume(machine)
         seen = [before]
         for _ in range(60):
             cluster.run(50)
             if self.count() != seen[-1]:
                 seen.append(self.count())
-        story.say(f"counter values after that: {', '.join(map(str, seen))}")
+        context.say(f"counter values after that: {', '.join(map(str, seen))}")
         yield {"before": before, "lowest after": min(seen)}
         went_back = min(seen) < before
         detail = f"counter values: {', '.join(map(str, seen))}"
@@ -81,7 +81,7 @@ class KubernetesFenced(KubernetesTwoLeaders):
     fenced = True
 
 
-class KubernetesController(OnKubernetes):
+class KubernetesController(KubernetesExperiment):
     """Run two replicas of a controller while pods are deleted and a node crashes."""
 
     name = "kubernetes-controller"
@@ -90,7 +90,7 @@ class KubernetesController(OnKubernetes):
     def __init__(self, controller: type[Controller] = Controller) -> None:
         self.controller = controller
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         self.most = 0
         self.refused = 0
         self.going = True
@@ -98,12 +98,12 @@ class KubernetesController(OnKubernetes):
             threading.Thread(target=self.keep, args=(cluster.api, number), daemon=True).start()
         try:
             cluster.run_until_ready(mine=3)
-            story.say("three pods are running")
+            context.say("three pods are running")
             cluster.api.delete("pods", "mine-1")
             cluster.run(500)
             cluster.run_until_ready(mine=3)
-            story.say("mine-1 was deleted and has been re-created")
-            victim = home_of(cluster, "mine-2")
+            context.say("mine-1 was deleted and has been re-created")
+            victim = node_of(cluster, "mine-2")
             cluster.kill(victim)
             cluster.run_until(
                 lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
@@ -111,7 +111,7 @@ class KubernetesController(OnKubernetes):
             cluster.run_until(lambda: cluster.phase("mine-2") == "terminating", what="eviction")
             cluster.api.delete("pods", "mine-2", gracePeriodSeconds=0)
             cluster.run_until_ready(mine=3)
-            story.say(f"{victim} crashed; mine-2 was force-deleted and now runs on another node")
+            context.say(f"{victim} crashed; mine-2 was force-deleted and now runs on another node")
         finally:
             self.going = False
         yield {"pods at most": self.most, "made twice, refused": self.refused}

@@ -7,14 +7,14 @@ from typing import Any
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import Read
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.kubernetes_nodes import OnKubernetes
+from clusterlab.experiments.real.kubernetes_nodes import KubernetesExperiment
 from clusterlab.real.kubernetes import KubernetesClient, KubernetesCluster, manifests
 
 START_S = 2
 """The time (s) that a new pod needs before it can serve requests."""
 
 
-class KubernetesRollout(OnKubernetes):
+class KubernetesRollout(KubernetesExperiment):
     """Roll out a new version under load, without probes."""
 
     name = "kubernetes-rollout"
@@ -22,7 +22,7 @@ class KubernetesRollout(OnKubernetes):
     fields: Mapping[str, Any] = {}
     errors_expected = (10, 100_000)
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         def version(number: int) -> dict[str, Any]:
             env = {"VERSION": number, "START_S": START_S, "WORK_MS": 20}
             return manifests.deployment("web", 3, env=env, **self.fields)
@@ -36,14 +36,14 @@ class KubernetesRollout(OnKubernetes):
             cluster.add_client(client)
         cluster.run(1000)
         began_ms = cluster.now_ms
-        story.say("rolling out a new version")
+        context.say("rolling out a new version")
         cluster.api.apply(version(2))
         cluster.run_kubectl("rollout status deployment/web --timeout=60s")
         took_s = (cluster.now_ms - began_ms) / 1000
         cluster.run(1000 * START_S + 2000)
         for name in cluster.clients:
             cluster.pause(name)
-        story.say(f"the rollout took {took_s:.1f} s")
+        context.say(f"the rollout took {took_s:.1f} s")
         after = [op for op in cluster.history if op.invoked_ms > began_ms]
         errors, requests = sum(op.outcome != "ok" for op in after if op.returned_ms), len(after)
         yield {"took s": round(took_s, 1), "requests": requests, "errors": errors}
@@ -72,12 +72,12 @@ class KubernetesRolloutDrained(KubernetesRollout):
     errors_expected = (0, 0)
 
 
-class KubernetesDrain(OnKubernetes):
+class KubernetesDrain(KubernetesExperiment):
     """Drain a node when the disruption budget requires every pod to be available."""
 
     name = "kubernetes-drain"
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         cluster.api.apply(manifests.deployment("web", 2))
         cluster.api.apply(manifests.disruption_budget("web", 2))
         cluster.run_until_ready(web=2)
@@ -86,7 +86,7 @@ class KubernetesDrain(OnKubernetes):
         )
         machine = next(name for name in cluster.machines if cluster.running(name))
         tight = self.drain(cluster, machine, "4s")
-        story.say(f"kubectl drain {machine} --timeout=4s: {tight}")
+        context.say(f"kubectl drain {machine} --timeout=4s: {tight}")
         cluster.api.patch("deployments", "web", {"spec": {"replicas": 3}})
         cluster.run_until_ready(web=3)
         cluster.run_until(
@@ -94,7 +94,7 @@ class KubernetesDrain(OnKubernetes):
             what="the budget to allow a disruption",
         )
         wide = self.drain(cluster, machine, "30s")
-        story.say(f"with a third pod: {wide}")
+        context.say(f"with a third pod: {wide}")
         yield {"two pods": tight, "three pods": wide}
         yield Check("without a spare pod, the drain doesn't finish", "not" in tight, tight)
         yield Check("with a spare pod, the drain finishes", wide == "drained", wide)
@@ -112,7 +112,7 @@ def _budget(cluster: KubernetesCluster) -> dict[str, Any]:
     return dict(cluster.api.get("poddisruptionbudgets", "web").get("status", {}))
 
 
-class KubernetesLiveness(OnKubernetes):
+class KubernetesLiveness(KubernetesExperiment):
     """Pause a database for a few seconds. The web pods' liveness probes depend on the database."""
 
     name = "kubernetes-liveness"
@@ -120,7 +120,7 @@ class KubernetesLiveness(OnKubernetes):
     asks_database = True
     grace_s = 10  # long enough that the database's node isn't marked NotReady
 
-    def play(self, cluster: KubernetesCluster, story: RunContext) -> Results:
+    def play(self, cluster: KubernetesCluster, context: RunContext) -> Results:
         home = cluster.machines[-1]
         cluster.api.apply(manifests.deployment("database", 1, node=home))
         cluster.run_until_ready(database=1)
@@ -139,16 +139,16 @@ class KubernetesLiveness(OnKubernetes):
         cluster.add_client(KubernetesClient("c1", workload=lambda _: Read(), every_ms=20))
         cluster.run_until(lambda: bool(cluster.history.ok()), what="the first response")
         cluster.pause(home)
-        story.say(f"the database on {home} stops responding")
+        context.say(f"the database on {home} stops responding")
         cluster.run(4000)
         cluster.resume(home)
-        story.say("the database responds again after 4 s")
+        context.say("the database responds again after 4 s")
         cluster.run(2000)
         cluster.run_until_ready(web=3)
         cluster.run(2000)
         pods = (item for machine in cluster.machines for item in cluster.running(machine).items())
         restarts = [pod["restarts"] for name, pod in pods if name.startswith("web")]
-        story.say(f"restarts per web pod: {', '.join(map(str, restarts))}")
+        context.say(f"restarts per web pod: {', '.join(map(str, restarts))}")
         answered = [op.returned_ms or 0.0 for op in cluster.history.ok()]
         downtime_s = max((b - a for a, b in pairwise(answered)), default=0.0) / 1000
         yield {"restarts": sum(restarts), "nobody served for s": round(downtime_s, 1)}
@@ -159,8 +159,8 @@ class KubernetesLiveness(OnKubernetes):
             yield Check("no pod is restarted", sum(restarts) == 0, detail)
 
 
-class KubernetesLivenessOfItself(KubernetesLiveness):
+class KubernetesLivenessShallow(KubernetesLiveness):
     """Repeat the pause with a liveness probe that checks only the pod itself."""
 
-    name = "kubernetes-liveness-of-itself"
+    name = "kubernetes-liveness-shallow"
     asks_database = False

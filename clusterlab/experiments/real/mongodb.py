@@ -8,7 +8,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.history import History
 from clusterlab.experiments.base import Check, Results, RunContext
 from clusterlab.experiments.client_requests import linearizable
-from clusterlab.experiments.real.base import Served
+from clusterlab.experiments.real.base import RealServerExperiment
 from clusterlab.experiments.summary import summary
 from clusterlab.experiments.systems.mongodb import ORDERS, MongodbRollback
 from clusterlab.protocols.client import counting_writes
@@ -20,7 +20,7 @@ TIMEOUT_MS = 2000
 """The election timeout. MongoDB's default is 10 s."""
 
 
-class MongodbLostWrites(Served, MongodbRollback):
+class MongodbLostWrites(RealServerExperiment, MongodbRollback):
     """Run the `mongodb-rollback` scenario on real servers."""
 
     name = "mongodb-lost-writes"
@@ -30,25 +30,25 @@ class MongodbLostWrites(Served, MongodbRollback):
     def servers(self, **options: Any) -> MongodbCluster:
         return MongodbCluster(self.size, w=self.w, election_timeout_ms=self.timeout_ms, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
-        yield from super().script(cluster, story)
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
+        yield from super().script(cluster, context)
         assert isinstance(cluster, MongodbCluster)
         found = cluster.rolled_back(self.old)
-        story.say(
+        context.say(
             f"its rollback/ directory contains {len(found)} documents, starting with {found[0]}"
         )
 
 
-class MongodbSmallerHalf(MongodbLostWrites):
+class MongodbMinority(MongodbLostWrites):
     """Repeat the scenario with five members and `w: 2`. Two members are on the minority side."""
 
-    name = "mongodb-smaller-half"
+    name = "mongodb-minority"
     w = 2
     beside = 1
     size = 5
 
 
-class MongodbReads(Served):
+class MongodbReads(RealServerExperiment):
     """Pause the primary until it is replaced. Then let the old primary serve the waiting reads."""
 
     name = "mongodb-reads"
@@ -59,11 +59,11 @@ class MongodbReads(Served):
     def servers(self, **options: Any) -> MongodbCluster:
         return MongodbCluster(3, election_timeout_ms=TIMEOUT_MS, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.put("x", "old", "before")
         names = [f"{level}{i}" for level in READ_CONCERNS for i in range(self.readers)]
         for name in names:
-            reads = reading(name.rstrip("0123456789"))
+            reads = read_workload(name.rstrip("0123456789"))
             cluster.add_client(Caller(name, workload=reads, every_ms=20, give_up_ms=4000))
         cluster.run_until(
             lambda: {*names} <= {op.client for op in cluster.history.ok()},
@@ -74,18 +74,18 @@ class MongodbReads(Served):
         cluster.run(300)  # let in-flight reads finish
         old = cluster.run_until_leader()
         cluster.pause(old)
-        story.say(f"{old} is the primary, and is now paused")
+        context.say(f"{old} is the primary, and is now paused")
         cluster.run_until(lambda: cluster.leader() is not None, what="another primary")
         cluster.put("x", "new", "after")
         self.written_ms = cluster.now_ms
-        story.say(
+        context.say(
             f"{cluster.leader()} is the new primary and has written a new value to a majority"
         )
         for name in names:
             cluster.resume(name)
         cluster.run(500)
         cluster.resume(old)
-        story.say(f"{old} resumes; {len(names)} clients sent reads while it was paused")
+        context.say(f"{old} resumes; {len(names)} clients sent reads while it was paused")
         cluster.run(1500)
         metrics = {
             f"old values, {level}": self.old_values(cluster, level) for level in READ_CONCERNS
@@ -111,12 +111,12 @@ class MongodbReads(Served):
         )
 
 
-def reading(level: str) -> Callable[[int], GetWith]:
+def read_workload(level: str) -> Callable[[int], GetWith]:
     """Return a workload that reads `x` with the given read concern."""
     return lambda _: GetWith("x", level)
 
 
-class MongodbPriorities(Served):
+class MongodbPriorities(RealServerExperiment):
     """Measure the effect of member priorities when one member is repeatedly isolated.
 
     In the first half, all members have equal priority. In the second half, the isolated member has
@@ -139,7 +139,7 @@ class MongodbPriorities(Served):
     def servers(self, **options: Any) -> MongodbCluster:
         return MongodbCluster(3, election_timeout_ms=TIMEOUT_MS, **options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, MongodbCluster)
         orders = counting_writes("order", keys=ORDERS)
         flaky = cluster.run_until_leader()
@@ -165,7 +165,7 @@ class MongodbPriorities(Served):
                 else:
                     cluster.run(2.5 * TIMEOUT_MS)
             self.halves[half] = (begin_ms, cluster.now_ms)
-            story.say(f"elections with {self.labels[half]}: {self.elected(cluster, half)}")
+            context.say(f"elections with {self.labels[half]}: {self.elected(cluster, half)}")
         metrics = {
             **{f"elections, {half}": self.elected(cluster, half) for half in self.halves},
             **{

@@ -40,7 +40,7 @@ SYSTEMS = {
 Say = Callable[[str], None]
 
 
-def run_or_recall(
+def run_or_load_recording(
     name: str, run: Callable[[], Outcome], say: Say, engine: str, yours: Iterable[str] = ()
 ) -> Outcome:
     """Run an experiment on real servers. If the servers can't be started, use a recording.
@@ -71,12 +71,12 @@ def run_or_recall(
                 raise
             reason = str(error)
     without = "".join(f", without your `{option}`" for option in yours)
-    return recall(
+    return load_recording(
         name, lambda system: say(f"{reason} Showing a recorded run of {system}{without}:"), say
     )
 
 
-def recall(name: str, introduce: Say, say: Say) -> Outcome:
+def load_recording(name: str, introduce: Say, say: Say) -> Outcome:
     """Return a recorded run, and replay its progress lines through `say`."""
     file = _file(name)
     if not file.exists():
@@ -93,7 +93,7 @@ def recall(name: str, introduce: Say, say: Say) -> Outcome:
     return Outcome(trace=Trace.parse(recording["trace"], name=str(file)), **recording["outcome"])
 
 
-def keep(name: str, outcome: Outcome, said: list[str]) -> Path:
+def save_recording(name: str, outcome: Outcome, said: list[str]) -> Path:
     """Save a finished run as a recording, and return the file's path."""
     system = name.partition("-")[0]
     of = f"{SYSTEMS.get(system, system)} {_version(name, system)}"

@@ -5,11 +5,11 @@ from typing import Any
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.experiments.base import Check, Results, RunContext
-from clusterlab.experiments.real.base import Served
+from clusterlab.experiments.real.base import RealServerExperiment
 from clusterlab.real.slurm import CONTROLLER, SlurmCluster
 
 
-class _Jobs(Served):
+class _Jobs(RealServerExperiment):
     """The base class for experiments that run a job on two of three nodes and inject a crash."""
 
     for_s = 8.0
@@ -23,12 +23,12 @@ class _Jobs(Served):
     def servers(self, **options: Any) -> SlurmCluster:
         return SlurmCluster(3, **options)
 
-    def begin(self, cluster: SlurmCluster, story: RunContext) -> None:
+    def begin(self, cluster: SlurmCluster, context: RunContext) -> None:
         """Submit the job, and wait until it runs."""
         self.job = f"job {cluster.submit(2, self.for_s)}"
         self.wait_for(cluster, "RUNNING")
         self.machines = str(self.row(cluster)["machines"]).split()
-        story.say(f"{self.job} is running on {' and '.join(self.machines)}")
+        context.say(f"{self.job} is running on {' and '.join(self.machines)}")
 
     def row(self, cluster: SlurmCluster) -> Metrics:
         return cluster.jobs().rows.get(self.job, {})
@@ -48,22 +48,22 @@ class SlurmDeadMachine(_Jobs):
 
     name = "slurm-dead-machine"
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, SlurmCluster)
-        self.begin(cluster, story)
+        self.begin(cluster, context)
         cluster.run(2_000)
         victim = self.machines[0]
         cluster.kill(victim)
         killed_ms = cluster.now_ms
-        story.say(f"{victim} is killed")
+        context.say(f"{victim} is killed")
         down = "the node to be marked DOWN"
         cluster.run_until(lambda: "down" in cluster.states().get(victim, ""), 120_000, down)
         noticed_s = (cluster.now_ms - killed_ms) / 1000
-        story.say(f"Slurm marks {victim} as DOWN after {noticed_s:.0f} s")
+        context.say(f"Slurm marks {victim} as DOWN after {noticed_s:.0f} s")
         self.wait_for(cluster, "RUNNING", times=1)
         restarted_s = (cluster.now_ms - killed_ms) / 1000
         others = str(self.row(cluster)["machines"]).split()
-        story.say(f"{self.job} restarts on {' and '.join(others)} after {restarted_s:.0f} s")
+        context.say(f"{self.job} restarts on {' and '.join(others)} after {restarted_s:.0f} s")
         self.wait_for(cluster, "COMPLETED", times=1)
         self.victim = victim
         yield {
@@ -83,16 +83,16 @@ class SlurmDeadController(_Jobs):
 
     name = "slurm-dead-controller"
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         assert isinstance(cluster, SlurmCluster)
-        self.begin(cluster, story)
+        self.begin(cluster, context)
         cluster.run(6_000)  # the controller saves its state every few seconds
         cluster.kill(CONTROLLER)
-        story.say("the controller is killed")
+        context.say("the controller is killed")
         cluster.run(1_000 * self.for_s)
         cluster.restart(CONTROLLER)
         back_ms = cluster.now_ms
-        story.say("the controller is back")
+        context.say("the controller is back")
         cluster.run_until(
             lambda: _is_known(cluster, self.job),
             limit_ms=60_000,
@@ -100,7 +100,7 @@ class SlurmDeadController(_Jobs):
         )
         knows_s = (cluster.now_ms - back_ms) / 1000
         end = dict(self.row(cluster))
-        story.say(f"after {knows_s:.1f} s, it reports that {self.job} is {end['state']}")
+        context.say(f"after {knows_s:.1f} s, it reports that {self.job} is {end['state']}")
         yield {"knows the end after, s": round(knows_s, 1), "begun anew": end["begun anew"]}
         completed_once = (end["state"], end["begun anew"]) == ("COMPLETED", 0)
         yield Check(

@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Sequence
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
-from clusterlab.experiments.failover.recovery import PATIENCE_MS, settle
+from clusterlab.experiments.failover.recovery import FAILURE_TIMEOUT_MS, settle
 from clusterlab.histories.durability import missing_from_log
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.replication import InSync
@@ -14,7 +15,7 @@ BETWEEN_MS = 1_500
 """The time between crashes, which is long enough for the manager to update the in-sync set."""
 
 
-class OneAfterTheOther(Experiment):
+class ShrinkingIsrRun(Experiment):
     """Kill both followers, then destroy the primary and its disk, and count the lost writes."""
 
     labels = {
@@ -23,14 +24,14 @@ class OneAfterTheOther(Experiment):
     }
 
     def __init__(self, at_least: int) -> None:
-        self.at_least = at_least
+        self.min_in_sync = at_least
         self.name = f"at least {at_least} in sync"
 
     def nodes(self) -> list[Node]:
-        manager_options = {"failure_timeout_ms": PATIENCE_MS}
-        return InSync.group(3, min_in_sync=self.at_least, manager_options=manager_options)
+        manager_options = {"failure_timeout_ms": FAILURE_TIMEOUT_MS}
+        return InSync.group(3, min_in_sync=self.min_in_sync, manager_options=manager_options)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         primary = settle(cluster)
         followers = [name for name in ("n1", "n2", "n3") if name != primary]
         work = counting_writes("x")
@@ -38,14 +39,14 @@ class OneAfterTheOther(Experiment):
         cluster.run(BETWEEN_MS)
         for follower in followers:
             cluster.kill(follower)
-            story.say(f"{follower} crashes")
+            context.say(f"{follower} crashes")
             alone_ms = cluster.now_ms
             cluster.run(BETWEEN_MS)
         cluster.kill(primary)
         history = cluster.history
-        alone = sum((op.returned_ms or 0.0) > alone_ms + PATIENCE_MS for op in history.ok())
+        alone = sum((op.returned_ms or 0.0) > alone_ms + FAILURE_TIMEOUT_MS for op in history.ok())
         self.lost = len(missing_from_log(cluster.state(followers[-1])["log"], history))
-        story.say(
+        context.say(
             f"{primary} and its disk are destroyed, and {self.lost} acknowledged writes are lost"
         )
         yield {"acknowledged by the primary alone": alone, "lost with its disk": self.lost}
@@ -56,12 +57,13 @@ class InSyncReplicas(Comparison):
 
     name = "in-sync-replicas"
 
-    def __init__(self, at_least: Sequence[int] = (1, 2)) -> None:
-        """`at_least` lists the minimum sizes to compare. The primary counts toward the size."""
-        self.at_least = tuple(at_least)
+    @aliases(at_least="min_in_sync")
+    def __init__(self, min_in_sync: Sequence[int] = (1, 2)) -> None:
+        """`min_in_sync` lists the minimum sizes to compare. The primary counts toward the size."""
+        self.min_in_sync = tuple(min_in_sync)
 
     def parts(self) -> Sequence[Experiment]:
-        return [OneAfterTheOther(count) for count in self.at_least]
+        return [ShrinkingIsrRun(count) for count in self.min_in_sync]
 
     def compare(self) -> Iterable[Check]:
         for run in self.runs:

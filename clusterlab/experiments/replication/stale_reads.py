@@ -18,7 +18,7 @@ ROUNDS, READS = 3, 9
 GUARANTEES = ("read your writes", "monotonic reads")
 
 
-def refreshing(serial: int) -> Message:
+def refresh_workload(serial: int) -> Message:
     """A workload that writes a page, and then reads the page nine times."""
     return Put("page", serial) if serial % (READS + 1) == 1 else Get("page")
 
@@ -36,22 +36,24 @@ class StaleFollowers(Experiment):
         """`late_ms` is the replication lag of the slow replica."""
         self.late_ms = late_ms
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> None:
+    def script(self, cluster: BaseCluster, context: RunContext) -> None:
         leader = settle(cluster)
         late = next(node for node in ("n3", "n2") if node != leader)
         cluster.link(leader, late, delay_ms=(self.late_ms, self.late_ms))
-        story.say(f"{late} receives every write {self.late_ms:.0f} ms late")
+        context.say(f"{late} receives every write {self.late_ms:.0f} ms late")
         servers = ("n1", "n2", "n3")
         count = ROUNDS * (READS + 1)
         cluster.add_client(
-            self.client("c1", servers=servers, workload=refreshing, every_ms=80, operations=count)
+            self.client(
+                "c1", servers=servers, workload=refresh_workload, every_ms=80, operations=count
+            )
         )
         cluster.run_until(
             lambda: len(cluster.history.ok()) >= count, what="all operations to complete"
         )
         self.seen = [op.value for op in cluster.history.ok()[1 : READS + 1]]
         self.pages = " ".join("new" if value else "old" for value in self.seen)
-        story.say(f"after the first edit, the user sees these versions: {self.pages}")
+        context.say(f"after the first edit, the user sees these versions: {self.pages}")
 
     def checks(self, cluster: BaseCluster) -> Iterable[Check]:
         verdict = check_sessions(cluster.history, GUARANTEES)

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 
 from clusterlab.experiments.base import Check, Comparison
-from clusterlab.experiments.load_balancing.balancing import SERVICE_MS, users, waiting
+from clusterlab.experiments.load_balancing.balancing import SERVICE_MS, final_queue_length, users
 from clusterlab.experiments.load_balancing.service import ServiceRun
 from clusterlab.protocols.load_balancing import behind_balancer
 from clusterlab.protocols.sharding.hot_keys import SplitKeys
@@ -39,7 +39,7 @@ class HotKey(Comparison):
 
     def compare(self) -> Iterable[Check]:
         few, many, parts = (
-            max(waiting(run, name) for name in run.states if name.startswith("n"))
+            max(final_queue_length(run, name) for name in run.states if name.startswith("n"))
             for run in self.runs
         )
         yield Check("the hot key overloads its server", few > 50, f"{few} requests queued")

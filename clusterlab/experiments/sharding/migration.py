@@ -21,7 +21,7 @@ COPY_MS = 600
 SLOW = Network(delay_ms=(10, 30))
 
 
-def joining(servers: Sequence[SlotServer]) -> tuple[Move, ...]:
+def rebalancing_moves(servers: Sequence[SlotServer]) -> tuple[Move, ...]:
     """Return the moves that give every server an equal number of slots."""
     before = dict(enumerate(servers[0].owners))
     return moves_between(2, before, Planner("p").plan(before, [server.id for server in servers]))
@@ -35,30 +35,30 @@ class MoverDies(Experiment):
     worlds = sharding_models.WORLDS
     group = SlotServer.group(4, serving=3)
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         for user in USERS:
             write = counting_writes(user)
             client = SlotClient(user, servers=cluster.servers, workload=write, every_ms=50)
             cluster.add_client(client)
         cluster.run(500)
-        plan = joining(SlotServer.group(4, serving=3))
+        plan = rebalancing_moves(SlotServer.group(4, serving=3))
         cluster.add_client(Mover("mover", plan=plan, copy_ms=COPY_MS))
         cluster.run_until(
             lambda: cluster.state("mover")["carries"] is not None, what="a slot to be in transit"
         )
         cluster.kill("mover")
-        story.say(f"the mover crashes while slot {plan[0].slot} is in transit")
+        context.say(f"the mover crashes while slot {plan[0].slot} is in transit")
         crashed_ms = cluster.now_ms
         cluster.run(1_500)
         answered = [op.client for op in cluster.history.ok() if (op.returned_ms or 0) > crashed_ms]
         self.answered = {user: answered.count(user) for user in USERS}
-        story.say(f"successful writes per user while the mover is down: {self.answered}")
+        context.say(f"successful writes per user while the mover is down: {self.answered}")
         cluster.restart("mover")
         cluster.run_until(
             lambda: cluster.state("mover")["done"] == len(plan), what="all slots to be moved"
         )
         cluster.run(500)
-        story.say("the mover restarts and finishes all the moves")
+        context.say("the mover restarts and finishes all the moves")
         waited = [user for user, count in self.answered.items() if count <= 1]
         shares = [len(cluster.state(server)["serving"]) for server in cluster.servers]
         blocked = f"blocked users: {', '.join(waited) or 'none'}"
@@ -79,9 +79,11 @@ class CopyFirst(Experiment):
     worlds = (sharding_models.COPY_FIRST,)
     group = CopiesFirst.group(4, serving=3, spec=TextStore())
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
-        cluster.add_client(SlotClient("pat", servers=cluster.servers, workload=entry, every_ms=20))
-        plan = joining(CopiesFirst.group(4, serving=3))[:1]
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
+        cluster.add_client(
+            SlotClient("pat", servers=cluster.servers, workload=append_request, every_ms=20)
+        )
+        plan = rebalancing_moves(CopiesFirst.group(4, serving=3))[:1]
         cluster.add_client(Mover("mover", plan=plan))
         cluster.run_until(lambda: cluster.state("mover")["done"] == 1, what="the move")
         cluster.run(1_000)
@@ -89,16 +91,16 @@ class CopyFirst(Experiment):
         cluster.add_client(SlotClient("guest", servers=(plan[0].dst,)))
         read = len(cluster.invoke("guest", Get("pat")) or "")
         detail = f"{written} entries were acknowledged, but another client reads only {read}"
-        story.say(detail)
+        context.say(detail)
         yield Check("the reader misses acknowledged writes", read < written - 10, detail)
 
 
-def entry(serial: int) -> Message:  # noqa: ARG001 - every workload takes it
+def append_request(serial: int) -> Message:  # noqa: ARG001 - every workload takes it
     """Generate a request that appends one character to a string."""
     return AppendText("pat", ".")
 
 
-class MoverSleeps(Experiment):
+class PausedMoverRun(Experiment):
     """Pause a mover partway through a move.
 
     A second mover finishes the move, and then the first mover resumes.
@@ -115,43 +117,45 @@ class MoverSleeps(Experiment):
         self.name, self.server = name, server
         self.group = server.group(4, serving=3, spec=TextStore())
 
-    def script(self, cluster: BaseCluster, story: RunContext) -> Results:
-        cluster.add_client(SlotClient("pat", servers=cluster.servers, workload=entry, every_ms=20))
+    def script(self, cluster: BaseCluster, context: RunContext) -> Results:
+        cluster.add_client(
+            SlotClient("pat", servers=cluster.servers, workload=append_request, every_ms=20)
+        )
         cluster.run(500)
-        plan = joining(self.server.group(4, serving=3))[:1]
+        plan = rebalancing_moves(self.server.group(4, serving=3))[:1]
         cluster.add_client(Mover("mover-1", plan=plan, copy_ms=COPY_MS))
         cluster.run_until(
             lambda: cluster.state("mover-1")["carries"] is not None,
             what="the slot to be in transit",
         )
         cluster.pause("mover-1")
-        story.say(f"mover-1 is paused while slot {plan[0].slot} is in transit")
+        context.say(f"mover-1 is paused while slot {plan[0].slot} is in transit")
         cluster.add_client(Mover("mover-2", plan=plan, copy_ms=COPY_MS))
         cluster.run_until(lambda: cluster.state("mover-2")["done"] == 1, what="mover-2")
         cluster.run(1_500)
-        story.say("mover-2 completes the move, and the user keeps writing")
+        context.say("mover-2 completes the move, and the user keeps writing")
         cluster.resume("mover-1")
         cluster.run(1_500)
         self.told = sum(op.client == "pat" for op in cluster.history.ok())
         held = dict(cluster.state(plan[0].dst)["values"][plan[0].slot])
         self.there = len(held.get("pat", ""))
-        story.say(
+        context.say(
             f"mover-1 resumes; {self.told} entries were acknowledged, and {self.there} are stored"
         )
         yield {"entries acknowledged": self.told, "entries there": self.there}
 
 
-class OldMover(Comparison):
+class StaleMover(Comparison):
     """Compare servers that obey any mover with servers that reject a stale mover.
 
     A stale mover is recognized by its configuration number.
     """
 
-    name = "old-mover"
+    name = "stale-mover"
     worlds = sharding_models.OLD_MOVER
     compared = (
-        MoverSleeps("any mover is obeyed", Unfenced),
-        MoverSleeps("numbers are compared", SlotServer),
+        PausedMoverRun("any mover is obeyed", Unfenced),
+        PausedMoverRun("numbers are compared", SlotServer),
     )
 
     def compare(self) -> Iterable[Check]:

@@ -1,13 +1,15 @@
 """Simulate a remote power switch by killing the target node and confirming that it is off."""
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.protocols.failover import IsOff
 
 SLICE_MS = 20.0
 
 
-class Electrician:
+@aliases(cut="power_off")
+class PowerSwitchOperator:
     """Runs a cluster and carries out the power-off commands that a `PowerSwitch` records."""
 
     def __init__(self, cluster: BaseCluster, switch: NodeId = "pdu") -> None:
@@ -20,10 +22,10 @@ class Electrician:
         cut: list[NodeId] = []
         while self.cluster.now_ms < until_ms:
             self.cluster.run(min(SLICE_MS, until_ms - self.cluster.now_ms))
-            cut += self.cut()
+            cut += self.power_off()
         return cut
 
-    def cut(self) -> list[NodeId]:
+    def power_off(self) -> list[NodeId]:
         """Kill the nodes that the switch has turned off since the last call, and return them."""
         events = self.cluster.trace.events
         new, self.seen = events[self.seen :], len(events)

@@ -3,7 +3,7 @@
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.network import Network
 from clusterlab.experiments.split_brain.damage import damage_on_disk
-from clusterlab.experiments.split_brain.disk import come_to_rest
+from clusterlab.experiments.split_brain.disk import quiesce
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.shared_storage import BLOCKS_PER_RECORD, FencedStorage, Storage
@@ -35,7 +35,7 @@ def paused_holder(pause_ms: int = 100, fencing: bool = False) -> Plot:
     cluster.run(pause_ms)
     cluster.resume(holder)
     cluster.run(max(400, 1_600 - pause_ms))
-    come_to_rest(cluster)
+    quiesce(cluster)
 
     on_time, late, newest = [], [], 0
     for note in cluster.trace.notes("applied"):

@@ -1,4 +1,4 @@
-"""Run the `cap-dial` workload and partition on production systems, and compare their trade-offs.
+"""Run the `cap-comparison` workload and partition on production systems.
 
 etcd, Redis Cluster (Valkey) and MongoDB run as real servers if the engine can start processes.
 Otherwise their rows come from recordings. Cassandra is simulated with the small model in
@@ -15,8 +15,14 @@ from clusterlab.core.display.tables import Metric, Metrics
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.experiments.base import Check, Comparison, Experiment, Outcome, Say
-from clusterlab.experiments.cap.partition_run import KEYS, STORES, CapStore, Pace, Store
-from clusterlab.experiments.real.recorded import run_or_recall
+from clusterlab.experiments.cap.partition_run import (
+    KEYS,
+    STORES,
+    PartitionRun,
+    PhaseDurations,
+    StoreSetup,
+)
+from clusterlab.experiments.real.recorded import run_or_load_recording
 from clusterlab.protocols.systems.cassandra import CassandraNode
 from clusterlab.protocols.systems.mongodb import ReplicaSetMember
 from clusterlab.real import EtcdCluster, MongodbCluster, ValkeyCluster
@@ -27,7 +33,7 @@ ELECTION_MS = 1500
 """The failure timeout for Redis and MongoDB. Their defaults are 15 s and 10 s."""
 
 
-class OnTheDial(CapStore):
+class SystemRun(PartitionRun):
     """Partition a store, and measure how long the minority side stays available."""
 
     kind: str = "model"
@@ -39,14 +45,14 @@ class OnTheDial(CapStore):
         "smaller side served, % of the cut": "minority available (% of partition)",
     }
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
-        return super().carry_out("sim", seed, say, **options)
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+        return super().execute("sim", seed, say, **options)
 
-    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
-        """Choose the minority as `CapStore` does, and remove the delay on loopback messages."""
+    def minority_side(self, cluster: BaseCluster) -> list[NodeId]:
+        """Choose the minority as `PartitionRun` does, and remove the delay on loopback messages."""
         for name in cluster.servers:
             cluster.link(name, name, delay_ms=(0, 0))
-        return super().smaller_side(cluster)
+        return super().minority_side(cluster)
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         m = self.measures
@@ -92,42 +98,42 @@ class OnTheDial(CapStore):
         yield Check("the minority stays available", served > 15, detail)
 
 
-class Ours(OnTheDial):
+class ModelRun(SystemRun):
     """One of clusterlab's own stores from lab 12."""
 
     kind = "ours"
 
 
-class Real(OnTheDial):
+class RealSystemRun(SystemRun):
     """Real servers, with the same network delay as the simulated stores (2 to 8 ms)."""
 
     kind = "real"
 
-    def carry_out(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
+    def execute(self, engine: str, seed: int, say: Say, **options: Any) -> Outcome:
         """Run on real servers. If the servers can't be started, use a recording."""
 
         def run_real() -> Outcome:
-            return Experiment.carry_out(self, "real", seed, say, **options)
+            return Experiment.execute(self, "real", seed, say, **options)
 
-        return run_or_recall(self.recording, run_real, say, engine)
+        return run_or_load_recording(self.recording, run_real, say, engine)
 
     @property
     def recording(self) -> str:
         """The recording's file name, without its extension."""
-        return f"{self.name.replace(' ', '-').replace(':', '')}-dial"
+        return f"{self.name.replace(' ', '-').replace(':', '')}-comparison"
 
 
-class Etcd(Real):
+class EtcdRun(RealSystemRun):
     """A real three-member etcd cluster whose leader is partitioned."""
 
     def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
         return EtcdCluster(3, network=self.network, **options)
 
-    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+    def minority_side(self, cluster: BaseCluster) -> list[NodeId]:
         return [cluster.run_until_leader()]
 
 
-class Redis(Real):
+class RedisRun(RealSystemRun):
     """Three masters with one replica each. The master that owns all the keys is partitioned."""
 
     readers: tuple[NodeId, NodeId] = ("v1", "v2")  # r1 and r2 are replicas
@@ -135,7 +141,7 @@ class Redis(Real):
     def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:
         return ValkeyCluster(3, node_timeout_ms=ELECTION_MS, network=self.network, **options)
 
-    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+    def minority_side(self, cluster: BaseCluster) -> list[NodeId]:
         """Return the first master as the minority side, and route all keys to that master.
 
         The keys are routed with a hash tag, which is a key prefix in braces.
@@ -147,11 +153,11 @@ class Redis(Real):
         return [master]
 
 
-class Mongodb(Real):
+class MongodbRun(RealSystemRun):
     """A real three-member MongoDB replica set whose primary is partitioned."""
 
     def __init__(
-        self, store: Store, w: int | str | None = None, read_concern: str | None = None
+        self, store: StoreSetup, w: int | str | None = None, read_concern: str | None = None
     ) -> None:
         super().__init__(store)
         self.concerns: dict[str, Any] = {"w": w, "read_concern": read_concern}
@@ -161,14 +167,14 @@ class Mongodb(Real):
             3, election_timeout_ms=ELECTION_MS, network=self.network, **self.concerns, **options
         )
 
-    def smaller_side(self, cluster: BaseCluster) -> list[NodeId]:
+    def minority_side(self, cluster: BaseCluster) -> list[NodeId]:
         return [cluster.run_until_leader()]
 
 
-SERVERS = Pace(cut_ms=4000, mended_ms=1500, patience_ms=400)
-MEMBERS = Pace(whole_ms=2500, cut_ms=4000, mended_ms=1500, patience_ms=400)
+SERVERS = PhaseDurations(cut_ms=4000, mended_ms=1500, patience_ms=400)
+MEMBERS = PhaseDurations(whole_ms=2500, cut_ms=4000, mended_ms=1500, patience_ms=400)
 """A slower pace, because MongoDB clients need extra time to connect to every member."""
-NODES = Pace(4000, 8000, 40_000, patience_ms=1000, every_ms=(50, 150))
+NODES = PhaseDurations(4000, 8000, 40_000, patience_ms=1000, every_ms=(50, 150))
 """A slower pace, because Cassandra delivers hints only every 10 s."""
 
 
@@ -190,8 +196,8 @@ _CONCERNS: dict[str, dict[str, Any]] = {
     "mongodb linearizable": {"w": "majority", "read_concern": "linearizable"},
     "mongodb w:1": {"w": 1},
 }
-MODELS: dict[str, OnTheDial] = {
-    name: OnTheDial(Store(name, chose, _set(**_CONCERNS[name]), True, consistent, SERVERS))
+MODELS: dict[str, SystemRun] = {
+    name: SystemRun(StoreSetup(name, chose, _set(**_CONCERNS[name]), True, consistent, SERVERS))
     for name, chose, consistent in (
         ("mongodb majority", "waits for a majority.", None),
         ("mongodb linearizable", "contacts a majority for reads too.", True),
@@ -200,17 +206,19 @@ MODELS: dict[str, OnTheDial] = {
 }
 """Models of real systems. Each must show the same trade-offs as the real system."""
 
-SYSTEMS: dict[str, OnTheDial] = {
-    **{store.name: Ours(store) for store in STORES if store.name in ("raft", "sloppy", "crdt")},
+SYSTEMS: dict[str, SystemRun] = {
+    **{store.name: ModelRun(store) for store in STORES if store.name in ("raft", "sloppy", "crdt")},
     **{
-        name: Mongodb(replace(model.store, nodes=_nothing, pace=MEMBERS), **_CONCERNS[name])
+        name: MongodbRun(replace(model.store, nodes=_nothing, pace=MEMBERS), **_CONCERNS[name])
         for name, model in MODELS.items()
     },
-    "cassandra QUORUM": OnTheDial(
-        Store("cassandra QUORUM", "waits for a majority.", _table("QUORUM"), False, True, NODES)
+    "cassandra QUORUM": SystemRun(
+        StoreSetup(
+            "cassandra QUORUM", "waits for a majority.", _table("QUORUM"), False, True, NODES
+        )
     ),
-    "cassandra ONE": OnTheDial(
-        Store(
+    "cassandra ONE": SystemRun(
+        StoreSetup(
             "cassandra ONE",
             "responds without waiting for replicas.",
             _table("ONE"),
@@ -219,9 +227,9 @@ SYSTEMS: dict[str, OnTheDial] = {
             NODES,
         )
     ),
-    "etcd": Etcd(Store("etcd", "waits for a majority.", _nothing, False, True, SERVERS)),
-    "redis": Redis(
-        Store(
+    "etcd": EtcdRun(StoreSetup("etcd", "waits for a majority.", _nothing, False, True, SERVERS)),
+    "redis": RedisRun(
+        StoreSetup(
             "redis",
             "responds without waiting for replicas, until the node timeout.",
             _nothing,
@@ -233,10 +241,10 @@ SYSTEMS: dict[str, OnTheDial] = {
 }
 
 
-class SystemsDial(Comparison):
+class SystemsComparison(Comparison):
     """Compare real systems and models under the same partition."""
 
-    name = "systems-dial"
+    name = "systems-comparison"
 
     def __init__(self, systems: Iterable[str] = tuple(SYSTEMS)) -> None:
         """Choose the systems to compare, by their keys in `SYSTEMS`."""

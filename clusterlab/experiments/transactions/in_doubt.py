@@ -10,7 +10,7 @@ from clusterlab.experiments.base import Check, Experiment, Results, RunContext
 from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.two_phase_commit import Book, InDoubt, Participant
 
-AWAY_MS = 2_000
+DOWNTIME_MS = 2_000
 DESK, SERVERS = "desk", ("n1", "n2", "n3")
 """The IDs of the coordinator and the participants."""
 
@@ -38,7 +38,7 @@ def _world(participant: type[Participant], about: str, breaks: str | None) -> Sm
     )
 
 
-def doubting(cluster: BaseCluster) -> int:
+def count_in_doubt(cluster: BaseCluster) -> int:
     """Count the participants that have voted yes but don't know the decision."""
     return sum(bool(cluster.state(name)["kept"]) for name in SERVERS)
 
@@ -68,7 +68,7 @@ class CommitInDoubt(Experiment):
         run.say(
             "Both times, the participants learn the decision only after the coordinator restarts."
         )
-        yield {"away, ms": AWAY_MS, "in doubt at its return": min(waited)}
+        yield {"away, ms": DOWNTIME_MS, "in doubt at its return": min(waited)}
         booked = [sorted(cluster.state(name)["booked"]) for name in SERVERS]
         held = waited == [len(SERVERS)] * 2
         detail = (
@@ -89,7 +89,7 @@ class CommitInDoubt(Experiment):
         with suppress(OperationUnknown):
             cluster.invoke(DESK, Book(trip), limit_ms=1)
         cluster.run_until(
-            lambda: doubting(cluster) == len(SERVERS), what="every participant to vote yes"
+            lambda: count_in_doubt(cluster) == len(SERVERS), what="every participant to vote yes"
         )
         if decided:
             for name in SERVERS:  # deliver the votes, but block the decision
@@ -106,10 +106,10 @@ class CommitInDoubt(Experiment):
             else "crashes before deciding"
         )
         run.say(f"Every participant votes yes for {trip.title()}'s trip. The coordinator {when}.")
-        cluster.run(AWAY_MS)
-        waiting = doubting(cluster)
+        cluster.run(DOWNTIME_MS)
+        waiting = count_in_doubt(cluster)
         cluster.restart(DESK)
         cluster.run_until(
-            lambda: not doubting(cluster), what="every participant to learn the decision"
+            lambda: not count_in_doubt(cluster), what="every participant to learn the decision"
         )
         return waiting

@@ -26,7 +26,7 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
     """Plot a table as horizontal bars, in one or more panels.
 
     Args:
-        table: An experiment's results, such as `run_experiment("cap-dial").table`.
+        table: An experiment's results, such as `run_experiment("cap-comparison").table`.
         *panels: The column names for each panel. Columns in one panel should have the same unit. By
             default, each numeric column gets its own panel.
         title: The chart's title.

@@ -29,7 +29,7 @@ export async function showProgress() {
   const records = recordsIn(textOf(file));
   for (const cell of document.querySelectorAll(".lab-progress")) {
     const steps = JSON.parse(cell.dataset.steps);
-    const done = steps.filter((step) => records.has(step)).length;
+    const done = steps.filter((step) => step.some((record) => records.has(record))).length;
     cell.textContent = done === 0 ? "" : done === steps.length ? "✓ done" : `${done} of ${steps.length}`;
   }
 }
