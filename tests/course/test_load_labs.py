@@ -5,7 +5,7 @@ import pytest
 from clusterlab import Cluster, Network, check_exercise, run_experiment
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_19_watching_a_cluster.exercises import _rings
-from clusterlab.course.lab_19_watching_a_cluster.faults import LOGS, MADE
+from clusterlab.course.lab_19_watching_a_cluster.faults import LOGS, SCENARIOS
 from clusterlab.exercises.catalog import answers, questions
 from clusterlab.experiments.detection.detection_run import DetectionRun
 from clusterlab.experiments.detection.membership import MessageCountRun
@@ -170,7 +170,7 @@ def test_a_detector_that_is_not_written_yet_finds_a_death_after_an_unknown_time(
     assert outcome.figures["mine"]["a death is found after, ms"] is None
 
 
-RIGHT = {name: truth for name, (_, truth, _) in MADE.items()}
+RIGHT = {name: truth for name, (_, truth, _) in SCENARIOS.items()}
 
 
 def open_shop(seed: int, per_s: float) -> Cluster:
@@ -233,6 +233,13 @@ def test_the_faults_are_found_and_a_wrong_guess_is_answered_from_the_logs() -> N
     assert "some of which did not arrive (3" in near.sentence
     for name, truth in RIGHT.items():
         assert truth not in str(check_exercise("19/faults", {name: "n1 returns errors"}))
+
+
+def test_the_fault_labels_of_earlier_releases_are_still_accepted() -> None:
+    assert check_exercise(
+        "19/faults", {**RIGHT, "C": "n5 is not heard", "D": "N3 hears nothing"}
+    ).ok
+    assert not check_exercise("19/faults", {**RIGHT, "C": "n5 answers errors"}).ok
 
 
 def test_a_fault_is_understood_however_it_is_typed_and_a_misspelt_one_is_answered_briefly() -> None:

@@ -58,7 +58,7 @@ def _log_of(
 
 
 def _crashes() -> Log:
-    def happens(cluster: BaseCluster) -> None:
+    def inject_faults(cluster: BaseCluster) -> None:
         for _ in range(4):
             cluster.kill("n4")
             cluster.run(300)
@@ -73,7 +73,7 @@ def _is_slow() -> Log:
 
 
 def _loses_outgoing() -> Log:
-    def happens(cluster: BaseCluster) -> None:
+    def inject_faults(cluster: BaseCluster) -> None:
         cluster.link("n5", "lb", block=True)
 
     return _shop(inject_faults)
@@ -82,7 +82,7 @@ def _loses_outgoing() -> Log:
 def _loses_incoming() -> Log:
     """Return the log of a Raft run in which n3 receives nothing and keeps starting elections."""
 
-    def happens(cluster: BaseCluster) -> None:
+    def inject_faults(cluster: BaseCluster) -> None:
         leader = cluster.leader()
         for node in MACHINES:
             if node != "n3":
@@ -147,7 +147,8 @@ def evidence(log: Log, node: NodeId) -> str:
     starts = sum(line.text == "starts" for line in own)
     return (
         f"{node} started {'once' if starts == 1 else f'{starts} times'}, received "
-        f"{len(addressed & got)} of the {len(addressed)} messages sent to it, and sent {len(sent)}, "
+        f"{len(addressed & got)} of the {len(addressed)} messages sent to it, and sent "
+        f"{len(sent)}, "
         f"{f'some of which did not arrive ({missing})' if missing else 'all of which arrived'}"
     )
 

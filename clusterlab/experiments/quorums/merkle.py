@@ -17,9 +17,9 @@ KEYS = 2_000
 class AntiEntropyRun(Experiment):
     """Measure how much data two replicas exchange after one of them has missed some writes."""
 
-    def __init__(self, name: str, node: type[QuorumStore], differ: int) -> None:
+    def __init__(self, name: str, node: type[QuorumStore], differing_keys: int) -> None:
         self.name = name
-        self.node, self.differing_keys = node, differ
+        self.node, self.differing_keys = node, differing_keys
 
     def nodes(self) -> list[Node]:
         nodes = self.node.group(2, r=1, w=1, synchronize_ms=500)
@@ -42,13 +42,11 @@ class AntiEntropyRun(Experiment):
         sent: list[Any] = [event.data["msg"] for event in cluster.trace.of("send")]
         versions = sum(len(m.kept) for m in sent if isinstance(m, Synchronize | ExchangeLeaves))
         hashes = sum(len(m.hashes) for m in sent if isinstance(m, CompareHashes))
-        detail = (
-            f"{versions:,} versions and {hashes:,} hashes were sent to repair {self.differ} keys"
-        )
+        detail = f"{versions:,} versions and {hashes:,} hashes were sent to repair {self.differing_keys} keys"
         context.say(detail)
         yield {"versions sent": versions, "hashes sent": hashes}
         if self.node is TreeStore:
-            few = versions <= 20 * self.differ
+            few = versions <= 20 * self.differing_keys
             yield Check(
                 "matching key ranges aren't sent", few or self.differing_keys > KEYS // 20, detail
             )

@@ -23,9 +23,9 @@ class ShrinkingIsrRun(Experiment):
         "lost with its disk": "lost writes",
     }
 
-    def __init__(self, at_least: int) -> None:
-        self.min_in_sync = at_least
-        self.name = f"at least {at_least} in sync"
+    def __init__(self, min_in_sync: int) -> None:
+        self.min_in_sync = min_in_sync
+        self.name = f"at least {min_in_sync} in sync"
 
     def nodes(self) -> list[Node]:
         manager_options = {"failure_timeout_ms": FAILURE_TIMEOUT_MS}
@@ -67,5 +67,5 @@ class InSyncReplicas(Comparison):
 
     def compare(self) -> Iterable[Check]:
         for run in self.runs:
-            name = f"{run.name}: {'nothing is lost' if run.at_least > 1 else 'writes are lost'}"
-            yield Check(name, (run.lost == 0) is (run.at_least > 1), f"{run.lost} writes")
+            name = f"{run.name}: {'nothing is lost' if run.min_in_sync > 1 else 'writes are lost'}"
+            yield Check(name, (run.lost == 0) is (run.min_in_sync > 1), f"{run.lost} writes")
