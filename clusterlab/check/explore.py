@@ -52,7 +52,6 @@ GreetedOnce 2
 
 import inspect
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
 from itertools import chain, combinations
 from typing import Any
 
@@ -64,6 +63,7 @@ from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.iteration_order import check_iteration_order
 from clusterlab.check.model.bounds import Bounds, NetworkName, network_model
 from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.keywords import model_from_keywords
 from clusterlab.check.model.model import Invocation, Model, PropertyLike, check_cluster
 from clusterlab.check.properties import Property
 from clusterlab.check.search.breadth_first import Search, SearchLimits
@@ -218,35 +218,6 @@ def explore(
     )
     report.was_to_be_shared = address is not None or (workers or 1) > 1
     return report
-
-
-@aliases(crashing="crashable", bound="constraint")
-def model_from_keywords(
-    nodes: Iterable[Node],
-    *,
-    properties: PropertyLike | Iterable[PropertyLike] = (),
-    invoke: Iterable[Invocation] = (),
-    crashable: Collection[NodeId] | None = None,
-    restarts: Restarts = "keep",
-    network: NetworkName = "set",
-    after: Report | Iterable[Move | str] = (),
-    **limits: Any,
-) -> Model:
-    """Build the model that the keyword arguments of `explore` describe."""
-    moves = after.path if isinstance(after, Report) else tuple(after)
-    bounds = Bounds(network=network, after=moves, **limits)
-    if crashable is not None and not crashable:
-        bounds = replace(bounds, crashes=0)
-    faults = Faults(crashable=crashable, restarts=restarts)
-    model = Model(list(nodes), invoke=invoke, properties=properties, faults=faults, bounds=bounds)
-    for prop in model.properties:
-        if prop.kind == "eventually":
-            raise ScenarioError(
-                f"{prop.name} is a liveness property (`eventually`), but `explore` checks only "
-                "safety properties. Check it with `fuzz`, or restate it as an invariant with "
-                "`always`."
-            )
-    return model
 
 
 def _refuse_keywords(keywords: Mapping[str, Any]) -> None:

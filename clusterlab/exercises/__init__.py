@@ -2,7 +2,7 @@
 
 An `Exercise` names a base class and the methods that the learner writes. An answer first runs
 through unit tests (`Try`, `in_every_case`, `in_every_order`), and then through the model checker
-(`every_schedule`) or the fuzzer (`Storms`). Checks run in a separate process with time and memory
+(`ModelCheck`) or the fuzzer (`Storms`). Checks run in a separate process with time and memory
 limits.
 """
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from clusterlab.exercises.demo import Demo
     from clusterlab.exercises.exercise import Exercise, Mistake, Quiz
     from clusterlab.exercises.feedback import Feedback
-    from clusterlab.exercises.searches import Storms, every_schedule
+    from clusterlab.exercises.searches import ModelCheck, Storms
     from clusterlab.exercises.steps import (
         Ask,
         ByHand,
@@ -48,13 +48,13 @@ __all__ = [
     "Exercise",
     "Feedback",
     "Mistake",
+    "ModelCheck",
     "Quiz",
     "Storms",
     "Try",
     "afterwards",
     "check_exercise",
     "comes_to",
-    "every_schedule",
     "has",
     "in_every_case",
     "in_every_order",

@@ -1,18 +1,21 @@
 """Checks that run an answer in a whole cluster: model checking and fuzzing."""
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from typing import Any
 
 from clusterlab.check.explore import explore
+from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.moves import ImpossibleMoveError
-from clusterlab.check.search.report import Progress, Report
+from clusterlab.check.search.report import ProgressHook, Report
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId
-from clusterlab.exercises.exercise import Answer, Finding, Look, Say
+from clusterlab.exercises.exercise import Answer, Finding, Say
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.shrinker.pipeline import minimize
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import ModelLike, as_model
 
 STATES_MAX = 300_000
 """The model checker gives up after this many states. Correct answers have far fewer."""
@@ -28,51 +31,35 @@ UNBOUNDED = "the world stays small"
 """The property name that is reported if an answer has too many states to explore."""
 
 
-def every_schedule(
-    says: str,
-    nodes: Callable[[Answer], Iterable[Node]],
-    *,
-    idle: str = "",
-    partly: bool = False,
-    **world: Any,
-) -> Look:
-    """Create a check that explores every interleaving of a bounded model.
+@dataclass(frozen=True, eq=False)
+class ModelCheck:
+    """A check that explores every interleaving of a model, within the model's bounds.
 
     Args:
         says: A noun phrase that describes the model, such as "every interleaving of two ballots".
-        nodes: A function that builds the model's nodes from the learner's class.
-        idle: A hint to show if the answer never makes progress.
-        partly: Pass the answer even if the search stops at `states_max`. Use this for a model so
-            large that only its shortest runs can be explored.
-        **world: Arguments for `explore`, such as `properties`.
-
-    Returns:
-        A check to list in `Exercise.looks`.
+        model_for: A function that builds the `Model` from the learner's class.
+        no_progress_hint: A hint to show if the answer never makes progress.
+        allow_partial: Pass the answer even if the search stops at `Bounds.states_max`. Use this for
+            a model so large that only its shortest runs can be explored.
     """
-    return EverySchedule(says, nodes, idle, partly, world)
-
-
-@dataclass(frozen=True, eq=False)
-class EverySchedule:
-    """The check that `every_schedule` creates."""
 
     says: str
-    nodes: Callable[[Answer], Iterable[Node]]
-    idle: str
-    partly: bool
-    world: dict[str, Any]
+    model_for: ModelFactory
+    no_progress_hint: str = ""
+    allow_partial: bool = False
 
     def __call__(self, answer: Answer, say: Say) -> Finding:
         """Explore the model with the learner's class, and return the result."""
-        says, world = self.says, self.world
-        limits = {"states_max": STATES_MAX, "check_determinism": False}
-        members = list(self.nodes(answer))
-
-        def report_progress(now: Progress) -> None:
-            say(f"{says}, {now.states:,} states")
-
+        says, model = self.says, self.model_for(answer)
+        if not isinstance(model, Model):
+            raise ScenarioError(
+                f"The function in the ModelCheck “{says}” must return a Model, but it returned a "
+                f"{type(model).__name__}. Write `lambda answer: Model(nodes, properties=...)`."
+            )
+        if model.bounds.states_max is None:
+            model = replace(model, bounds=replace(model.bounds, states_max=STATES_MAX))
         try:
-            report = explore(members, progress=report_progress, **{**limits, **world})
+            report = self._run_search(model, lambda now: say(f"{says}, {now.states:,} states"))
         except ImpossibleMoveError as error:
             wanted, before = error.move, "; ".join(map(str, error.earlier)) or "none"
             message = (
@@ -80,34 +67,38 @@ class EverySchedule:
                 f"can't happen with your class. Steps so far: {before}"
             )
             return Finding("", UNREACHED, message)
-        if self.partly and report.verdict == "not finished" and not report.never:
+        if self.allow_partial and report.verdict == "not finished" and not report.never:
             return Finding(
                 f"{report.states:,} states (partial search, shortest runs first): {says}"
             )
-        return finding_of(report, says, self.idle)
+        return finding_of(report, says, self.no_progress_hint)
+
+    def _run_search(self, model: Model, progress: ProgressHook) -> Report:
+        return explore(model, progress=progress, check_determinism=False)
 
 
+@aliases(model="model_for")
 @dataclass(frozen=True)
 class Storms:
     """A check that fuzzes an answer with random faults and minimizes the first failing run.
 
     Args:
         says: A noun phrase that describes the runs.
-        trial: A function that builds the fuzz trial from the learner's class.
+        model_for: A function that builds the `Model` from the learner's class.
         seeds: The seeds to run.
         search_s: How many seconds to spend searching for an even shorter counterexample.
     """
 
     says: str
-    trial: Callable[[Answer], Trial]
+    model_for: Callable[[Answer], ModelLike]
     seeds: range
     search_s: float = 3.0
 
     def __call__(self, answer: Answer, say: Say) -> Finding:
         """Run the seeds, stopping at the first failure, and return the result."""
-        trial = self.trial(answer)
+        model = as_model(self.model_for(answer))
         report = fuzz_model(
-            trial,
+            model,
             self.seeds,
             until_violation=True,
             progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.of:,}"),
@@ -123,11 +114,11 @@ class Storms:
                 f"In {runs}, the fuzzer never reached a state in which {never}" if never else "",
             )
         first = run.violations[0]
-        liveness = [prop.name for prop in trial.properties if prop.kind == "eventually"]
+        liveness = [prop.name for prop in model.properties if prop.kind == "eventually"]
         if first.property in liveness:
             return Finding("", first.property, first.explanation, run.trace)
         say(f"{self.says}, minimizing a failing run")
-        short = minimize(trial, run, search_s=self.search_s, shrink_s=SHRINK_S)
+        short = minimize(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
         story = short.story() if len(short.path) <= STORY_MAX else None
         return Finding("", short.property, short.explanation, short.trace, story)
 

@@ -34,8 +34,8 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.question import Question, of_experiments
-from clusterlab.experiments.small_world import SmallWorld
 
 CHECKER = "check"
 """The name of the model-checking engine."""
@@ -202,7 +202,7 @@ class Experiment(KeepsOwnNames, ABC):
     network: Network = Network()
     engine: str | None = None
     """The only engine that the experiment supports, or None if it runs on any engine."""
-    worlds: tuple[SmallWorld, ...] = ()
+    worlds: tuple[BoundedModel, ...] = ()
     """The bounded models for the model checker. Empty if the question is about timing."""
     record: bool = True
     """Whether a simulation records its full trace. The trace of a long run can be large."""
@@ -352,18 +352,18 @@ class Experiment(KeepsOwnNames, ABC):
                 "Run it with --engine sim or --engine live."
             )
         checks, states, found = [], 0, None
-        for world in self.worlds:
-            say(f"{world.about}.")
-            report = world.explore(node=node)
+        for model in self.worlds:
+            say(f"{model.description}.")
+            report = model.explore(node=node)
             if report.interrupted:
                 raise KeyboardInterrupt
-            as_expected = world.is_as_expected(report)
-            detail = world.told(report)
+            as_expected = model.is_as_expected(report)
+            detail = model.describe(report)
             further = None
-            if further_s and as_expected and not world.breaks:
-                further = world.explore_further(further_s, node)
+            if further_s and as_expected and not model.breaks:
+                further = model.explore_further(further_s, node)
             if further is not None:
-                detail = f"{detail}; {further.told()}"
+                detail = f"{detail}; {further.describe()}"
                 as_expected = further.report.verdict != "violated"
                 report = report if as_expected else further.report
             states += report.states
@@ -372,7 +372,7 @@ class Experiment(KeepsOwnNames, ABC):
                     say(f"  {line}")
                 found = report if found is None else found
             is_undecided = not as_expected and report.inconclusive
-            name = f"{world.breaks} can be violated" if world.breaks else "all properties hold"
+            name = f"{model.breaks} can be violated" if model.breaks else "all properties hold"
             checks.append(Check(name, as_expected, detail, inconclusive=is_undecided))
         trace = Trace() if found is None or found.trace is None else found.trace
         return Outcome(

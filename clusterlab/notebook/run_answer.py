@@ -2,8 +2,10 @@
 
 from dataclasses import dataclass
 from html import escape
+from itertools import chain
 from typing import Any
 
+from clusterlab.check.model.model import Model
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
@@ -13,9 +15,10 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import has_passed, require_subclass, unwritten
 from clusterlab.exercises.demo import Demo, User
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import EverySchedule, Storms
+from clusterlab.exercises.searches import ModelCheck, Storms
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
 from clusterlab.views.page import run_of
@@ -107,7 +110,7 @@ def _add_load(cluster: BaseCluster, demo: Demo) -> None:
 
 
 def demo_of(exercise: Exercise, answer: Answer) -> Demo:
-    """Return the exercise's own demo, or else derive one from a fuzz trial or a bounded model.
+    """Return the exercise's own demo, or else derive one from the model of a search.
 
     Raises:
         ScenarioError: There is nothing to derive a demo from.
@@ -116,24 +119,25 @@ def demo_of(exercise: Exercise, answer: Answer) -> Demo:
         return exercise.demo(answer)
     for look in exercise.looks:
         if isinstance(look, Storms):
-            return _from_trial(look.trial(answer))
+            return _from_fuzz_model(as_model(look.model_for(answer)))
     for target in TARGETS.values():
         if exercise.base in (target.base, *target.family):
-            return _from_trial(target.trials(answer)[0])
+            return _from_fuzz_model(target.models(answer)[0])
     for look in exercise.looks:
-        if isinstance(look, EverySchedule):
-            nodes = list(look.nodes(answer))
+        if isinstance(look, ModelCheck):
+            model = look.model_for(answer)
+            nodes = list(chain(*model.cluster()))
             servers = [node for node in nodes if not isinstance(node, Client)]
             clients = [node for node in nodes if isinstance(node, Client)]
-            return Demo(servers, clients, tuple(look.world.get("invoke", ())))
+            return Demo(servers, clients, model.invoke)
     raise ScenarioError(
         f"{exercise.name} has no cluster to run. The lab's author can define one in Exercise.demo."
     )
 
 
-def _from_trial(trial: Trial) -> Demo:
-    servers, clients = trial.cluster(seed=0)
-    return Demo(servers, [*map(_slow_and_endless, clients)], trial.invoke, network=trial.network)
+def _from_fuzz_model(model: Model) -> Demo:
+    servers, clients = runner_for(model).cluster(seed=0)
+    return Demo(servers, [*map(_slow_and_endless, clients)], model.invoke, network=model.network)
 
 
 def _slow_and_endless(client: Node) -> Node:

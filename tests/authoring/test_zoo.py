@@ -1,20 +1,22 @@
 """The zoo: quick hunts catch what they must, the healthy stay silent, and the score is honest."""
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from clusterlab._authoring import zoo
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.search.moves import fires
+from clusterlab.check.search.moves import Move, fires
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, Timer, volatile
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.course.planted_bugs import raft_replication as replication
-from clusterlab.course.planted_bugs.hunts import Caught, Mutant, by_search, by_seeds
+from clusterlab.course.planted_bugs.hunts import Caught, Hunt, Mutant, by_model, by_seeds
 from clusterlab.protocols.raft import ElectionTimeout, Raft
 
 # --- builders ------------------------------------------------------------------------------------
@@ -75,8 +77,12 @@ def pair(node: type[Any]) -> list[Node]:
     return [node("a", other="b"), node("b", other="a")]
 
 
-WORLD: dict[str, Any] = {"properties": (FEW, TICKS), "network": "multiset", "timers": 6}
-SEARCH = by_search(pair, **WORLD)
+def hunt_within(timers: int = 6, after: Sequence[Move] = ()) -> Hunt:
+    bounds = Bounds(network="multiset", timers=timers, after=after)
+    return by_model(lambda node: Model(pair(node), properties=(FEW, TICKS), bounds=bounds))
+
+
+SEARCH = hunt_within()
 
 
 def toy(**changes: Any) -> Mutant:
@@ -86,14 +92,14 @@ def toy(**changes: Any) -> Mutant:
 
 def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
     detour = [fires("b", Tick()), fires("a", Tick())]
-    caught = by_search(pair, after=detour, **WORLD)(CountsOn, None)
+    caught = hunt_within(after=detour)(CountsOn, None)
     assert (caught.checker, caught.depth) == ("prefix", 3)
     assert caught.trace is not None
     assert {event.node for event in caught.trace.of("fire")} == {"a"}
 
 
 @pytest.mark.parametrize(
-    ("node", "world", "told"),
+    ("node", "bounds", "told"),
     [
         (Counts, {"after": [fires("a", ElectionTimeout())]}, "Move 1 .*a fires ElectionTime"),
         (Counts, {"timers": 0}, "it ticks never happened, so this hunt proves nothing"),
@@ -102,10 +108,10 @@ def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
     ids=["a prefix that cannot be", "nothing happens", "it does not replay"],
 )
 def test_a_hunt_that_proves_nothing_says_why(
-    node: type[Node], world: dict[str, Any], told: str
+    node: type[Node], bounds: dict[str, Any], told: str
 ) -> None:
     with pytest.raises(ScenarioError, match=told):
-        by_search(pair, **WORLD | world)(node, None)
+        hunt_within(**bounds)(node, None)
 
 
 @pytest.mark.slow
@@ -134,7 +140,7 @@ WRONG: list[tuple[dict[str, Any], str]] = [
     ({"caught_by": "NoTicks"}, "FewTicks was violated instead of NoTicks"),
     ({"depth": 2}, "has 3 events; the reference one has 2"),
     ({"hunt": accused}, "false alarm: Counts was reported to violate FewTicks (too many)"),
-    ({"hunt": by_search(pair, **{**WORLD, "timers": 0})}, "it ticks never happened"),
+    ({"hunt": hunt_within(timers=0)}, "it ticks never happened"),
 ]
 
 

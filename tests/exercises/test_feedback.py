@@ -5,10 +5,12 @@ import pytest
 from clusterlab import Acceptor, Trace, show
 from clusterlab.check import always
 from clusterlab.check.explore import explore
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.course.lab_14_paxos.exercises import ACCEPTOR
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.feedback import Feedback, Line
-from clusterlab.exercises.searches import IDLE, UNREACHED, every_schedule
+from clusterlab.exercises.searches import IDLE, UNREACHED, ModelCheck
 from clusterlab.exercises.wants import has
 from clusterlab.experiments.paxos.models import duel, wishes
 from clusterlab.protocols.records import Record
@@ -86,7 +88,12 @@ def test_an_answer_that_makes_no_progress_fails():
 
 
 def test_an_answer_with_too_many_states_fails():
-    look = every_schedule("two ballots", duel, invoke=wishes(2), timers=0, states_max=500)
+    look = ModelCheck(
+        "two ballots",
+        lambda answer: Model(
+            duel(answer), invoke=wishes(2), bounds=Bounds(timers=0, states_max=500)
+        ),
+    )
     finding = look(Acceptor, lambda text: None)
     assert not finding.ok
     assert "gave up after" in finding.explanation
@@ -100,7 +107,10 @@ def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged
     unaccepted = always("Unaccepted", lambda world: world["a1"].accepted is None)
     path = explore(duel(Acceptor), invoke=wishes(1), timers=0, properties=(unaccepted,)).path
     promise = next(index for index, move in enumerate(path) if "Promise" in str(move))
-    check = every_schedule("one ballot", duel, invoke=wishes(1), timers=0, after=path)
+    check = ModelCheck(
+        "one ballot",
+        lambda answer: Model(duel(answer), invoke=wishes(1), bounds=Bounds(timers=0, after=path)),
+    )
     finding = check(RefusesAll, lambda text: None)
     assert finding.broken == UNREACHED
     assert f"next step is “{path[promise]}”" in finding.explanation

@@ -21,6 +21,8 @@ from clusterlab import (
     durable,
     volatile,
 )
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.cli import FAILED, USAGE
 from clusterlab.core.faults import Kill, Restart, Skew
 from clusterlab.fuzz import shortest
@@ -30,6 +32,7 @@ from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
 from clusterlab.fuzz.run import SeedVerdict
+from clusterlab.fuzz.trial import as_model
 from clusterlab.sim import Simulation
 
 
@@ -73,7 +76,7 @@ def test_a_branch_repeats_its_parent_and_then_differs():
 
 
 def test_a_branch_runs_the_same_trial_as_its_parent():
-    seeds = GuidedSeeds([FORGETFUL] * 3, runs=100, seconds=0)
+    seeds = GuidedSeeds([as_model(FORGETFUL)] * 3, runs=100, seconds=0)
     chosen = []
     for seed in islice(seeds, 3 * LAG):
         chosen.append(seed)
@@ -164,18 +167,20 @@ def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
 
 def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
     trial = Trial(lambda: [Greeter("a", friend="c")], clients=[Greeter("c", friend="a")])
-    assert check_models([trial], 1000).violation is None
+    assert check_models([as_model(trial)], 1000).violation is None
 
 
 def test_a_trial_with_timing_assumptions_is_not_model_checked():
-    lines, violation = check_models([Trial(greeters, properties=(NOT_BOTH,), clock_ratio=1)], 1000)
+    lines, violation = check_models(
+        [Model(greeters, properties=NOT_BOTH, faults=Faults(clock_ratio=1))], 1000
+    )
     assert violation is None
     assert "clock_ratio" in lines[0]
 
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.bounded.CALLS_MIN", 50)
-    lines, _ = check_models([Trial(partial(greeters, options=10**9))], 100)
+    lines, _ = check_models([Model(partial(greeters, options=10**9))], 100)
     assert all("handler calls" in line for line in lines)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab import Network
 from clusterlab.core.spec import Add, Put
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.split_brain.models import pair_alone, pair_with_a_witness
 from clusterlab.protocols.client import Refused, Reply, Request
 from clusterlab.protocols.primary_backup import (
@@ -32,7 +32,7 @@ from tests.protocols.bench import Bench
 
 @pytest.mark.parametrize("world", [pair_alone, pair_with_a_witness])
 def test_split_brain_is_possible_unless_there_is_a_witness(world: Any) -> None:
-    small: SmallWorld = world()
+    small: BoundedModel = world()
     report = small.explore()
     assert small.is_as_expected(report), report
 

@@ -1,13 +1,15 @@
 """Log replication, and the managers that appoint the leader."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusterlab import Get, Invoke, Put, Returned, explore
 from clusterlab.core.node import restart
 from clusterlab.experiments.failover.models import (
-    DEATH,
     death_of_the_leader,
     pair_and_client,
+    primary_crash_model,
     return_of_the_leader,
 )
 from clusterlab.protocols.client import NotLeader, Reply, Request
@@ -171,8 +173,8 @@ def test_a_switchover_waits_until_the_target_has_the_whole_log() -> None:
 
 def test_a_wrongly_suspected_leader_cannot_acknowledge_writes() -> None:
     """The same setup as in the experiments, except that the leader keeps running."""
-    world = {key: value for key, value in DEATH.items() if key not in ("crashing", "prune")}
-    report = explore(pair_and_client(Synchronous), **{**world, "crashes": 0})
+    model = primary_crash_model(pair_and_client(Synchronous))
+    report = explore(replace(model, bounds=replace(model.bounds, crashes=0, prune=None)))
     assert report.ok, report
 
 

@@ -18,6 +18,7 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 
 NodeFactory: TypeAlias = Callable[[], Iterable[Node]]
+Nodes: TypeAlias = NodeFactory | Iterable[Node]
 Clients: TypeAlias = Callable[[tuple[NodeId, ...], int], Sequence[Node]] | Sequence[Node]
 """A list of clients, or a function that creates them from the server IDs and the seed."""
 Invocation: TypeAlias = tuple[NodeId, Message]
@@ -87,7 +88,7 @@ class Model:
 
     def __init__(
         self,
-        nodes: NodeFactory | Iterable[Node],
+        nodes: Nodes,
         *,
         clients: Clients = (),
         invoke: Iterable[Invocation] = (),
@@ -134,6 +135,10 @@ class Model:
         if callable(clients):
             clients = clients(tuple(node.id for node in servers), seed)
         return servers, list(clients)
+
+
+ModelFactory: TypeAlias = Callable[[Any], Model]
+"""A function that builds a model from the node class under test, such as a learner's answer."""
 
 
 def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> None:

@@ -4,6 +4,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
+from clusterlab.check.properties import Property
 from clusterlab.core.effects import Deliver, Effect, Event, Start
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
@@ -11,7 +14,7 @@ from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Ask, ByHand, Try, Words, lived_through
 from clusterlab.exercises.wants import Want
 from clusterlab.experiments.clocks.causality import (
@@ -35,14 +38,23 @@ def _writes(*at: NodeId) -> list[tuple[NodeId, Put]]:
     return [(node, Put(KEY, value)) for node, value in zip(at, "abcd", strict=False)]
 
 
-def _model_check(says: str, size: int, *at: NodeId, **world: Any) -> Look:
+def _model_check(
+    says: str,
+    size: int,
+    *at: NodeId,
+    properties: Property | Sequence[Property],
+    ticks: int = 0,
+    crashes: int = 0,
+) -> Look:
     """Return a model check of writes at these nodes, with message reordering and loss."""
-    return every_schedule(
+    return ModelCheck(
         says,
-        lambda answer: with_event_recording(answer).group(size),
-        network="multiset",
-        invoke=_writes(*at),
-        **{"ticks": 0, **world},
+        lambda answer: Model(
+            with_event_recording(answer).group(size),
+            properties=properties,
+            invoke=_writes(*at),
+            bounds=Bounds(network="multiset", ticks=ticks, crashes=crashes),
+        ),
     )
 
 

@@ -1,15 +1,19 @@
 """Exercises for lab 03: a shop that retries, and a bank that deduplicates in bounded memory."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.effects import Effect
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Fire, Node, NodeId
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     ByHand,
     Case,
@@ -43,16 +47,21 @@ def _schedules(
     crashing: Sequence[NodeId],
 ) -> Iterator[Look]:
     """Yield two model checks of these sales: one without crashes, one with up to two crashes."""
-    for crashes in (0, 2):
-        yield every_schedule(
-            f"every interleaving of {says}" + ", plus two crashes" * bool(crashes),
-            nodes,
-            idle=idle,
+
+    def model_for(crashes: int, answer: Answer) -> Model:
+        return Model(
+            nodes(answer),
             properties=(NEVER_TWICE, AS_TOLD, everybody_pays(len(sales))),
             invoke=[(shop, Sale(amount)) for shop, amount in sales],
-            crashes=crashes,
-            crashing=crashing,
-            states_max=100_000,
+            faults=Faults(crashable=crashing),
+            bounds=Bounds(crashes=crashes, states_max=100_000),
+        )
+
+    for crashes in (0, 2):
+        yield ModelCheck(
+            f"every interleaving of {says}" + ", plus two crashes" * bool(crashes),
+            partial(model_for, crashes),
+            no_progress_hint=idle,
         )
 
 

@@ -1,9 +1,11 @@
 """Exercises for lab 04: a heartbeat failure detector, and SWIM's suspicion mechanism."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import product
 from typing import Any
 
+from clusterlab.check.model.model import Model
 from clusterlab.cluster import Cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.effects import Effect, Send, SetTimer
@@ -11,7 +13,7 @@ from clusterlab.core.faults import Fault, Kill, Pause, Resume, Skew
 from clusterlab.core.node import Deliver, Event, Fire, NodeId, Start
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Case, Crash, Try, afterwards, in_every_case, in_every_order
 from clusterlab.exercises.wants import Want, has, sets
 from clusterlab.experiments.base import play
@@ -280,7 +282,9 @@ def _restart_cases() -> Iterator[Case]:
             yield events, (has(incarnation=own + (suspected == own)),)
 
 
-WORLD = one_accusation(Swim)
+def _false_suspicion(answer: Answer) -> Model:
+    model = one_accusation(Swim).model_for(answer)
+    return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 
 def _member_demo(answer: Answer) -> Demo:
@@ -319,13 +323,11 @@ SUSPICION = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every ordering of updates about a healthy node that is suspected",
-            WORLD.nodes,
-            idle="A suspected node must refute the suspicion, and the other nodes must accept the "
-            "refutation.",
-            states_max=60_000,
-            **WORLD.bounds,
+            _false_suspicion,
+            no_progress_hint="A suspected node must refute the suspicion, and the other nodes "
+            "must accept the refutation.",
         ),
         in_every_case(
             "updates about another member are handled in any order",

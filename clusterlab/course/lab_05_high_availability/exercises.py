@@ -9,7 +9,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     ByHand,
     Case,
@@ -19,7 +19,11 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import Want, has, same, sends, sends_no
-from clusterlab.experiments.failover.models import DEATH, return_of_the_leader, servers_and_client
+from clusterlab.experiments.failover.models import (
+    primary_crash_model,
+    return_of_the_leader,
+    servers_and_client,
+)
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.failover import FailoverManager
 from clusterlab.protocols.log_shipping import Replicate, ReplicateAck
@@ -117,11 +121,11 @@ MANAGER = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of three servers, one semi-synchronous write and one crash",
-            three_and_a_manager,
-            idle="The manager must eventually promote a server, or the service stays down.",
-            **DEATH,
+            lambda answer: primary_crash_model(three_and_a_manager(answer)),
+            no_progress_hint="The manager must eventually promote a server, or the service stays "
+            "down.",
         ),
         in_every_case(
             "the most up-to-date log wins once four of five servers have replied",
@@ -248,11 +252,10 @@ CATCH_UP = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving in which the primary crashes during a write and restarts",
-            RETURN.nodes,
-            idle="A restarted server must catch up before it can act as a standby.",
-            **RETURN.bounds,
+            RETURN.model_for,
+            no_progress_hint="A restarted server must catch up before it can act as a standby.",
         ),
         in_every_case(
             "a server whose log has diverged rejects a segment and requests the whole log",

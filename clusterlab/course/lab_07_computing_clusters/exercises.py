@@ -8,7 +8,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     Ask,
     ByHand,
@@ -19,7 +19,7 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import has, same
-from clusterlab.experiments.computing.models import BOUNDS, small_job
+from clusterlab.experiments.computing.models import job_model, small_job
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.leader import Silence
 from clusterlab.protocols.computing.messages import Fetched
@@ -112,11 +112,10 @@ RETRY = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             SCHEDULES,
-            small_job,
-            idle="A piece is done only when its counts have been added to the total.",
-            **BOUNDS,
+            lambda answer: job_model(small_job(answer)),
+            no_progress_hint="A piece is done only when its counts have been added to the total.",
         ),
         afterwards(
             Try(
@@ -188,11 +187,10 @@ COPIES = Exercise(
         ),  # piece 5 is from the first job
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             SCHEDULES,
-            small_job,
-            idle="Every unfinished piece must eventually be assigned to a worker.",
-            **BOUNDS,
+            lambda answer: job_model(small_job(answer)),
+            no_progress_hint="Every unfinished piece must eventually be assigned to a worker.",
         ),
         ByHand(NEXT, _pick_tests),
     ),

@@ -2,16 +2,18 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from itertools import product
 from typing import Any
 
+from clusterlab.check.model.model import Model
 from clusterlab.core.effects import Effect, SetTimer
 from clusterlab.core.errors import LimitReached
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Say
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     Ask,
     ByHand,
@@ -73,7 +75,9 @@ def _every_order() -> Iterator[Case]:
     yield (ASKED, ANSWERED, Fire(CoordinatorOverdue()), ANSWERED), answers  # a second election
 
 
-DEATH = bully_with_a_death(Bully)
+def _leader_crash(answer: Answer) -> Model:
+    model = bully_with_a_death(Bully).model_for(answer)
+    return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 
 def _crash_after_reply(answer: Answer, _: Say) -> Finding:
@@ -134,14 +138,13 @@ BULLY = Exercise(
     ),
     looks=(
         _crash_after_reply,
-        every_schedule(
+        ModelCheck(
             "every interleaving of three servers, in which the server with the highest ID may "
             "crash",
-            DEATH.nodes,
-            idle="If servers only reply and never start their own election, no leader is elected.",
-            partly=True,
-            states_max=60_000,
-            **DEATH.bounds,
+            _leader_crash,
+            no_progress_hint="If servers only reply and never start their own election, no leader "
+            "is elected.",
+            allow_partial=True,
         ),
         in_every_case(
             "Election and Alive messages are handled in every role",
@@ -245,11 +248,11 @@ LEASE = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two candidates with a lease that lasts one clock tick",
-            TICK.nodes,
-            idle="A candidate must acquire the lease when it is free, or there is never a leader.",
-            **TICK.bounds,
+            TICK.model_for,
+            no_progress_hint="A candidate must acquire the lease when it is free, or there is "
+            "never a leader.",
         ),
         *(
             in_every_case(

@@ -10,13 +10,15 @@ from clusterlab.check.invariants.primary_backup import (
     ONE_WRITER_PER_EPOCH,
     TERMS_OF_OFFICE,
 )
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     Case,
     Crash,
@@ -25,7 +27,12 @@ from clusterlab.exercises.steps import (
     lived_through,
 )
 from clusterlab.exercises.wants import has, same, sends, sends_only
-from clusterlab.experiments.split_brain.models import LEASES, NOTHING_CORRUPTED, TWO_SERVED, holders
+from clusterlab.experiments.split_brain.models import (
+    LEASE_BOUNDS,
+    NOTHING_CORRUPTED,
+    TWO_SERVED,
+    holders,
+)
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.primary_backup import Claim, Deposed, Granted, Vouch, Witness, Witnessed
@@ -92,12 +99,14 @@ FENCE = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two lock holders with an expiring lease and delayed messages",
-            holders,
-            idle="The disk must accept writes from the current lock holder.",
-            properties=(FENCING, NOTHING_CORRUPTED, TWO_SERVED),
-            **LEASES,
+            lambda answer: Model(
+                holders(answer),
+                properties=(FENCING, NOTHING_CORRUPTED, TWO_SERVED),
+                bounds=LEASE_BOUNDS,
+            ),
+            no_progress_hint="The disk must accept writes from the current lock holder.",
         ),
         in_every_case(
             "a write with a stale token is rejected with Fenced and changes nothing",
@@ -242,27 +251,30 @@ WITNESS = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving with up to two epochs",
-            trio,
-            idle="The witness must grant valid claims, or no server can become primary.",
-            properties=(
-                COMPLETE,
-                ONE_WRITER_PER_EPOCH,
-                sometimes(
-                    "a second epoch begins", lambda w: len(w.ghost) > 1, ghost=TERMS_OF_OFFICE
+            lambda answer: Model(
+                trio(answer),
+                properties=(
+                    COMPLETE,
+                    ONE_WRITER_PER_EPOCH,
+                    sometimes(
+                        "a second epoch begins", lambda w: len(w.ghost) > 1, ghost=TERMS_OF_OFFICE
+                    ),
                 ),
+                bounds=Bounds(constraint=up_to(2)),
             ),
-            bound=up_to(2),
+            no_progress_hint="The witness must grant valid claims, or no server can become "
+            "primary.",
         ),
-        every_schedule(
+        ModelCheck(
             "runs that start with two logs from different epochs",
-            trio,
-            partly=True,
-            after=DISPUTED,
-            properties=(COMPLETE,),
-            bound=up_to(3),
-            states_max=60_000,
+            lambda answer: Model(
+                trio(answer),
+                properties=(COMPLETE,),
+                bounds=Bounds(after=DISPUTED, constraint=up_to(3), states_max=60_000),
+            ),
+            allow_partial=True,
         ),
         in_every_case(
             "an epoch is granted only once, and only to a server with an up-to-date log",

@@ -1,18 +1,21 @@
 """Exercises for lab 10: semi-synchronous replication, and session tokens for replica reads."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import combinations, permutations, product
 
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import has, same
-from clusterlab.experiments.failover.models import DEATH, servers_and_client
+from clusterlab.experiments.failover.models import primary_crash_model, servers_and_client
 from clusterlab.experiments.replication.models import read_from_copies, write_then_read
 from clusterlab.experiments.replication.stale_reads import refresh_workload
 from clusterlab.protocols.client import Client, counting_writes
@@ -87,11 +90,10 @@ SEMI_SYNCHRONOUS = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of three servers, one write and a crash of the primary",
-            partial(servers_and_client, 3),
-            idle="The primary must acknowledge a write once a standby has it.",
-            **DEATH,
+            lambda answer: primary_crash_model(servers_and_client(3, answer)),
+            no_progress_hint="The primary must acknowledge a write once a standby has it.",
         ),
         ByHand(ONE_IS_ENOUGH, _every_list),
     ),
@@ -121,7 +123,11 @@ def _every_position() -> Iterator[Ask]:
         )
 
 
-COPIES = read_from_copies(ReadReplicas)
+def _replica_read(crashes: int, answer: Answer) -> Model:
+    model = read_from_copies(ReadReplicas).model_for(answer)
+    return replace(
+        model, faults=Faults(crashable=("n2",)), bounds=replace(model.bounds, crashes=crashes)
+    )
 
 
 def _learners_replicas(answer: Answer) -> Demo:
@@ -153,15 +159,12 @@ FRESH = Exercise(
     ),
     looks=(
         *(
-            every_schedule(
+            ModelCheck(
                 "every interleaving of a primary, a replica and a client that writes and then "
                 "reads" + ", plus a crash of the replica" * crashes,
-                COPIES.nodes,
-                idle="The read must eventually be served, at least by the primary, which has every "
-                "write.",
-                crashes=crashes,
-                crashing=("n2",),
-                **COPIES.bounds,
+                partial(_replica_read, crashes),
+                no_progress_hint="The read must eventually be served, at least by the primary, "
+                "which has every write.",
             )
             for crashes in (0, 1)
         ),
@@ -227,11 +230,11 @@ TOKEN = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of a primary, a replica and a client that writes and then reads",
-            READS.nodes,
-            idle="Wrap only reads in `After`. Servers don't accept a position on a write.",
-            **READS.bounds,
+            READS.model_for,
+            no_progress_hint="Wrap only reads in `After`. Servers don't accept a position on a "
+            "write.",
         ),
         ByHand(REMEMBERS, _reply_tests),
         ByHand(ASKS, _request_tests),

@@ -1,22 +1,25 @@
 """Exercises for lab 11: a quorum coordinator, read repair, and siblings."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 from itertools import combinations, permutations, product
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, HISTORY, history, linearizable
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Ask, ByHand
 from clusterlab.experiments.cap.models import (
     HALF_WRITTEN,
-    ONCE,
+    QUORUM_BOUNDS,
     WRITE_THEN_READ,
     no_timers,
     one_after_the_other,
@@ -132,15 +135,15 @@ def _every_confirmation() -> Iterator[Ask]:
 
 
 def _write_then_read(r: int, w: int) -> Look:
-    return every_schedule(
+    return ModelCheck(
         f"every interleaving of a write and a later read, with N=2, R={r} and W={w}",
-        lambda answer: one_reader(Sized(answer, r, w)),
-        idle="Reads and writes must complete once a quorum of replicas has replied.",
-        properties=(linearizable(KeyValue()), ALL_ANSWERED),
-        invoke=WRITE_THEN_READ,
-        prune=reads_late,
-        duplicates=1,
-        **ONCE,
+        lambda answer: Model(
+            one_reader(Sized(answer, r, w)),
+            properties=(linearizable(KeyValue()), ALL_ANSWERED),
+            invoke=WRITE_THEN_READ,
+            bounds=replace(QUORUM_BOUNDS, prune=reads_late, duplicates=1),
+        ),
+        no_progress_hint="Reads and writes must complete once a quorum of replicas has replied.",
     )
 
 
@@ -244,27 +247,29 @@ READ_REPAIR = Exercise(
     source="Attiya, Bar-Noy and Dolev 1995; Cassandra manual, Read repair",
     tries=(_repairs(NEW, OLD, None),),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two consecutive reads while a write is in flight",
-            lambda answer: two_readers(Sized(answer, r=1, w=2)),
-            idle="A read must eventually complete. Which replicas need the newest version, and how "
-            "many must have it?",
-            after=HALF_WRITTEN,
-            properties=(
-                linearizable(KeyValue()),
-                sometimes(
-                    "both reads complete",
-                    lambda world: (
-                        len([op for op in history(world.ghost).ok() if isinstance(op.call, Get)])
-                        == 2
+            lambda answer: Model(
+                two_readers(Sized(answer, r=1, w=2)),
+                properties=(
+                    linearizable(KeyValue()),
+                    sometimes(
+                        "both reads complete",
+                        lambda world: (
+                            len(
+                                [op for op in history(world.ghost).ok() if isinstance(op.call, Get)]
+                            )
+                            == 2
+                        ),
+                        ghost=HISTORY,
+                        reads=(),
                     ),
-                    ghost=HISTORY,
-                    reads=(),
                 ),
+                invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
+                bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=one_after_the_other),
             ),
-            invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
-            prune=one_after_the_other,
-            **ONCE,
+            no_progress_hint="A read must eventually complete. Which replicas need the newest "
+            "version, and how many must have it?",
         ),
         ByHand(
             "every replica that isn't known to have the newest version is repaired", _behind_tests
@@ -390,7 +395,7 @@ ONE_AGAIN = sometimes(
     lambda world: [len(version.value) for version in _carts(world)] == [3],
 )
 
-SHOPPING: Mapping[str, Any] = {"network": "multiset", "timers": no_timers(), "ticks": 0}
+CART_BOUNDS = Bounds(network="multiset", timers=no_timers(), ticks=0)
 PEN, INK, NIB = (Put("cart", item) for item in ("pen", "ink", "nib"))
 
 
@@ -423,21 +428,25 @@ SIBLINGS = Exercise(
     source="DeCandia et al. 2007, section 4.4",
     tries=(_adds((), CARTS[0]), _adds((CARTS[0],), CARTS[3]), _context((CARTS[0],))),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two clients that add three items to one cart",
-            lambda answer: one_cart(answer, "ann", "bob"),
-            idle="A client that has read both siblings should write one cart that supersedes them.",
-            properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK, TWO, ONE_AGAIN),
-            invoke=(("ann", PEN), ("bob", INK), ("ann", NIB)),
-            **SHOPPING,
+            lambda answer: Model(
+                one_cart(answer, "ann", "bob"),
+                properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK, TWO, ONE_AGAIN),
+                invoke=(("ann", PEN), ("bob", INK), ("ann", NIB)),
+                bounds=CART_BOUNDS,
+            ),
+            no_progress_hint="A client that has read both siblings should write one cart that "
+            "supersedes them.",
         ),
-        every_schedule(
+        ModelCheck(
             "every interleaving of one client that adds two items, with one duplicate message",
-            lambda answer: one_cart(answer, "ann"),
-            properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK),
-            invoke=(("ann", PEN), ("ann", NIB)),
-            duplicates=1,
-            **SHOPPING,
+            lambda answer: Model(
+                one_cart(answer, "ann"),
+                properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK),
+                invoke=(("ann", PEN), ("ann", NIB)),
+                bounds=replace(CART_BOUNDS, duplicates=1),
+            ),
         ),
         ByHand(
             "a new version replaces its ancestors, and concurrent versions are kept", _every_arrival

@@ -7,6 +7,8 @@ from itertools import combinations, product
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.message import Message
 from clusterlab.core.network import Network
@@ -15,7 +17,7 @@ from clusterlab.core.spec import Put
 from clusterlab.course.lab_12_cap.histories import QUIZ
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import ByHand, in_a_step
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.convergent import ConvergentStore, Registers
@@ -164,13 +166,20 @@ WRITES: tuple[tuple[NodeId, Message], ...] = (
     ("c2", Put("x", 2)),
     ("c2", Put("x", 3)),
 )
-WORLD: dict[str, Any] = {
-    "properties": (CONVERGED, KEPT, NOTHING_COMES_BACK, SIBLINGS),
-    "network": "multiset",
-    "ticks": 0,
-    "invoke": WRITES,
-    "timers": dict.fromkeys(("AnswerOverdue", "GiveUp", "TryAgain", "GossipDue"), 0),
-}
+
+
+def siblings_model(nodes: Nodes) -> Model:
+    """Return a model of concurrent writes, which must all be kept as siblings."""
+    return Model(
+        nodes,
+        properties=(CONVERGED, KEPT, NOTHING_COMES_BACK, SIBLINGS),
+        invoke=WRITES,
+        bounds=Bounds(
+            network="multiset",
+            ticks=0,
+            timers=dict.fromkeys(("AnswerOverdue", "GiveUp", "TryAgain", "GossipDue"), 0),
+        ),
+    )
 
 
 def _every_pair() -> Iterator[Merged]:
@@ -244,11 +253,11 @@ MERGE = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two replicas and three writes",
-            replicas_and_clients,
-            idle="Keep concurrent writes as siblings, so that a client can merge them later.",
-            **WORLD,
+            lambda answer: siblings_model(replicas_and_clients(answer)),
+            no_progress_hint="Keep concurrent writes as siblings, so that a client can merge them "
+            "later.",
         ),
         ByHand(ALL_UNSEEN, _every_pair),
     ),

@@ -6,6 +6,8 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, PredicateResult, Property, always, sometimes
 from clusterlab.core.effects import Deliver, Event, Start
 from clusterlab.core.message import Message
@@ -14,7 +16,7 @@ from clusterlab.core.node import NodeId, step
 from clusterlab.core.spec import Add
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise, Look
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Crash, Try, afterwards
 from clusterlab.exercises.wants import comes_to, joined
 from clusterlab.protocols.active_active import AddItem
@@ -114,14 +116,15 @@ def _all_know_all(count: int) -> Property:
 def _model_check(right: Right, *calls: tuple[NodeId, Message]) -> Look:
     """Return a model check of these calls, with delayed and duplicated messages."""
     size = len({who for who, _ in calls})
-    return every_schedule(
+    return ModelCheck(
         f"every interleaving of {size} replicas and {len(calls)} updates, with delayed and "
         "duplicated messages",
-        lambda answer: _noting(answer).group(size),
-        properties=(_shows_what_it_saw(right), _all_know_all(len(calls))),
-        network="set",
-        invoke=calls,
-        timers=0,
+        lambda answer: Model(
+            _noting(answer).group(size),
+            properties=(_shows_what_it_saw(right), _all_know_all(len(calls))),
+            invoke=calls,
+            bounds=Bounds(network="set", timers=0),
+        ),
     )
 
 

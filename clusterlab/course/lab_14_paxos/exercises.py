@@ -1,13 +1,16 @@
 """Exercises for lab 14: a Paxos acceptor, and a proposer's choice of value."""
 
-import dataclasses
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from itertools import permutations, product
 from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.paxos import AGREEMENT, PROMISED_COVERS_ACCEPTED
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Invocation, Model
 from clusterlab.check.properties import sometimes
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Invoke
@@ -54,36 +57,45 @@ def _can_be_chosen(learner: Any) -> Any:
     return sometimes("a value is chosen", chosen, reads=(), messages=("Accepted",))
 
 
-def every_ballot(says: str, ballots: int, idle: str, **world: Any) -> Look:
+def every_ballot(
+    says: str,
+    ballots: int,
+    idle: str,
+    *,
+    crashing: NodeId | None = None,
+    invoke: Sequence[Invocation] | None = None,
+) -> Look:
     """Return a model check that at most one value is chosen in `ballots` ballots.
+
+    The node `crashing` can crash and restart once. By default, each proposer has one request.
 
     The search doesn't deliver messages to the learner node, because their timing can't affect any
     other node. They are delivered only to complete a counterexample.
     """
-    world = {
-        "network": "set",
-        "timers": 0,
-        "invoke": wishes(ballots),
-        "states_max": STATES_MAX,
-        "check_determinism": False,
-        **world,
-    }
+    faults = Faults(crashable=None if crashing is None else (crashing,))
+    bounds = Bounds(timers=0, crashes=0 if crashing is None else 1, states_max=STATES_MAX)
 
     def look(answer: Answer, say: Say) -> Finding:
         nodes = duel(without(answer, "Nack") if issubclass(answer, Acceptor) else answer, ballots)
         learner: Any = nodes[-1]
         assert isinstance(learner, Learner)
         agreement = would_agree(learner)
-        found = explore(
+        model = Model(
             nodes,
             properties=(agreement, PROMISED_COVERS_ACCEPTED, _can_be_chosen(learner)),
-            constraint=has_heard_nothing,
+            invoke=invoke or wishes(ballots),
+            faults=faults,
+            bounds=replace(bounds, constraint=has_heard_nothing),
+        )
+        found = explore(
+            model,
             progress=lambda now: say(f"{says}, {now.states:,} states"),
-            **world,
+            check_determinism=False,
         )
         if found.property == agreement.name:
-            delivered = explore(nodes, properties=AGREEMENT, after=found, **world)
-            found = dataclasses.replace(delivered, states=found.states)
+            rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
+            delivered = explore(rest, check_determinism=False)
+            found = replace(delivered, states=found.states)
         return finding_of(found, says, idle)
 
     return look
@@ -226,8 +238,7 @@ ACCEPTOR = Exercise(
             "every interleaving of two ballots in which an acceptor may crash and restart",
             2,
             IDLE_ACCEPTOR,
-            crashes=1,
-            crashing=("a1",),
+            crashing="a1",
         ),
         ByHand("every sequence of requests is handled as the paper specifies", _every_request),
     ),
@@ -330,8 +341,7 @@ PROPOSER = Exercise(
             "every interleaving in which a proposer crashes and retries",
             1,
             IDLE_PROPOSER,
-            crashes=1,
-            crashing=("p1",),
+            crashing="p1",
             invoke=[("p1", Propose("x")), ("p1", Propose("y"))],
         ),
         in_every_case(

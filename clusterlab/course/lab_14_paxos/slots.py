@@ -6,13 +6,15 @@ from itertools import product
 from typing import Any
 
 from clusterlab.check.invariants import multi_paxos as promises
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import arrives, asked, fires
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, restart
 from clusterlab.core.spec import Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import Storms, every_schedule
+from clusterlab.exercises.searches import ModelCheck, Storms
 from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards
 from clusterlab.exercises.wants import sends, sends_no
 from clusterlab.fuzz.targets import TARGETS
@@ -123,16 +125,20 @@ SLOTS = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "runs in which another replica starts an election after a command is chosen",
-            _three_and_a_client,
-            after=CHOSEN,
-            properties=(promises.AGREEMENT, promises.CHOSEN_IS_KEPT, promises.SLOT_EXECUTED),
-            invoke=[("c1", RED.operation)],
-            timers={"ElectionTimeout": 1},
-            bound=lambda node: getattr(node, "promised", ONE).round <= 1,
-            partly=True,
-            states_max=8_000,
+            lambda answer: Model(
+                _three_and_a_client(answer),
+                properties=(promises.AGREEMENT, promises.CHOSEN_IS_KEPT, promises.SLOT_EXECUTED),
+                invoke=[("c1", RED.operation)],
+                bounds=Bounds(
+                    after=CHOSEN,
+                    timers={"ElectionTimeout": 1},
+                    constraint=lambda node: getattr(node, "promised", ONE).round <= 1,
+                    states_max=8_000,
+                ),
+            ),
+            allow_partial=True,
         ),
         afterwards(
             Try(
@@ -147,7 +153,7 @@ SLOTS = Exercise(
         ByHand(SLOT, _every_slot),
         Storms(
             "random faults on three replicas with three clients",
-            lambda answer: TARGETS["multipaxos"].trials(answer, 3)[0],
+            lambda answer: TARGETS["multipaxos"].models(answer, 3)[0],
             range(2),
         ),
     ),

@@ -5,6 +5,8 @@ from functools import partial
 from itertools import product
 
 from clusterlab.check.invariants import raft as invariants
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import arrives
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
@@ -12,7 +14,7 @@ from clusterlab.core.spec import Put
 from clusterlab.course.planted_bugs.raft_election import COMPLETE, R8_PREFIX, R9_PREFIX
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import Storms, every_schedule
+from clusterlab.exercises.searches import ModelCheck, Storms
 from clusterlab.exercises.steps import Ask, ByHand, Case, Crash, Try, in_every_case
 from clusterlab.exercises.wants import has, keeps, same, sends, sets
 from clusterlab.experiments.raft.models import (
@@ -20,7 +22,6 @@ from clusterlab.experiments.raft.models import (
     elect,
     firing,
     server_with,
-    servers,
     servers_and_a_client,
     up_to,
 )
@@ -48,15 +49,14 @@ COMMITTED = (
 """n1 leads term 1 and has committed its no-op entry. n2 has the entry, but n3 doesn't."""
 
 
-LACKS_AN_ENTRY = every_schedule(
+LACKS_AN_ENTRY = ModelCheck(
     "elections after an entry has reached two of three servers",
-    servers(3),
-    partly=True,
-    after=COMMITTED,
-    properties=COMPLETE,
-    bound=up_to(2, 2),
-    timers=firing(1),
-    states_max=10_000,
+    lambda answer: Model(
+        answer.group(3),
+        properties=COMPLETE,
+        bounds=Bounds(after=COMMITTED, constraint=up_to(2, 2), timers=firing(1), states_max=10_000),
+    ),
+    allow_partial=True,
 )
 
 
@@ -142,15 +142,15 @@ STEP_DOWN = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "interleavings of two candidates over two terms",
-            servers(3),
-            idle=IDLE,
-            properties=ELECTIONS,
-            bound=up_to(2, 1),
-            timers=firing(2),
-            partly=True,
-            states_max=40_000,
+            lambda answer: Model(
+                answer.group(3),
+                properties=ELECTIONS,
+                bounds=Bounds(constraint=up_to(2, 1), timers=firing(2), states_max=40_000),
+            ),
+            no_progress_hint=IDLE,
+            allow_partial=True,
         ),
         in_every_case(
             "a server that sees a higher term becomes a follower and can vote again",
@@ -220,27 +220,28 @@ REQUEST_VOTE = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two candidates in one term",
-            servers(3),
-            idle=IDLE,
-            properties=ELECTIONS,
-            bound=up_to(1, 1),
-            timers=firing(2),
+            lambda answer: Model(
+                answer.group(3),
+                properties=ELECTIONS,
+                bounds=Bounds(constraint=up_to(1, 1), timers=firing(2)),
+            ),
+            no_progress_hint=IDLE,
         ),
-        every_schedule(
+        ModelCheck(
             "every interleaving of two candidates, with one crash and restart",
-            servers(3),
-            idle=IDLE,
-            properties=ELECTIONS,
-            bound=up_to(1, 1),
-            timers=firing(2),
-            crashes=1,
+            lambda answer: Model(
+                answer.group(3),
+                properties=ELECTIONS,
+                bounds=Bounds(constraint=up_to(1, 1), timers=firing(2), crashes=1),
+            ),
+            no_progress_hint=IDLE,
         ),
         LACKS_AN_ENTRY,
         Storms(
             "random faults with three servers and three clients",
-            lambda answer: TARGETS["raft"].trials(answer, 3)[0],
+            lambda answer: TARGETS["raft"].models(answer, 3)[0],
             range(1),
         ),
         in_every_case(
@@ -289,27 +290,29 @@ RESTRICTION = Exercise(
     ),
     looks=(
         LACKS_AN_ENTRY,
-        every_schedule(
+        ModelCheck(
             "elections in which the longest log doesn't have the latest term",
-            servers_and_a_client,
-            partly=True,
-            after=R8_PREFIX,
-            properties=COMPLETE,
-            invoke=WRITE,
-            bound=up_to(3, 3),
-            timers=firing(1),
-            states_max=40_000,
+            lambda answer: Model(
+                servers_and_a_client(answer),
+                properties=COMPLETE,
+                invoke=WRITE,
+                bounds=Bounds(
+                    after=R8_PREFIX, constraint=up_to(3, 3), timers=firing(1), states_max=40_000
+                ),
+            ),
+            allow_partial=True,
         ),
-        every_schedule(
+        ModelCheck(
             "elections in which two logs end in the same term",
-            servers_and_a_client,
-            partly=True,
-            after=R9_PREFIX,
-            properties=COMPLETE,
-            invoke=WRITE,
-            bound=up_to(2, 2),
-            timers=firing(1),
-            states_max=20_000,
+            lambda answer: Model(
+                servers_and_a_client(answer),
+                properties=COMPLETE,
+                invoke=WRITE,
+                bounds=Bounds(
+                    after=R9_PREFIX, constraint=up_to(2, 2), timers=firing(1), states_max=20_000
+                ),
+            ),
+            allow_partial=True,
         ),
         ByHand(AS_GOOD, _every_log),
     ),

@@ -12,16 +12,18 @@ from clusterlab.check.invariants.raft import (
     LOG_MATCHING,
     QUORUM_LOG_INV,
 )
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import Storms, every_schedule
+from clusterlab.exercises.searches import ModelCheck, Storms
 from clusterlab.exercises.steps import ByHand, Try
 from clusterlab.exercises.wants import has, same, sends
-from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, servers, up_to
+from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, up_to
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
@@ -47,12 +49,12 @@ def entries(terms: Sequence[int]) -> tuple[Entry, ...]:
 STORMS = (
     Storms(
         "random faults with three servers and three clients",
-        lambda answer: TARGETS["raft"].trials(answer, 3)[0],
+        lambda answer: TARGETS["raft"].models(answer, 3)[0],
         range(1),
     ),
     Storms(
         "random faults with five servers and their clients",
-        lambda answer: TARGETS["raft"].trials(answer, 5)[1],
+        lambda answer: TARGETS["raft"].models(answer, 5)[1],
         range(1, 2),
     ),
 )
@@ -142,14 +144,14 @@ APPEND_ENTRIES = Exercise(
     ),
     looks=(
         ByHand(AGREE, _every_pair),
-        every_schedule(
+        ModelCheck(
             "runs in which two successive leaders replicate to three servers",
-            servers(3),
-            partly=True,
-            properties=(LOG_MATCHING, QUORUM_LOG_INV, *HAPPENS),
-            bound=up_to(2, 2),
-            timers=firing(2),
-            states_max=10_000,
+            lambda answer: Model(
+                answer.group(3),
+                properties=(LOG_MATCHING, QUORUM_LOG_INV, *HAPPENS),
+                bounds=Bounds(constraint=up_to(2, 2), timers=firing(2), states_max=10_000),
+            ),
+            allow_partial=True,
         ),
         *STORMS,
     ),
@@ -235,15 +237,16 @@ COMMIT_RULE = Exercise(
     ),
     looks=(
         ByHand(COUNTS, _every_count),
-        every_schedule(
+        ModelCheck(
             "runs in which an entry from an earlier term has reached a majority (Figure 8)",
-            servers(3, entries_max=1),  # so that the old entry is sent on its own
-            partly=True,
-            after=FIGURE_8,
-            properties=(LEADER_COMPLETENESS, *HAPPENS),
-            bound=up_to(4, 2),
-            timers=firing(1),
-            states_max=10_000,
+            lambda answer: Model(
+                answer.group(3, entries_max=1),  # so that the old entry is sent by itself
+                properties=(LEADER_COMPLETENESS, *HAPPENS),
+                bounds=Bounds(
+                    after=FIGURE_8, constraint=up_to(4, 2), timers=firing(1), states_max=10_000
+                ),
+            ),
+            allow_partial=True,
         ),
         *STORMS,
     ),

@@ -11,6 +11,8 @@ from clusterlab.check.invariants.raft import (
     LEADER_ELECTED,
     MONOTONIC_ACROSS_RESTARTS,
 )
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, restart
@@ -20,7 +22,7 @@ from clusterlab.course.planted_bugs import raft_membership as members
 from clusterlab.course.planted_bugs import raft_snapshots as bugs
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Ask, ByHand, Try
 from clusterlab.exercises.wants import Want
 from clusterlab.experiments.raft import models
@@ -172,11 +174,10 @@ READ_INDEX = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of a write at one leader followed by a read at another",
-            models.two_clients,
-            idle="Does your leader ever serve a read?",
-            **models.reads(ReadIndex).bounds,
+            models.reads(ReadIndex).model_for,
+            no_progress_hint="Does your leader ever serve a read?",
         ),
         ByHand(
             "the result depends on the term of the last committed entry",
@@ -267,27 +268,35 @@ SNAPSHOT = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "runs in which a snapshot is delayed",
-            bugs.servers(3, "n1"),
-            partly=True,
-            after=bugs.LATE,
-            invoke=models.WRITE,
-            properties=(MONOTONIC_ACROSS_RESTARTS, *bugs.HAPPENS),
-            bound=models.up_to(1, 2),
-            timers=models.firing(1, 2),
-            states_max=10_000,
+            lambda answer: Model(
+                bugs.servers(3, "n1")(answer),
+                properties=(MONOTONIC_ACROSS_RESTARTS, *bugs.HAPPENS),
+                invoke=models.WRITE,
+                bounds=Bounds(
+                    after=bugs.LATE,
+                    constraint=models.up_to(1, 2),
+                    timers=models.firing(1, 2),
+                    states_max=10_000,
+                ),
+            ),
+            allow_partial=True,
         ),
-        every_schedule(
+        ModelCheck(
             "runs in which a snapshot conflicts with the follower's log",
-            bugs.servers(3, "n3"),
-            partly=True,
-            after=bugs.CONTRADICTED,
-            invoke=models.WRITE,
-            properties=(INDICES_IN_ORDER, *bugs.HAPPENS),
-            bound=models.up_to(2, 2),
-            timers=models.firing(2, 2),
-            states_max=10_000,
+            lambda answer: Model(
+                bugs.servers(3, "n3")(answer),
+                properties=(INDICES_IN_ORDER, *bugs.HAPPENS),
+                invoke=models.WRITE,
+                bounds=Bounds(
+                    after=bugs.CONTRADICTED,
+                    constraint=models.up_to(2, 2),
+                    timers=models.firing(2, 2),
+                    states_max=10_000,
+                ),
+            ),
+            allow_partial=True,
         ),
         ByHand("a snapshot is needed only if it goes beyond the commit index", _every_need),
         ByHand("later entries are kept only if the log matches the snapshot", _every_rest),
@@ -359,22 +368,25 @@ MEMBERS = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "runs in which two successive leaders each remove a server",
-            models.servers(4),
-            partly=True,
-            after=members.R34_PREFIX,
-            invoke=members.TWO_REMOVALS,
-            properties=(LEADER_COMPLETENESS, LEADER_ELECTED),
-            bound=models.up_to(3, 3),
-            timers={**models.firing(1), "RoundDue": 0},
-            states_max=20_000,
+            lambda answer: Model(
+                answer.group(4),
+                properties=(LEADER_COMPLETENESS, LEADER_ELECTED),
+                invoke=members.TWO_REMOVALS,
+                bounds=Bounds(
+                    after=members.R34_PREFIX,
+                    constraint=models.up_to(3, 3),
+                    timers={**models.firing(1), "RoundDue": 0},
+                    states_max=20_000,
+                ),
+            ),
+            allow_partial=True,
         ),
-        every_schedule(
+        ModelCheck(
             "runs in which two of the three voters are replaced",
-            lambda answer: answer.group(5, voters=("n1", "n2", "n3")),
-            partly=True,
-            **models.swapped(Membership).bounds,
+            models.swapped(Membership).model_for,
+            allow_partial=True,
         ),
         ByHand("joint consensus is used only when it is needed", _every_change),
         ByHand(

@@ -11,10 +11,16 @@ from clusterlab.core.node import Deliver, Event, Node, NodeId, Start
 from clusterlab.core.spec import Get
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_a_step, in_every_case
 from clusterlab.exercises.wants import same
-from clusterlab.experiments.sharding.models import BACK, BOUNDS, DIES, THERE, one_slot
+from clusterlab.experiments.sharding.models import (
+    BACK,
+    THERE,
+    mover_crash_model,
+    one_slot,
+    slot_model,
+)
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.histories.verdict import pluralize
 from clusterlab.protocols.client import Request, counting_writes
@@ -261,18 +267,16 @@ HAND_OVER = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of a slot moving and moving back, with delayed and duplicate "
             "messages",
-            lambda answer: one_slot(answer, THERE, BACK),
-            idle="The new owner must serve the slot and reply with Installed.",
-            **BOUNDS,
+            lambda answer: slot_model(one_slot(answer, THERE, BACK)),
+            no_progress_hint="The new owner must serve the slot and reply with Installed.",
         ),
-        every_schedule(
+        ModelCheck(
             "every interleaving in which the mover crashes once and restarts",
-            lambda answer: one_slot(answer, THERE),
-            idle="The new owner must serve the slot and reply with Installed.",
-            **DIES,
+            lambda answer: mover_crash_model(one_slot(answer, THERE)),
+            no_progress_hint="The new owner must serve the slot and reply with Installed.",
         ),
         in_every_case(
             "the slot's owner handles commands and requests in any order",

@@ -4,17 +4,20 @@ Each bug cites a source, which is either a report of that bug in a real system o
 bug violates.
 """
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Invocation, Model, ModelFactory
 from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.node import Node, NodeId
-from clusterlab.course.lab_21_bug_hunt.hunting import Bug, Place
+from clusterlab.course.lab_21_bug_hunt.hunting import Bug
 from clusterlab.course.planted_bugs import paxos
 from clusterlab.course.planted_bugs import raft_election as elections
 from clusterlab.course.planted_bugs import raft_replication as replication
 from clusterlab.course.planted_bugs import raft_snapshots as snapshots
 from clusterlab.course.planted_bugs.raft_replication import AcknowledgesUnwritten
+from clusterlab.experiments.bounded_model import ClusterFactory
 from clusterlab.experiments.paxos.models import LEARNERS, duel, has_heard_nothing, wishes
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import (
@@ -28,7 +31,6 @@ from clusterlab.experiments.raft.models import (
     servers_and_a_client,
     up_to,
 )
-from clusterlab.experiments.small_world import Nodes
 from clusterlab.protocols.paxos import Accept, Acceptor, Ballot, Prepare, Promise, Proposal
 from clusterlab.protocols.raft import AppendEntries, HeartbeatDue, Raft, RequestVote, VoteReply
 from clusterlab.protocols.raft.async_disk import AsyncDisk
@@ -36,12 +38,14 @@ from clusterlab.protocols.raft.snapshots import Snapshots
 
 
 def rafts(
-    nodes: int | Nodes,
+    nodes: int | ClusterFactory,
     limits: tuple[int, int],
     timers: tuple[int, ...],
     most: int = 2_000,
-    **world: Any,
-) -> Place:
+    *,
+    invoke: Sequence[Invocation] = (),
+    bounds: Bounds = Bounds(),  # noqa: B008 - immutable
+) -> ModelFactory:
     """Build a bounded model of a Raft cluster.
 
     Args:
@@ -49,16 +53,23 @@ def rafts(
         limits: The maximum term and the maximum log length.
         timers: How many election timeouts and how many heartbeats can fire.
         most: The maximum number of states to explore.
-        **world: Further arguments for `explore`.
+        invoke: See `Model`.
+        bounds: Any further bounds.
     """
     make_nodes = servers(nodes) if isinstance(nodes, int) else nodes
-    return Place(make_nodes, {"bound": up_to(*limits), "timers": firing(*timers), **world}, most)
+    bounds = replace(bounds, constraint=up_to(*limits), timers=firing(*timers), states_max=most)
+    return lambda server: Model(make_nodes(server), invoke=invoke, bounds=bounds)
+
+
+def _figure_8(server: type[Raft]) -> Model:
+    model = figure_8(Raft).model_for(server)
+    return replace(model, bounds=replace(model.bounds, states_max=10_000))
 
 
 PAPER = "Ongaro and Ousterhout 2014, Figure 2"
 LED = elect("n1", "n2", 1)
 """A common prefix: n1 is the leader of term 1, with an entry that it hasn't replicated yet."""
-A_DEATH = rafts(3, (1, 1), (1,), after=LED, crashes=1)
+A_DEATH = rafts(3, (1, 1), (1,), bounds=Bounds(after=LED, crashes=1))
 
 FORGETS = Bug(
     "the vote isn't persisted to disk",
@@ -88,7 +99,7 @@ OLD_REPLIES = Bug(
     "votes from an earlier term are counted in the current term",
     "Xraft, issue 33",
     elections.CountsOldReplies,
-    rafts(3, (2, 1), (2,), 3_000, after=LED[:2]),
+    rafts(3, (2, 1), (2,), 3_000, bounds=Bounds(after=LED[:2])),
 )
 LEADS_ON = Bug(
     "a leader adopts a higher term without stepping down",
@@ -100,19 +111,19 @@ FREES = Bug(
     "a server clears its vote when it hears from the leader",
     "akka-raft, issue 56",
     elections.FreesItsVote,
-    rafts(3, (1, 1), (1, 1), after=LED),
+    rafts(3, (1, 1), (1, 1), bounds=Bounds(after=LED)),
 )
 ELECTIONS = (FORGETS, FORGETS_TERM, VOTES_FOR_ALL, HALF, OLD_REPLIES, LEADS_ON, FREES)
 
 ELECTING = {
-    "two candidates and a crash": rafts(3, (1, 1), (2,), 8_000, crashes=1),
+    "two candidates and a crash": rafts(3, (1, 1), (2,), 8_000, bounds=Bounds(crashes=1)),
     "four servers": rafts(4, (1, 1), (2,), 3_000),
     "three elections": rafts(3, (2, 1), (3,), 8_000),
     "two candidates with heartbeats": rafts(3, (1, 1), (2, 1), 3_000),
 }
 """The models used to check a repaired server. Each one starts from the initial state."""
 
-ANOTHER_LEADER = rafts(3, (2, 2), (0, 1), after=(*LED, *elect("n2", "n3", 2)))
+ANOTHER_LEADER = rafts(3, (2, 2), (0, 1), bounds=Bounds(after=(*LED, *elect("n2", "n3", 2))))
 ALL_VOTED = (arrives("n1", "n3", RequestVote(1, 0, 0)), arrives("n3", "n1", VoteReply(1, True)))
 COPIES = (
     Bug(
@@ -125,7 +136,9 @@ COPIES = (
         "a server truncates its log after the entries it receives, even if the message is stale",
         "RaftOS, issue 26",
         replication.AlwaysTruncates,
-        rafts(5, (1, 1), (0, 1), after=(*LED, *ALL_VOTED, *gets("n2", "n1", FIRST, 1))),
+        rafts(
+            5, (1, 1), (0, 1), bounds=Bounds(after=(*LED, *ALL_VOTED, *gets("n2", "n1", FIRST, 1)))
+        ),
     ),
     Bug(
         "a server keeps entries that conflict with the leader's and appends after them",
@@ -143,7 +156,7 @@ COPIES = (
         "a server acknowledges entries before writing them to disk",
         "Jepsen, NATS 2.12.1",
         AcknowledgesUnwritten,
-        rafts(3, (1, 1), (1,), crashes=1),
+        rafts(3, (1, 1), (1,), bounds=Bounds(crashes=1)),
         AsyncDisk,
     ),
 )
@@ -160,17 +173,20 @@ COMMITS = (
         "a server compares the logs' last terms but not their lengths",
         VOTED_FOR,
         elections.ComparesTerms,
-        rafts(servers_and_a_client, (2, 2), (1,), 3_000, after=elections.R9_PREFIX, invoke=WRITE),
+        rafts(
+            servers_and_a_client,
+            (2, 2),
+            (1,),
+            3_000,
+            invoke=WRITE,
+            bounds=Bounds(after=elections.R9_PREFIX),
+        ),
     ),
     Bug(
         "a leader commits an entry from an earlier term as soon as a majority has it",
         "LogCabin, issue 44",
         CountsCopies,
-        Place(
-            figure_8(Raft).nodes,
-            {name: given for name, given in figure_8(Raft).bounds.items() if name != "properties"},
-            10_000,
-        ),
+        _figure_8,
     ),
 )
 
@@ -189,11 +205,13 @@ RETURNS = (
             snapshots.servers(3),
             (2, 2),
             (2, 1),
-            after=(
-                *snapshots.COMMITS_FIRST,
-                fires("n1", HeartbeatDue()),
-                arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
-                *elect("n2", "n3", 2, (1, 1)),
+            bounds=Bounds(
+                after=(
+                    *snapshots.COMMITS_FIRST,
+                    fires("n1", HeartbeatDue()),
+                    arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
+                    *elect("n2", "n3", 2, (1, 1)),
+                )
             ),
         ),
         Snapshots,
@@ -202,7 +220,13 @@ RETURNS = (
         "a server installs a snapshot that is older than its own state",
         "Ongaro and Ousterhout 2014, section 7",
         snapshots.TakesAnySnapshot,
-        rafts(snapshots.servers(3, "n1"), (1, 2), (1, 2), after=snapshots.LATE, invoke=WRITE),
+        rafts(
+            snapshots.servers(3, "n1"),
+            (1, 2),
+            (1, 2),
+            invoke=WRITE,
+            bounds=Bounds(after=snapshots.LATE),
+        ),
         Snapshots,
     ),
     FREES,
@@ -214,17 +238,19 @@ def _two_ballots(role: type[Node]) -> list[Node]:
     return duel(role, 2, 3, (), LEARNERS[:1])
 
 
-TWO_WISHES = Place(
-    _two_ballots,
-    {
-        "after": tuple(paxos.first_phase_done(2)),
-        "network": "set",
-        "timers": 0,
-        "invoke": wishes(2),
-        "bound": has_heard_nothing,
-    },
-    6_000,
-)
+def two_proposals(role: type[Node]) -> Model:
+    """Return a model in which two proposers compete after p1 has finished phase 1."""
+    return Model(
+        _two_ballots(role),
+        invoke=wishes(2),
+        bounds=Bounds(
+            after=tuple(paxos.first_phase_done(2)),
+            network="set",
+            timers=0,
+            constraint=has_heard_nothing,
+            states_max=6_000,
+        ),
+    )
 
 
 def _ballot(
@@ -239,21 +265,28 @@ def _ballot(
 
 
 _X, _Y = Proposal(Ballot(1, "p1"), "x"), Proposal(Ballot(1, "p2"), "y")
-FOUR_BALLOTS = Place(
-    lambda role: duel(role, 4, 3, (), LEARNERS[:1]),
-    {
-        "after": (
-            *(asked(proposer, request) for proposer, request in wishes(4)),
-            *_ballot("p1", {"a1": None, "a2": None}, "x", "a1"),
-            *_ballot("p2", {"a2": None, "a3": None}, "y", "a2"),
-            *_ballot("p3", {"a1": _X, "a3": None}, "x", "a3"),
-            *_ballot("p4", {"a1": _X, "a2": _Y}, "y", "a1"),
+
+
+def four_ballots(role: type[Node]) -> Model:
+    """Return a model that consists of one run with four ballots."""
+    return Model(
+        duel(role, 4, 3, (), LEARNERS[:1]),
+        invoke=wishes(4),
+        bounds=Bounds(
+            after=(
+                *(asked(proposer, request) for proposer, request in wishes(4)),
+                *_ballot("p1", {"a1": None, "a2": None}, "x", "a1"),
+                *_ballot("p2", {"a2": None, "a3": None}, "y", "a2"),
+                *_ballot("p3", {"a1": _X, "a3": None}, "x", "a3"),
+                *_ballot("p4", {"a1": _X, "a2": _Y}, "y", "a1"),
+            ),
+            timers=0,
+            depth_max=0,
+            states_max=2_000,
         ),
-        "invoke": wishes(4),
-        "timers": 0,
-        "depth_max": 0,
-    },
-)
+    )
+
+
 """A model in which two acceptors have accepted x and two have accepted y.
 
 The acceptances are in different ballots, so neither value is chosen.
@@ -265,21 +298,21 @@ CHOICES = (
         "an acceptor accepts every proposal, regardless of its promise",
         LAMPORT,
         paxos.IgnoresItsPromise,
-        TWO_WISHES,
+        two_proposals,
         Acceptor,
     ),
     Bug(
         "a proposer uses its own value, even if a promise reports an accepted one",
         LAMPORT,
         paxos.PrefersItsOwnValue,
-        TWO_WISHES,
+        two_proposals,
         Acceptor,
     ),
     Bug(
         "an acceptor checks a proposal against its accepted ballot instead of its promised ballot",
         LAMPORT,
         paxos.ComparesWithWhatItAccepted,
-        TWO_WISHES,
+        two_proposals,
         Acceptor,
     ),
 )

@@ -209,7 +209,7 @@ CHOSEN = PropertyHunt(
     "def holds(world): ...  # False if two different values have been chosen",
     CHOSEN_AGREEMENT,
     bugs.CHOICES,
-    ((bugs.FOUR_BALLOTS, Acceptor),),
+    ((bugs.four_ballots, Acceptor),),
 )
 
 # --- triggering a bug ----------------------------------------------------------------------------

@@ -7,7 +7,7 @@ that recording.
 
 import inspect
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout
 from dataclasses import dataclass, replace
 from functools import cache
@@ -15,6 +15,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.properties import (
     PredicateResult,
     Property,
@@ -29,7 +30,6 @@ from clusterlab.core.node import Node
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.exercises.stubs import is_empty
-from clusterlab.experiments.small_world import Nodes
 from clusterlab.protocols.raft import Raft
 from clusterlab.runner.output import FirstLines
 
@@ -38,29 +38,13 @@ Moment: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
 """A property's arguments: either a global state, or one server before and after a step."""
 
 
-@dataclass(frozen=True, eq=False)
-class Place:
-    """A bounded model: the nodes, and limits on what can happen to them."""
-
-    nodes: Nodes
-    bounds: Mapping[str, Any]
-    states_max: int = 2_000
-    """The maximum number of states to explore, which is enough to expose this model's bugs."""
-
-    def search(self, what: Property, server: type[Node]) -> Report:
-        """Search for the shortest counterexample to a property, using this server class."""
-        report = explore(
-            self.nodes(server),
-            properties=what,
-            states_max=self.states_max,
-            check_determinism=False,
-            progress=False,
-            allow_vacuous=True,
-            **self.bounds,
-        )
-        if report.interrupted:
-            raise KeyboardInterrupt
-        return report
+def search(model_for: ModelFactory, what: Property, server: type[Node]) -> Report:
+    """Search for the shortest counterexample to a property, using this server class."""
+    model = replace(model_for(server), properties=(what,))
+    report = explore(model, check_determinism=False, progress=False, allow_vacuous=True)
+    if report.interrupted:
+        raise KeyboardInterrupt
+    return report
 
 
 @dataclass(frozen=True, eq=False)
@@ -71,13 +55,13 @@ class Bug:
     """A description of the bug, which is revealed once the learner's property detects it."""
     source: str
     broken: type[Node]
-    place: Place
+    model_for: ModelFactory
     right: type[Node] = Raft
     """The correct class."""
 
     def search(self, what: Property, server: type[Node] | None = None) -> Report:
         """Search for a violation in `server` if it is given, and otherwise in the broken class."""
-        return self.place.search(what, server or self.broken)
+        return search(self.model_for, what, server or self.broken)
 
 
 def _of_worlds(holds: Holds) -> Property:
@@ -104,7 +88,7 @@ def _name(holds: Holds) -> str:
 
 @cache
 def _moments(
-    made: Callable[[Holds], Property], place: Place, server: type[Any]
+    made: Callable[[Holds], Property], model_for: ModelFactory, server: type[Any]
 ) -> tuple[Moment, ...]:
     """Return every state or step that a search would check. The result is cached."""
     seen: list[Any] = []
@@ -113,7 +97,7 @@ def _moments(
         seen.append(moment)
         return True
 
-    place.search(made(see), server)
+    search(model_for, made(see), server)
     return tuple(seen)
 
 
@@ -127,7 +111,7 @@ class PropertyHunt:
     promise: Property
     """The reference property, used to find a counterexample for a bug that the learner missed."""
     bugs: Sequence[Bug]
-    spares: Sequence[tuple[Place, type[Node]]] = ()
+    spares: Sequence[tuple[ModelFactory, type[Node]]] = ()
     """Additional correct models. An overly strict property raises a false alarm on them."""
     variants: Sequence[Bug] = ()
     """Additional bugs that the property must detect after it has detected all of `bugs`."""
@@ -163,23 +147,23 @@ class PropertyHunt:
 
     def _judge(self, holds: Holds, line: Line) -> Feedback:
         started = time.monotonic()
-        correct = dict.fromkeys([*((bug.place, bug.right) for bug in self.bugs), *self.spares])
+        correct = dict.fromkeys([*((bug.model_for, bug.right) for bug in self.bugs), *self.spares])
         steps = len(correct) + len(self.bugs)
 
         def show_progress(step: int) -> None:
             line.show(f"{step} of {steps} models checked", time.monotonic() - started)
 
-        for step, (place, server) in enumerate(correct):
+        for step, (model_for, server) in enumerate(correct):
             show_progress(step)
-            if not self._is_true(holds, place, server):
+            if not self._is_true(holds, model_for, server):
                 message = "Your property is too strict: it rejects this run of a correct protocol."
-                return self._not_yet(message, place.search(self._made(holds), server))
+                return self._not_yet(message, search(model_for, self._made(holds), server))
         caught = []
         for step, bug in enumerate(self.bugs, len(correct)):
             show_progress(step)
-            caught.append(not self._is_true(holds, bug.place, bug.broken))
+            caught.append(not self._is_true(holds, bug.model_for, bug.broken))
         for variant in self.variants if all(caught) else ():
-            if self._is_true(holds, variant.place, variant.broken):
+            if self._is_true(holds, variant.model_for, variant.broken):
                 message = (
                     f"Your property finds all {len(caught)} bugs, but it is still too weak. It "
                     f"accepts this run, in which {variant.changes}."
@@ -204,17 +188,17 @@ class PropertyHunt:
         )
         return self._not_yet(message, missed.search(self.promise), table)
 
-    def _is_true(self, holds: Holds, place: Place, server: Any) -> bool:
+    def _is_true(self, holds: Holds, model_for: ModelFactory, server: Any) -> bool:
         """Return whether the property holds throughout this model with this server class."""
         name = _name(holds)
-        for moment in _moments(self._made, place, server):
+        for moment in _moments(self._made, model_for, server):
             answer = call_user_code(name, holds, *moment)
             seen = moment[0]
             if isinstance(seen, GlobalState) and seen.messages_were_read:
                 # The recording merges states that differ only in their messages, so a property that
                 # reads messages needs a search of its own.
                 seen.messages_were_read = False
-                return place.search(self._made(holds), server).property != name
+                return search(model_for, self._made(holds), server).property != name
             if not is_satisfied(name, answer):
                 return False
         return True

@@ -6,11 +6,13 @@ properties that are too strict, and the bug variants catch properties that are t
 
 from collections.abc import Iterable, Iterator
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.search.moves import Move, arrives, fires
 from clusterlab.core.node import NodeId
 from clusterlab.course.lab_21_bug_hunt import bugs
 from clusterlab.course.lab_21_bug_hunt.bugs import LED, rafts
-from clusterlab.course.lab_21_bug_hunt.hunting import Bug, Place
+from clusterlab.course.lab_21_bug_hunt.hunting import Bug
 from clusterlab.course.planted_bugs.raft_election import NeedsHalf, VotesForAll
 from clusterlab.course.planted_bugs.raft_replication import AlwaysTruncates
 from clusterlab.experiments.raft.models import FIRST, WRITE, gets, servers_and_a_client
@@ -39,17 +41,17 @@ def _committed(*followers: NodeId) -> Iterator[Move]:
         yield from gets(follower, "n1", FIRST, 1)
 
 
-def _after(size: int, *moves: Move) -> Place:
+def _after(size: int, *moves: Move) -> ModelFactory:
     """Build a model that starts after these moves. Its only events are message deliveries."""
-    return rafts(size, (4, 2), (0,), 100, after=moves)
+    return rafts(size, (4, 2), (0,), 100, bounds=Bounds(after=moves))
 
 
-def _exactly(size: int, *moves: Move) -> Place:
+def _exactly(size: int, *moves: Move) -> ModelFactory:
     """Build a model that consists of exactly these moves."""
-    return rafts(size, (4, 2), (0,), after=moves, depth_max=0)
+    return rafts(size, (4, 2), (0,), bounds=Bounds(after=moves, depth_max=0))
 
 
-def _stale_leaders(size: int) -> Place:
+def _stale_leaders(size: int) -> ModelFactory:
     """Build a model with as many simultaneous leaders as possible, each in a different term."""
     names = [f"n{number}" for number in range(1, size + 1)]
     leaders, voters = names[: -(size // 2)], names[-(size // 2) :]
@@ -58,9 +60,16 @@ def _stale_leaders(size: int) -> Place:
 
 
 CORRECT = tuple(
-    (place, Raft)
-    for place in (
-        rafts(servers_and_a_client, (1, 2), (0, 1), 500, after=(*_committed("n2"),), invoke=WRITE),
+    (model_for, Raft)
+    for model_for in (
+        rafts(
+            servers_and_a_client,
+            (1, 2),
+            (0, 1),
+            500,
+            invoke=WRITE,
+            bounds=Bounds(after=(*_committed("n2"),)),
+        ),
         _after(4, *_committed("n2", "n3")),
         _after(5, *_committed("n4", "n5")),
         _after(7, *_committed("n2", "n3", "n4")),
@@ -129,7 +138,7 @@ class ForgetsCommitsAsCandidate(Raft):
         super().campaign()
 
 
-_NEXT_TERM = rafts(2, (2, 2), (1, 1), after=(*LED, *gets("n2", "n1", FIRST, 1)))
+_NEXT_TERM = rafts(2, (2, 2), (1, 1), bounds=Bounds(after=(*LED, *gets("n2", "n1", FIRST, 1))))
 TAKEN_BACK = (
     Bug("the commit index decreases in a new term", "", ForgetsCommitsInANewTerm, _NEXT_TERM),
     Bug("a candidate's commit index decreases", "", ForgetsCommitsAsCandidate, _NEXT_TERM),

@@ -9,6 +9,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Send, restart, step
 from clusterlab.core.quorum import majority
 from clusterlab.course.lab_21_bug_hunt import bugs
+from clusterlab.course.lab_21_bug_hunt.hunting import search
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.experiments.raft.models import server_with
 from clusterlab.fuzz.scenario import play_scenario
@@ -17,8 +18,8 @@ from clusterlab.protocols.raft import Raft, RequestVote, VoteReply
 NAME = "21/mend"
 SIZES = range(2, 10)
 SEARCHES = (
-    *((what, place, ELECTION_SAFETY) for what, place in bugs.ELECTING.items()),
-    ("an election after a commit", bugs.COMMITS[0].place, LEADER_COMPLETENESS),
+    *((what, model_for, ELECTION_SAFETY) for what, model_for in bugs.ELECTING.items()),
+    ("an election after a commit", bugs.COMMITS[0].model_for, LEADER_COMPLETENESS),
 )
 VOTER_LOG = (1, 2)
 """The term of each entry in the voter's log. The voter is in term 4."""
@@ -29,8 +30,8 @@ def judge_repair(answer: Any) -> Feedback:
     if not isinstance(answer, type) or not issubclass(answer, Raft):
         raise ScenarioError(f"{answer!r} is not a Raft class. Write `class Mended(Raft): ...`.")
     covered = []
-    for what, place, invariant in SEARCHES:
-        report = place.search(invariant, answer)
+    for what, model_for, invariant in SEARCHES:
+        report = search(model_for, invariant, answer)
         if report.verdict == "violated":
             return Feedback(
                 NAME,

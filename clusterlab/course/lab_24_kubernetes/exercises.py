@@ -5,13 +5,15 @@ from itertools import chain, combinations
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, sometimes
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Case, Try, in_every_case
 from clusterlab.exercises.wants import sends, sends_only
 from clusterlab.protocols.systems.controller import (
@@ -164,18 +166,21 @@ CONTROLLER = Exercise(
             _every_state,
             "Here `self.app` is `db`, so the names are `db-0`, `db-1`, ... up to `replicas - 1`.",
         ),
-        every_schedule(
+        ModelCheck(
             "every interleaving of two replicas of your controller, with one pod crash",
-            _two,
-            idle="Does your controller create the missing pods?",
-            properties=(
-                always("NothingThatNobodyWants", _nothing_else),
-                always("WhatIsWantedStays", _ends_none, messages=("Delete",)),
-                always("TheLoopEnds", _rests, messages=SAID),
-                sometimes("the pods match the desired state", lambda w: w[API].pods == _desired(2)),
+            lambda answer: Model(
+                _two(answer),
+                properties=(
+                    always("NothingThatNobodyWants", _nothing_else),
+                    always("WhatIsWantedStays", _ends_none, messages=("Delete",)),
+                    always("TheLoopEnds", _rests, messages=SAID),
+                    sometimes(
+                        "the pods match the desired state", lambda w: w[API].pods == _desired(2)
+                    ),
+                ),
+                bounds=Bounds(network="fifo", timers={"PodCrash": 1}),
             ),
-            network="fifo",
-            timers={"PodCrash": 1},
+            no_progress_hint="Does your controller create the missing pods?",
         ),
         in_every_case(
             "a pod that repeatedly fails or reappears is reconciled every time",

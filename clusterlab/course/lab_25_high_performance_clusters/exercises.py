@@ -1,22 +1,24 @@
 """Exercises for lab 25: a ring all-reduce that tolerates a straggler, and backfill scheduling."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import cycle, product
 from random import Random
 from typing import Any
 
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always_step
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, Start
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import Storms, every_schedule
+from clusterlab.exercises.searches import ModelCheck, Storms
 from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
 from clusterlab.exercises.wants import sends
-from clusterlab.experiments.computing.coupled_models import RING_BOUNDS, ROUNDS, small_ring
+from clusterlab.experiments.computing.coupled_models import ROUNDS, ring_model, small_ring
 from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, JOBS, all_reduce_models
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.computing.all_reduce import Computed, Part, Ring
 from clusterlab.protocols.computing.batch import Job, Run, Submitter
 from clusterlab.protocols.computing.policies import Backfill, batch_cluster
@@ -45,6 +47,17 @@ def _ring_demo(answer: Answer) -> Demo:
 
 LAST_STEP = 4
 """The last step of a round with three members."""
+
+
+def _ring_of_three(answer: Answer) -> Model:
+    model = ring_model(small_ring(answer))
+    bounds = replace(
+        model.bounds,
+        constraint=lambda member: member.step <= LAST_STEP and member.round <= ROUNDS + 1,
+        states_max=20_000,
+    )
+    return replace(model, bounds=bounds)
+
 
 RING = Exercise(
     name="25/ring",
@@ -87,15 +100,12 @@ RING = Exercise(
         ),
     ),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of three members over two rounds",
-            small_ring,
-            idle="A round is over after 2 × (members - 1) steps. Then call "
+            _ring_of_three,
+            no_progress_hint="A round is over after 2 × (members - 1) steps. Then call "
             "`self.finish_round` with all the numbers.",
             # Without this bound, an answer that never ends a round would run forever.
-            bound=lambda member: member.step <= LAST_STEP and member.round <= ROUNDS + 1,
-            states_max=20_000,
-            **RING_BOUNDS,
         ),
         Storms(
             "random faults with five members that crash and restart",
@@ -185,13 +195,12 @@ def _users(_: tuple[NodeId, ...], seed: int) -> list[Any]:
     return [Submitter("users", jobs=tuple(jobs))]
 
 
-def _line(answer: Answer) -> Trial:
-    return Trial(
+def _line(answer: Answer) -> Model:
+    return Model(
         partial(batch_cluster, 4, answer, failure_timeout_ms=None),
         clients=_users,
         properties=(KEPT, ALL_JOBS_FINISH),
-        reliable=True,
-        clock_ratio=1.0,
+        faults=Faults(reliable=True, clock_ratio=1.0),
     )
 
 

@@ -6,13 +6,15 @@ from typing import Any
 
 from clusterlab.check.invariants.clients import isolated
 from clusterlab.check.invariants.transactions import ALL_OR_NONE, PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, Start
 from clusterlab.core.spec import Txn
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import (
     Ask,
     ByHand,
@@ -89,16 +91,20 @@ FIRST_COMMITTER = Exercise(
     source="Berenson et al. 1995, section 4.2",
     tries=(),  # a counterexample with a lost update explains more than a unit test
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of two transactions that update the same key",
-            _two_writers,
-            idle="Does your store let a transaction commit if nothing conflicts with it?",
-            properties=(
-                isolated("snapshot-isolation"),
-                sometimes("both transactions commit", lambda world: world["db"].commits == 2),
+            lambda answer: Model(
+                _two_writers(answer),
+                properties=(
+                    isolated("snapshot-isolation"),
+                    sometimes("both transactions commit", lambda world: world["db"].commits == 2),
+                ),
+                bounds=Bounds(
+                    timers={"NextStatement": 4, "AnswerOverdue": 0, "GiveUp": 0}, network="fifo"
+                ),
             ),
-            timers={"NextStatement": 4, "AnswerOverdue": 0, "GiveUp": 0},
-            network="fifo",
+            no_progress_hint="Does your store let a transaction commit if nothing conflicts with "
+            "it?",
         ),
         ByHand("only writes to the same key conflict", _conflicts),
     ),
@@ -136,13 +142,14 @@ RECOVERY = Exercise(
     source="Gray and Lamport 2006, section 3",
     tries=(),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of one transaction with two participants and a crash",
-            lambda answer: answer.group(2),
-            properties=(ALL_OR_NONE,),
-            invoke=(("desk", Book("ada")),),
-            timers=2,
-            crashes=1,
+            lambda answer: Model(
+                answer.group(2),
+                properties=(ALL_OR_NONE,),
+                invoke=(("desk", Book("ada")),),
+                bounds=Bounds(timers=2, crashes=1),
+            ),
         ),
         ByHand(
             "a participant polls the coordinator until it learns the decision",
@@ -202,17 +209,21 @@ COMPENSATE = Exercise(
     source="Garcia-Molina and Salem 1987; McCaffrey 2017, Distributed Sagas",
     tries=(),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every interleaving of a saga with lost, duplicated and delayed messages",
-            _full_hotel,
-            idle="Does your service reply with `Canceled`?",
-            properties=(
-                SAGA_IS_ATOMIC,
-                PLACES_ADD_UP,
-                sometimes("the trip is canceled", lambda w: "canceled" in w["desk"].sagas.values()),
+            lambda answer: Model(
+                _full_hotel(answer),
+                properties=(
+                    SAGA_IS_ATOMIC,
+                    PLACES_ADD_UP,
+                    sometimes(
+                        "the trip is canceled", lambda w: "canceled" in w["desk"].sagas.values()
+                    ),
+                ),
+                invoke=(("desk", Book("ada")),),
+                bounds=Bounds(timers=2),
             ),
-            invoke=(("desk", Book("ada")),),
-            timers=2,
+            no_progress_hint="Does your service reply with `Canceled`?",
         ),
         in_every_case(
             "bookings, cancellations and restarts are handled in any order",

@@ -1,21 +1,22 @@
 """Exercises for lab 28: PBFT's quorum size, its prepare rule, and the client's rule for replies."""
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from clusterlab.check.invariants.byzantine import ONE_REQUEST_PER_NUMBER
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import HandlerRaised, NodeError, error_location
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import every_schedule
+from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards, in_a_step
 from clusterlab.exercises.wants import sends
-from clusterlab.experiments.byzantine.checks import PREPARE_PHASE
+from clusterlab.experiments.byzantine.checks import prepare_phase_model
 from clusterlab.protocols.byzantine import (
     PBFT,
     Commit,
@@ -120,7 +121,9 @@ def _five_replicas(answer: Answer) -> Demo:
     )
 
 
-_SAFETY: dict[str, Any] = {**PREPARE_PHASE, "properties": (ONE_REQUEST_PER_NUMBER,)}
+def _safety_model(nodes: Iterable[Node]) -> Model:
+    return replace(prepare_phase_model(nodes), properties=(ONE_REQUEST_PER_NUMBER,))
+
 
 QUORUM = Exercise(
     name="28/quorum",
@@ -130,8 +133,14 @@ QUORUM = Exercise(
     tries=(),  # a counterexample with a lying primary explains more than a unit test
     looks=(
         ByHand("the quorum size is safe and live in clusters of 4 to 100", _cluster_sizes),
-        every_schedule("every strategy of a primary with 3 backups", _lying_primary, **_SAFETY),
-        every_schedule("a primary that splits 4 backups in half", _two_against_two, **_SAFETY),
+        ModelCheck(
+            "every strategy of a primary with 3 backups",
+            lambda answer: _safety_model(_lying_primary(answer)),
+        ),
+        ModelCheck(
+            "a primary that splits 4 backups in half",
+            lambda answer: _safety_model(_two_against_two(answer)),
+        ),
         COMMITS,
     ),
     demo=_five_replicas,
@@ -195,11 +204,11 @@ PREPARED = Exercise(
     source=f"{CASTRO}, section 4.2",
     tries=(),
     looks=(
-        every_schedule(
+        ModelCheck(
             "every strategy of a primary with 3 backups",
-            _lying_primary,
-            idle="Does your method return True once a quorum has voted for the request?",
-            **PREPARE_PHASE,
+            lambda answer: prepare_phase_model(_lying_primary(answer)),
+            no_progress_hint="Does your method return True once a quorum has voted for the "
+            "request?",
         ),
         ByHand("only matching votes from different backups count", _votes),
         COMMITS,

@@ -14,11 +14,12 @@ from clusterlab.check.invariants.byzantine import (
     ONE_REQUEST_PER_NUMBER,
 )
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
-from clusterlab.course.planted_bugs.hunts import bug, by_search, by_seeds, by_storm
-from clusterlab.experiments.byzantine.checks import PREPARE_PHASE
+from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, by_storm
+from clusterlab.experiments.byzantine.checks import prepare_phase_model
 from clusterlab.fuzz.builtin_models.byzantine import pbft_models
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.byzantine import (
     PBFT,
     Liar,
@@ -37,7 +38,7 @@ def _lying_primary(replica: type[Any]) -> list[Node]:
     return with_lying_primary(replica.group(4, status_ms=None))
 
 
-_EQUIVOCATION = by_search(_lying_primary, **PREPARE_PHASE)
+_EQUIVOCATION = by_model(lambda server: prepare_phase_model(_lying_primary(server)))
 
 
 @bug("Y1", f"{CASTRO}, section 4.2", ONE_REQUEST_PER_NUMBER, _EQUIVOCATION)
@@ -67,7 +68,11 @@ def _forging_primary(replica: type[Any]) -> list[Node]:
     "Y3",
     f"{CASTRO}, section 4.2",
     NO_FORGED_REQUESTS,
-    by_search(_forging_primary, properties=NO_FORGED_REQUESTS, timers=0),
+    by_model(
+        lambda server: Model(
+            _forging_primary(server), properties=NO_FORGED_REQUESTS, bounds=Bounds(timers=0)
+        )
+    ),
 )
 class SkipsVerification(PBFT):
     """Doesn't verify the client's signature on a request."""
@@ -76,12 +81,12 @@ class SkipsVerification(PBFT):
         return True
 
 
-def _safety_trial(replica: type[Any]) -> Trial:
+def _safety_model(replica: type[Any]) -> Model:
     """This bug also stalls the cluster, so check only agreement."""
     return replace(pbft_models(replica, 4)[0], properties=(HONEST_REPLICAS_AGREE,), spec=None)
 
 
-@bug("Y4", f"{CASTRO}, section 4.4", HONEST_REPLICAS_AGREE, by_seeds(_safety_trial, range(10), 10))
+@bug("Y4", f"{CASTRO}, section 4.4", HONEST_REPLICAS_AGREE, by_seeds(_safety_model, range(10), 10))
 class ForgetsPreparedRequests(PBFT):
     """Starts a new view without the requests that earlier views have prepared."""
 

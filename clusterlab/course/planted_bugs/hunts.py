@@ -7,12 +7,15 @@ import builtins
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from random import Random
 from typing import Any, Literal, TypeAlias, TypeVar
 
 from clusterlab.check.explore import explore
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.raft import ENTRY_COMMITTED, LEADER_ELECTED
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Invocation, Model, ModelFactory
 from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Progress as SearchProgress
@@ -23,15 +26,15 @@ from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
+from clusterlab.experiments.bounded_model import ClusterFactory
 from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
 from clusterlab.experiments.raft.models import servers as raft_servers
-from clusterlab.experiments.small_world import Nodes, SmallWorld
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
-from clusterlab.fuzz.run import SeedRun
+from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner, runner_for
 from clusterlab.fuzz.shrinker.delta_debugging import shrink
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import Trial
+from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 
 CheckerName: TypeAlias = Literal["search", "prefix", "seeds", "history"]
@@ -142,76 +145,87 @@ def bug(
 # --- model checking ------------------------------------------------------------------------------
 
 
-def by_search(nodes: Nodes, *, after: Iterable[Move | str] = (), **world: Any) -> Hunt:
-    """Build a hunt that explores every interleaving of a bounded model.
+def by_model(model_for: ModelFactory, *, allow_vacuous: bool = False) -> Hunt:
+    """Build a hunt that explores every interleaving of a model, within its bounds.
+
+    If a bug is too deep to reach from the initial state, set `Bounds.after`. Those moves must be
+    possible for both the broken and the correct class. Unnecessary moves are removed from the
+    counterexample afterward.
 
     Args:
-        nodes: A function that creates the nodes from the class under test.
-        after: Moves to make before the search starts. Use this if the bug is too deep to reach from
-            the initial state. The moves must be possible for both the broken and the correct class.
-            Unnecessary moves are removed from the counterexample afterward.
-        **world: Further arguments for `explore`.
+        model_for: A function that creates the model from the class under test.
+        allow_vacuous: See `explore`.
     """
-    prefix = tuple(after)
 
     def hunt(server: type[Node], progress: Progress | None = None) -> Caught:
         begun = time.process_time()
-        made = list(nodes(server))
-        report = explore(made, after=prefix, progress=teller(progress), **world)
-        if prefix and report.verdict == "violated":
-            report = _without_detours(report, made, world)
-        return told(report, made, begun, len(prefix))
+        model = model_for(server)
+        report = explore(model, progress=teller(progress), allow_vacuous=allow_vacuous)
+        if model.bounds.after and report.verdict == "violated":
+            report = _without_detours(report, model, allow_vacuous=allow_vacuous)
+        return told(report, chain(*model.cluster()), begun, len(model.bounds.after))
 
     return hunt
 
 
-def by_world(world: SmallWorld, nodes: Nodes | None = None, **others: Any) -> Hunt:
-    """Build a hunt from an experiment's bounded model, optionally with other nodes or bounds."""
-    return by_search(nodes or world.nodes, **{**world.bounds, **others})
-
-
-def searched(
+def checked_bug(
     name: str,
     source: str,
     caught_by: Property,
-    nodes: Nodes,
+    nodes: ClusterFactory,
     happens: Sequence[Property] = (),
+    *,
+    invoke: Sequence[Invocation] = (),
+    bounds: Bounds,
     depth: int | None = None,
-    **world: Any,
 ) -> Callable[[Wrong], Wrong]:
-    """Register a bug that `by_search` finds. Everything in `happens` must be reachable."""
-    hunt = by_search(nodes, properties=(caught_by, *happens), **world)
-    return bug(name, source, caught_by, hunt, depth)
+    """Register a bug that the model checker finds. Everything in `happens` must be reachable."""
+
+    def model_for(server: type[Node]) -> Model:
+        return Model(nodes(server), properties=(caught_by, *happens), invoke=invoke, bounds=bounds)
+
+    return bug(name, source, caught_by, by_model(model_for), depth)
 
 
-def searched_raft(
+def raft_bug(
     name: str,
     source: str,
     caught_by: Property,
-    servers: int | Nodes,
-    bound: tuple[int, int],
+    servers: int | ClusterFactory,
+    limits: tuple[int, int],
     timeouts: tuple[int, int],
     happens: Sequence[Property] = COMMITS,
-    **world: Any,
+    *,
+    invoke: Sequence[Invocation] = (),
+    bounds: Bounds = Bounds(),  # noqa: B008 - immutable
+    depth: int | None = None,
 ) -> Callable[[Wrong], Wrong]:
     """Register a bug that the model checker finds in a Raft cluster.
 
-    `servers` is the cluster size or a function that creates the nodes. `bound` contains the maximum
-    term and the maximum log length. `timeouts` contains the number of election timeouts and the
-    number of heartbeats that can fire.
+    `servers` is the cluster size or a function that creates the nodes. `limits` contains the
+    maximum term and the maximum log length. `timeouts` contains the number of election timeouts and
+    the number of heartbeats that can fire. `bounds` has any further bounds.
     """
     nodes = raft_servers(servers) if isinstance(servers, int) else servers
-    limits = {"bound": up_to(*bound), "timers": firing(*timeouts), "states_max": STATES_MAX}
-    return searched(name, source, caught_by, nodes, happens, **{**limits, **world})
+    bounds = replace(
+        bounds,
+        constraint=up_to(*limits),
+        timers=bounds.timers or firing(*timeouts),
+        states_max=bounds.states_max or STATES_MAX,
+    )
+    return checked_bug(
+        name, source, caught_by, nodes, happens, invoke=invoke, bounds=bounds, depth=depth
+    )
 
 
-def _without_detours(found: Report, nodes: Sequence[Node], world: dict[str, Any]) -> Report:
+def _without_detours(found: Report, model: Model, *, allow_vacuous: bool) -> Report:
     """Shrink a counterexample by removing the moves that the violation doesn't need."""
 
     def follow(part: Iterable[Move]) -> Report:
         # A prefix can't contain a move that violates a step property, so leave the last move for
         # the search to find.
-        return explore(nodes, after=part, **{**world, "depth_max": 1})
+        bounds = replace(model.bounds, after=tuple(part), depth_max=1)
+        return explore(replace(model, bounds=bounds), allow_vacuous=allow_vacuous)
 
     small = shrink(found.path[:-1], lambda part: follow(part).property == found.property)
     return replace(follow(small), states=found.states)
@@ -293,49 +307,60 @@ def _check_happened(never: Iterable[str]) -> None:
 # --- fuzzing -------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
-class Scripted(Trial):
-    """A trial whose faults are generated by a function.
+FaultScript: TypeAlias = Callable[[Random, Sequence[NodeId]], Schedule]
+"""A function that generates faults from a random number generator and the server names."""
 
-    The function receives a random number generator and the server names.
-    """
 
-    script: Callable[[Random, Sequence[NodeId]], Schedule] = lambda _random, _servers: []
+class ScriptedModel(CustomRunModel):
+    """A model whose faults come from a script instead of the fuzzer."""
+
+    script: FaultScript
+
+    def __init__(self, model: Model, script: FaultScript) -> None:
+        vars(self).update(vars(model), script=script)
+
+    def runner(self) -> SeedRunner:
+        """Return a runner that injects the script's faults."""
+        return _ScriptRunner(self)
+
+
+class _ScriptRunner(SeedRunner):
+    model: ScriptedModel
 
     def run(self, seed: int, schedule: Schedule | None = None) -> SeedRun:
-        """Run one seed. If `schedule` is given, use it instead of the script's faults."""
         if schedule is None:
-            schedule = self.script(Random(f"cuts {seed}"), [node.id for node in self.nodes()])
+            servers = [node.id for node in self.model.servers()]
+            schedule = self.model.script(Random(f"cuts {seed}"), servers)
         return super().run(seed, schedule)
 
 
 def by_seeds(
-    make: Callable[[type[Any]], Trial], seeds: range, shrink_tries: int = SHRINK_TRIES
+    make: Callable[[type[Any]], ModelLike], seeds: range, shrink_tries: int = SHRINK_TRIES
 ) -> Hunt:
     """Build a hunt that fuzzes until a run fails, and then shrinks that run's fault schedule.
 
     Args:
-        make: A function that creates the trial from the class under test.
+        make: A function that creates the model from the class under test.
         seeds: The seeds to try.
         shrink_tries: The maximum number of shrinking attempts. Use fewer for long runs.
     """
 
     def hunt(server: type[Node], progress: Progress | None = None) -> Caught:
         begun = time.process_time()
-        trial = make(server)
+        model = as_model(make(server))
 
         def forward(now: SeedProgress) -> None:
             if progress is not None:
                 progress(f"{now.seeds:,} of {now.of:,} seeds")
 
-        report = fuzz_model(trial, seeds, until_violation=True, progress=forward)
+        report = fuzz_model(model, seeds, until_violation=True, progress=forward)
         if report.interrupted:
             raise KeyboardInterrupt
         run, broken, explanation = None, None, ""
         if report.run is None:
             _check_happened(report.never)
         else:
-            run = _with_fewer_faults(trial, report.run, shrink_tries)
+            run = _with_fewer_faults(model, report.run, shrink_tries)
             broken, explanation = run.violations[0].property, run.violations[0].explanation
         return Caught(
             property=broken,
@@ -353,24 +378,23 @@ def by_seeds(
 
 
 def by_storm(target: str, seeds: int, which: int = 0, shrink_tries: int = SHRINK_TRIES) -> Hunt:
-    """Build a hunt from one trial of a `clusterlab check` target. `which` is the trial's number."""
+    """Build a hunt from one model of a `clusterlab check` target. `which` is the model's number."""
     check_name(target, TARGETS, "protocol to check")
     return by_seeds(
-        lambda server: TARGETS[target].trials(server)[which], range(seeds), shrink_tries
+        lambda server: TARGETS[target].models(server)[which], range(seeds), shrink_tries
     )
 
 
-def _with_fewer_faults(trial: Trial, run: SeedRun, tries_max: int) -> SeedRun:
+def _with_fewer_faults(model: Model, run: SeedRun, tries_max: int) -> SeedRun:
     """Shrink a failing run's fault schedule, and verify the result by replaying it."""
 
     def breaks(part: Iterable[Any]) -> SeedRun | None:
-        again = trial.run(run.seed, list(part))
+        again = runner_for(model).run(run.seed, list(part))
         same = again.violations and again.violations[0].property == run.violations[0].property
         return again if same else None
 
     small = shrink(run.schedule, lambda part: breaks(part) is not None, tries_max=tries_max)
     found = breaks(small)
     assert found is not None, "shrink only returns schedules that reproduce the violation"
-    servers, clients = trial.cluster(run.seed)
-    check_replay(found.trace, [*servers, *clients])
+    check_replay(found.trace, runner_for(model).nodes(run.seed))
     return found

@@ -10,13 +10,16 @@ from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.clients import HISTORY, history, linearizable
 from clusterlab.check.invariants.multi_paxos import EXECUTED_IN_ORDER
 from clusterlab.check.invariants.paxos import AGREEMENT
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.moves import Move, arrives, fires
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Read, Register, Write
-from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_world, searched
-from clusterlab.course.planted_bugs.paxos import first_phase_done, hunting
+from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, checked_bug
+from clusterlab.course.planted_bugs.paxos import first_phase_done, paxos_hunt
 from clusterlab.experiments.paxos.models import (
     elections,
     two_slots,
@@ -24,7 +27,6 @@ from clusterlab.experiments.paxos.models import (
 from clusterlab.experiments.raft.models import asks_too_early
 from clusterlab.fuzz.builtin_models.paxos import CAUGHT_UP
 from clusterlab.fuzz.targets import TARGETS
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.multi_paxos import MultiPaxos
 from clusterlab.protocols.multi_paxos.messages import (
@@ -82,16 +84,16 @@ WRITE_ANSWERED = sometimes(
 )
 
 
-def few_in_a_snapshot(server: type[Any]) -> Trial:
-    """Return the `clusterlab check multipaxos` trial that uses small snapshots."""
-    return TARGETS["multipaxos"].trials(server)[0]
+def few_in_a_snapshot(server: type[Any]) -> Model:
+    """Return the `clusterlab check multipaxos` model that uses small snapshots."""
+    return TARGETS["multipaxos"].models(server)[0]
 
 
 @bug(
     "P13",
     "DSLabs, PaxosTest, handling of logs with holes; Lamport 2001, §3",
     EXECUTED_IN_ORDER,
-    by_world(two_slots(MultiPaxos)),
+    by_model(two_slots(MultiPaxos).model_for),
 )
 class ExecutesPastAGap(MultiPaxos):
     """Executes chosen slots even if there is a gap before them."""
@@ -129,7 +131,9 @@ class Recovered(Message):
     "P15",
     "Michael et al. 2017, Recovering Shared Objects Without Stable Storage",
     AGREEMENT,
-    hunting(crashes=1, crashing=("a1",), after=first_phase_done(2)),
+    paxos_hunt(
+        faults=Faults(crashable=("a1",)), bounds=Bounds(crashes=1, after=tuple(first_phase_done(2)))
+    ),
 )
 class RecoversFromAMajority(Acceptor):
     """Persists nothing, and recovers the newest state from a majority after a restart.
@@ -186,20 +190,22 @@ class RecoversFromAMajority(Acceptor):
             super().on_accept(src, m)
 
 
-@searched(
+@checked_bug(
     "P16",
     "Chandra, Griesemer and Redstone 2007, Paxos Made Live, master leases",
     linearizable(Register()),
     leased,
     (WRITE_ANSWERED,),
-    after=LEASE_PREFIX,
-    network="fifo",
     invoke=(("c1", Write(1)), ("c2", Read())),
-    timers=elections(0),
-    ticks=1,
-    tick_ms=LEASE_MS,
-    bound=stays_small,
-    prune=asks_too_early,
+    bounds=Bounds(
+        after=LEASE_PREFIX,
+        network="fifo",
+        timers=elections(0),
+        ticks=1,
+        tick_ms=LEASE_MS,
+        constraint=stays_small,
+        prune=asks_too_early,
+    ),
 )
 class CountsFromTheAnswer(MultiPaxos):
     """Starts its lease when the grant arrives instead of when it sent the request.

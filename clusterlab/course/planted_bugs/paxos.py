@@ -17,15 +17,18 @@ The delivery of a promise isn't counted separately from the 2a that it leads to.
 once, even if two proposers start it. A ballot that no acceptor receives isn't counted.
 """
 
-import dataclasses
 import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import replace
 from typing import Any, cast
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.paxos import AGREEMENT
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Invocation, Model
 from clusterlab.check.properties import PredicateResult, Property, always
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Deliver, Node, NodeId, Note, step, volatile
@@ -100,13 +103,14 @@ def would_agree(learner: Learner) -> Property:
     return always(AGREEMENT.name, one_value, reads=(), messages=("Accepted",))
 
 
-def hunting(
+def paxos_hunt(
     ballots: int = 2,
     acceptors: int = 3,
     others: Sequence[type[Node]] = (),
     *,
-    after: Iterable[str] = (),
-    **world: Any,
+    invoke: Sequence[Invocation] | None = None,
+    faults: Faults = Faults(),  # noqa: B008 - immutable
+    bounds: Bounds = Bounds(),  # noqa: B008 - immutable
 ) -> Hunt:
     """Build a hunt over every interleaving of the given number of ballots.
 
@@ -114,25 +118,25 @@ def hunting(
     Acceptors don't send rejections. Omitting rejections doesn't affect safety, and it reduces the
     model for two ballots from 2,263,060 states to 4,761.
     """
-    prefix = tuple(after)
-    world = {"network": "set", "timers": 0, "invoke": wishes(ballots), **world}
+    bounds = replace(bounds, timers=bounds.timers or 0)
 
     def hunt(role: type[Node], progress: Progress | None = None) -> Caught:
         begun = time.process_time()
         nodes = duel(role, ballots, acceptors, others)
         agreement = would_agree(cast(Learner, nodes[-1]))
-        found = explore(
+        model = Model(
             nodes,
             properties=agreement,
-            constraint=has_heard_nothing,
-            after=prefix,
-            progress=teller(progress),
-            **world,
+            invoke=wishes(ballots) if invoke is None else invoke,
+            faults=faults,
+            bounds=replace(bounds, constraint=has_heard_nothing),
         )
+        found = explore(model, progress=teller(progress))
         if found.property == agreement.name:
-            heard = explore(nodes, properties=AGREEMENT, after=found, **world)
-            found = dataclasses.replace(heard, states=found.states)
-        return told(found, nodes, begun, len(prefix), events)
+            rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
+            heard = explore(rest)
+            found = replace(heard, states=found.states)
+        return told(found, nodes, begun, len(bounds.after), events)
 
     return hunt
 
@@ -154,12 +158,13 @@ def first_phase_done(ballots: int) -> Iterable[str]:
 
 
 # The acceptors are symmetric, so it is enough to crash a1.
-_RESTART: dict[str, Any] = {"crashes": 1, "crashing": ("a1",)}
-_TWICE: dict[str, Any] = {
-    "crashes": 1,
-    "crashing": ("p1",),
-    "invoke": [("p1", Propose("x")), ("p1", Propose("y"))],
-}
+_RESTART = paxos_hunt(faults=Faults(crashable=("a1",)), bounds=Bounds(crashes=1))
+_PROPOSES_TWICE = paxos_hunt(
+    1,
+    invoke=[("p1", Propose("x")), ("p1", Propose("y"))],
+    faults=Faults(crashable=("p1",)),
+    bounds=Bounds(crashes=1),
+)
 
 
 _UNLESS = '§2.2, "unless it has already responded to a prepare request having a number greater"'
@@ -176,7 +181,7 @@ def _paper(name: str, quotation: str, hunt: Hunt, depth: int) -> Callable[[Wrong
     return bug(name, f"Lamport 2001, {quotation}", AGREEMENT, hunt, depth)
 
 
-@_paper("P1", _UNLESS, hunting(), 12)
+@_paper("P1", _UNLESS, paxos_hunt(), 12)
 class IgnoresItsPromise(Acceptor):
     """Accepts ballots lower than the one it promised."""
 
@@ -184,7 +189,7 @@ class IgnoresItsPromise(Acceptor):
         return True
 
 
-@_paper("P2", _HIGHEST, hunting(), 12)
+@_paper("P2", _HIGHEST, paxos_hunt(), 12)
 class PrefersItsOwnValue(Proposer):
     """Proposes its own value even if a promise reports an accepted one."""
 
@@ -193,7 +198,7 @@ class PrefersItsOwnValue(Proposer):
         return self.user_request.value
 
 
-@_paper("P3", _MAJORITY, hunting(1, **_TWICE), 9)
+@_paper("P3", _MAJORITY, _PROPOSES_TWICE, 9)
 class CountsPromisesOfOtherBallots(Proposer):
     """Counts a promise for an earlier ballot toward the current one."""
 
@@ -202,7 +207,7 @@ class CountsPromisesOfOtherBallots(Proposer):
             super().on_promise(src, Promise(self.ballot, m.accepted))
 
 
-@_paper("P4", _DISJOINT, hunting(others=(AnswersAgain,)), 9)
+@_paper("P4", _DISJOINT, paxos_hunt(others=(AnswersAgain,)), 9)
 class SharesItsNumbers(Proposer):
     """Omits its ID from its ballots, so two proposers can use the same ballot."""
 
@@ -210,21 +215,21 @@ class SharesItsNumbers(Proposer):
         return super().next_ballot()._replace(proposer="p")
 
 
-@_paper("P5a", _REMEMBER, hunting(**_RESTART), 13)
+@_paper("P5a", _REMEMBER, _RESTART, 13)
 class ForgetsItsPromise(Acceptor):
     """Doesn't persist its promise."""
 
     promised: Ballot = volatile(ZERO)
 
 
-@_paper("P5b", _REMEMBER, hunting(**_RESTART), 13)
+@_paper("P5b", _REMEMBER, _RESTART, 13)
 class ForgetsWhatItAccepted(Acceptor):
     """Doesn't persist its accepted proposal."""
 
     accepted: Proposal | None = volatile(None)
 
 
-@_paper("P5c", _REMEMBER, hunting(**_RESTART), 13)
+@_paper("P5c", _REMEMBER, _RESTART, 13)
 class ForgetsEverything(Acceptor):
     """Persists neither its promise nor its accepted proposal."""
 
@@ -232,7 +237,7 @@ class ForgetsEverything(Acceptor):
     accepted: Proposal | None = volatile(None)
 
 
-@_paper("P6", _IN_COMMON, hunting(acceptors=4), 12)
+@_paper("P6", _IN_COMMON, paxos_hunt(acceptors=4), 12)
 class IsContentWithHalf(Proposer):
     """Treats two of four acceptors as a quorum, both for promises and for acceptances."""
 
@@ -240,7 +245,7 @@ class IsContentWithHalf(Proposer):
         return len(votes) >= len(self.acceptors) // 2
 
 
-@_paper("P7", _UNLESS, hunting(), 12)
+@_paper("P7", _UNLESS, paxos_hunt(), 12)
 class ComparesWithWhatItAccepted(Acceptor):
     """Checks a proposal against its accepted ballot instead of its promised ballot."""
 
@@ -248,7 +253,7 @@ class ComparesWithWhatItAccepted(Acceptor):
         return self.accepted is None or ballot >= self.accepted.ballot
 
 
-@_paper("P8", _HIGHEST, hunting(3), 17)
+@_paper("P8", _HIGHEST, paxos_hunt(3), 17)
 class PicksTheLowestBallot(Proposer):
     """Picks the reported proposal with the lowest ballot."""
 
@@ -257,7 +262,7 @@ class PicksTheLowestBallot(Proposer):
         return min(reported).value if reported else super().pick_value()
 
 
-@_paper("P9", _HIGHEST, hunting(3), 17)
+@_paper("P9", _HIGHEST, paxos_hunt(3), 17)
 class PicksTheMostFrequentValue(Proposer):
     """Picks the most common value among the reported proposals."""
 
@@ -266,7 +271,7 @@ class PicksTheMostFrequentValue(Proposer):
         return Counter(reported).most_common(1)[0][0] if reported else super().pick_value()
 
 
-@bug("P10", "MIT 6.824, paxos-code.html, line 20", AGREEMENT, hunting(3), 17)
+@bug("P10", "MIT 6.824, paxos-code.html, line 20", AGREEMENT, paxos_hunt(3), 17)
 class AcceptsWithoutPromising(Acceptor):
     """Accepts a ballot without raising its promise to that ballot."""
 
@@ -276,7 +281,7 @@ class AcceptsWithoutPromising(Acceptor):
         self.promised = before
 
 
-@_paper("P11", _ONLY, hunting(3), 17)
+@_paper("P11", _ONLY, paxos_hunt(3), 17)
 class KeepsItsFirstValue(Acceptor):
     """Keeps reporting the first proposal that it accepted."""
 
@@ -286,7 +291,12 @@ class KeepsItsFirstValue(Acceptor):
         self.accepted = first or self.accepted
 
 
-@_paper("P12", _ACCEPTED, hunting(4, others=(Forgetful,), after=first_phase_done(4)), 20)
+@_paper(
+    "P12",
+    _ACCEPTED,
+    paxos_hunt(4, bounds=Bounds(after=tuple(first_phase_done(4))), others=(Forgetful,)),
+    20,
+)
 class AddsUpBallots(Learner):
     """Counts acceptances of the same value across different ballots."""
 

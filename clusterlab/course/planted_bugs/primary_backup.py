@@ -1,5 +1,6 @@
 """Planted bugs B1 to B8 and B13: fencing, locks, failover, view changes and merging."""
 
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
@@ -12,14 +13,17 @@ from clusterlab.check.invariants.primary_backup import (
     LEASES_DISJOINT,
     ONE_PRIMARY,
 )
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put, Read, Register, Write
-from clusterlab.course.planted_bugs.hunts import bug, by_world, searched
+from clusterlab.course.planted_bugs.hunts import bug, by_model, checked_bug
 from clusterlab.experiments.split_brain.models import (
     ACKED,
     CLIENT_RESTS,
-    LEASES,
+    LEASE_BOUNDS,
     TWO_GRANTS,
     TWO_SERVED,
     holders,
@@ -41,8 +45,13 @@ from clusterlab.protocols.shared_storage import FencedStorage
 from clusterlab.protocols.view_service import ViewServer, ViewService
 
 
-@searched(
-    "B1", "Kleppmann 2016; client-go leaderelection.go", FENCING, holders, (TWO_SERVED,), **LEASES
+@checked_bug(
+    "B1",
+    "Kleppmann 2016; client-go leaderelection.go",
+    FENCING,
+    holders,
+    (TWO_SERVED,),
+    bounds=LEASE_BOUNDS,
 )
 class ChecksNoToken(FencedStorage):
     """Accepts every write without checking its fencing token."""
@@ -51,13 +60,8 @@ class ChecksNoToken(FencedStorage):
         return True
 
 
-@searched(
-    "B2",
-    "Kleppmann 2016",
-    GRANTS_GROW,
-    lockers,
-    (LEASES_DISJOINT, TWO_GRANTS),
-    **{**LEASES, "ticks": 1},
+@checked_bug(
+    "B2", "Kleppmann 2016", GRANTS_GROW, lockers, (LEASES_DISJOINT, TWO_GRANTS), bounds=LEASE_BOUNDS
 )
 class NumbersProcesses(LockService):
     """Issues one fencing token per process instead of one per grant."""
@@ -66,19 +70,17 @@ class NumbersProcesses(LockService):
         return int(src.removeprefix("n"))
 
 
-@bug(
-    "B3",
-    "Redis Cluster specification; MongoDB w:1",
-    ACKED_IS_KEPT,
-    by_world(
-        pair_with_a_witness(),
-        partitions=0,
-        crashes=1,
-        crashing=("n1",),
-        restarts="never",
-        timers={"PartnerSilent": 2, "ReplicateDue": 0, **CLIENT_RESTS},
-    ),
-)
+def _primary_crash(server: type[Witnessed]) -> Model:
+    model = pair_with_a_witness().model_for(server)
+    timers = {"PartnerSilent": 2, "ReplicateDue": 0, **CLIENT_RESTS}
+    return replace(
+        model,
+        faults=Faults(crashable=("n1",), restarts="never"),
+        bounds=replace(model.bounds, partitions=0, crashes=1, timers=timers),
+    )
+
+
+@bug("B3", "Redis Cluster specification; MongoDB w:1", ACKED_IS_KEPT, by_model(_primary_crash))
 class AcknowledgesAtOnce(Witnessed):
     """Acknowledges a write before it is replicated."""
 
@@ -86,7 +88,12 @@ class AcknowledgesAtOnce(Witnessed):
         return len(self.log)
 
 
-@bug("B4", "GitHub 2018, October 21 post-incident analysis", ONE_PRIMARY, by_world(power_switch()))
+@bug(
+    "B4",
+    "GitHub 2018, October 21 post-incident analysis",
+    ONE_PRIMARY,
+    by_model(power_switch().model_for),
+)
 class PromotesAtOnce(Stonith):
     """Promotes the backup while the old primary may still accept writes."""
 
@@ -94,19 +101,22 @@ class PromotesAtOnce(Stonith):
         self.promote(self.successor())
 
 
-@bug(
-    "B7",
-    "Kafka KIP-101",
-    ACKED_IS_KEPT,
-    by_world(
-        three_with_data(),
-        two_replicas,
-        crashes=1,
-        crashing=("n2",),
-        timers={"LeaderSilent": 1, "OrderDue": 1, "FetchDue": 0, **CLIENT_RESTS},
-        depth_max=None,
-    ),
-)
+def _follower_restart(replica: type[Replica]) -> Model:
+    model = three_with_data().model_for(replica)
+    timers = {"LeaderSilent": 1, "OrderDue": 1, "FetchDue": 0, **CLIENT_RESTS}
+    return replace(
+        model,
+        nodes=tuple(two_replicas(replica)),
+        faults=Faults(crashable=("n2",)),
+        bounds=replace(model.bounds, crashes=1, timers=timers, depth_max=None),
+    )
+
+
+def _with_controller(controller: type[Controller]) -> Model:
+    return replace(three_with_data().model_for(Replica), nodes=tuple(three_replicas(controller)))
+
+
+@bug("B7", "Kafka KIP-101", ACKED_IS_KEPT, by_model(_follower_restart))
 class TrustsItsHighWatermark(Replica):
     """A follower truncates its log to its high watermark, which lags behind the leader's."""
 
@@ -120,7 +130,7 @@ class TrustsItsHighWatermark(Replica):
     "B8",
     "Elasticsearch 1.1 and 1.5; unclean election in Kafka",
     ACKED_IS_KEPT,
-    by_world(three_with_data(), three_replicas),
+    by_model(_with_controller),
 )
 class PicksTheFirst(Controller):
     """Elects any responding replica instead of the one with the most up-to-date log."""
@@ -178,17 +188,19 @@ def reads_too_early(world: GlobalState) -> bool:
     return bool(reader.reserved and (writer.operation is not None or not writer.reserved))
 
 
-@searched(
+@checked_bug(
     "B5",
     "DSLabs, lab 2",
     linearizable(Register()),
     readers,
     (ALL_ANSWERED,),
-    network="fifo",
     invoke=(("c2", Write(1)), ("c1", Read())),
-    timers={"ServerSilent": 1, "ViewPingDue": 2, **CLIENT_RESTS},
-    bound=views_up_to(3),
-    prune=reads_too_early,
+    bounds=Bounds(
+        network="fifo",
+        timers={"ServerSilent": 1, "ViewPingDue": 2, **CLIENT_RESTS},
+        constraint=views_up_to(3),
+        prune=reads_too_early,
+    ),
 )
 class ReadsWithoutItsBackup(ViewServer):
     """A primary that may have been replaced serves reads without asking its backup."""
@@ -200,16 +212,18 @@ class ReadsWithoutItsBackup(ViewServer):
             super().on_request(src, m)
 
 
-@searched(
+@checked_bug(
     "B6",
     "DSLabs, lab 2",
     ACKED_IS_KEPT,
     one_writer,
     (ACKED,),
-    network="fifo",
     invoke=(("c1", Put("x", 1)),),
-    timers={"ServerSilent": 2, "ViewPingDue": 2, **CLIENT_RESTS},
-    bound=views_up_to(3),
+    bounds=Bounds(
+        network="fifo",
+        timers={"ServerSilent": 2, "ViewPingDue": 2, **CLIENT_RESTS},
+        constraint=views_up_to(3),
+    ),
 )
 class GoesOnTooEarly(ViewService):
     """Moves to the next view before the primary has acknowledged the current one."""
@@ -226,15 +240,14 @@ class TakesItsWord(ViewServer):
         return True
 
 
-@searched(
+@checked_bug(
     "B13",
     "Jepsen, Hazelcast 3.8.3",
     NOTHING_VANISHES,
     two_baskets,
     (ACKED,),
-    network="multiset",
     invoke=(("c1", AddItem("apple")), ("c2", AddItem("pear"))),
-    timers={"ShareDue": 2, **CLIENT_RESTS},
+    bounds=Bounds(network="multiset", timers={"ShareDue": 2, **CLIENT_RESTS}),
 )
 class KeepsTheLaterBasket(ActiveActive):
     """Merges baskets by last write wins, which discards the other basket's items."""

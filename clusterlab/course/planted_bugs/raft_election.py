@@ -18,6 +18,9 @@ from clusterlab.check.invariants.raft import (
     MORE_THAN_ONE_LEADER,
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, PredicateResult, always, always_step
 from clusterlab.check.search.moves import arrives, asked, fires
 from clusterlab.core.faults import Link
@@ -25,11 +28,11 @@ from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import (
     PLANTED,
     Mutant,
-    Scripted,
+    ScriptedModel,
     bug,
     by_seeds,
-    searched,
-    searched_raft,
+    checked_bug,
+    raft_bug,
 )
 from clusterlab.experiments.raft.models import (
     WISH,
@@ -39,7 +42,6 @@ from clusterlab.experiments.raft.models import (
     servers_and_a_client,
     up_to,
 )
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client, Request, counting_writes
 from clusterlab.protocols.raft import (
     AppendEntries,
@@ -106,10 +108,12 @@ R9_PREFIX = (
 
 COMPLETE = (LEADER_COMPLETENESS, LEADER_ELECTED, ENTRY_COMMITTED)
 
-in_elections = partial(searched_raft, happens=(LEADER_ELECTED,))
+in_elections = partial(raft_bug, happens=(LEADER_ELECTED,))
 
 
-@in_elections("R1", "akka-raft #62", ELECTION_SAFETY, 3, (1, 1), (2, 0), crashes=1, depth=7)
+@in_elections(
+    "R1", "akka-raft #62", ELECTION_SAFETY, 3, (1, 1), (2, 0), bounds=Bounds(crashes=1), depth=7
+)
 class ForgetsItsVote(Raft):
     """Doesn't persist its vote."""
 
@@ -123,7 +127,7 @@ class ForgetsItsVote(Raft):
     3,
     (1, 1),
     (2, 0),
-    crashes=1,
+    bounds=Bounds(crashes=1),
     depth=7,
 )
 class ForgetsItsTerm(Raft):
@@ -168,7 +172,7 @@ class NeedsHalf(Raft):
         return len(self.members) // 2
 
 
-@searched_raft("R7", "Raft §5.4.1", LEADER_COMPLETENESS, 3, (2, 2), (2, 0), depth=14)
+@raft_bug("R7", "Raft §5.4.1", LEADER_COMPLETENESS, 3, (2, 2), (2, 0), depth=14)
 class IgnoresTheLog(Raft):
     """Votes without checking the candidate's log."""
 
@@ -176,15 +180,15 @@ class IgnoresTheLog(Raft):
         return True
 
 
-@searched_raft(
+@raft_bug(
     "R8",
     "Raft §5.4.1",
     LEADER_COMPLETENESS,
     servers_and_a_client,
     (3, 3),
     (1, 0),
-    after=R8_PREFIX,
     invoke=WRITE,
+    bounds=Bounds(after=R8_PREFIX),
     depth=24,
 )
 class ComparesLengths(Raft):
@@ -194,15 +198,15 @@ class ComparesLengths(Raft):
         return m.last_log_index >= self.last_log_index
 
 
-@searched_raft(
+@raft_bug(
     "R9",
     "Raft §5.4.1",
     LEADER_COMPLETENESS,
     servers_and_a_client,
     (2, 2),
     (1, 0),
-    after=R9_PREFIX,
     invoke=WRITE,
+    bounds=Bounds(after=R9_PREFIX),
 )
 class ComparesTerms(Raft):
     """Compares logs only by last term, ignoring their lengths."""
@@ -298,49 +302,56 @@ The only exception is a leadership transfer, which the leader itself requests.
 """
 
 
-def partly_cut(server: type[Raft]) -> Trial:
-    """Build a trial with five servers, two of which can each reach only one other server."""
-    return Scripted(
-        partial(server.group, 5),
-        properties=(TERMS_STAND_STILL, LEADER_ELECTED, ENTRY_COMMITTED),
-        fault_phase_ms=CUT_MS,
-        script=lambda *_: [
-            (0, Link(*way, block=True)) for a, b in PARTLY_CUT for way in ((a, b), (b, a))
-        ],
+def partly_cut(server: type[Raft]) -> Model:
+    """Build a model with five servers, two of which can each reach only one other server."""
+    return ScriptedModel(
+        Model(
+            partial(server.group, 5),
+            properties=(TERMS_STAND_STILL, LEADER_ELECTED, ENTRY_COMMITTED),
+            faults=Faults(fault_phase_ms=CUT_MS),
+        ),
+        lambda *_: [(0, Link(*way, block=True)) for a, b in PARTLY_CUT for way in ((a, b), (b, a))],
     )
 
 
-def deaf(server: type[Raft]) -> Trial:
-    """Build a trial in which n1 stops receiving messages after one second, but can still send.
+def deaf(server: type[Raft]) -> Model:
+    """Build a model in which n1 stops receiving messages after one second, but can still send.
 
     n1 may be the leader.
     """
-    return Scripted(
-        partial(server.group, 3),
-        clients=one_client,
-        properties=(NOBODY_GIVES_UP, LEADER_ELECTED, ENTRY_COMMITTED),
-        fault_phase_ms=CUT_MS,
-        script=lambda *_: [(1_000, Link(peer, "n1", block=True)) for peer in ("n2", "n3")],
+    return ScriptedModel(
+        Model(
+            partial(server.group, 3),
+            clients=one_client,
+            properties=(NOBODY_GIVES_UP, LEADER_ELECTED, ENTRY_COMMITTED),
+            faults=Faults(fault_phase_ms=CUT_MS),
+        ),
+        lambda *_: [(1_000, Link(peer, "n1", block=True)) for peer in ("n2", "n3")],
     )
 
 
-def calm(server: type[Raft]) -> Trial:
-    """Build a trial with three servers and no faults."""
-    return Scripted(
-        partial(server.group, 3),
-        properties=(TERMS_STAND_STILL, LEADER_ELECTED),
-        fault_phase_ms=CUT_MS,
+def calm(server: type[Raft]) -> Model:
+    """Build a model with three servers and no faults."""
+    return ScriptedModel(
+        Model(
+            partial(server.group, 3),
+            properties=(TERMS_STAND_STILL, LEADER_ELECTED),
+            faults=Faults(fault_phase_ms=CUT_MS),
+        ),
+        lambda *_: [],
     )
 
 
-@searched(
+@checked_bug(
     "R14",
     "DaosRaft #70",
     LEADERS_DO_NOT_VOTE,
     servers(2),
     (LEADER_ELECTED,),
-    bound=up_to(2, 2),
-    timers={"ElectionTimeout": 2, "LeaderQuiet": 0, "QuorumDue": 0, "HeartbeatDue": 0},
+    bounds=Bounds(
+        constraint=up_to(2, 2),
+        timers={"ElectionTimeout": 2, "LeaderQuiet": 0, "QuorumDue": 0, "HeartbeatDue": 0},
+    ),
     depth=8,
 )
 class VotesWhileItLeads(CheckQuorum):

@@ -5,6 +5,7 @@ for a search from the initial state. Every hunt except R37's therefore starts wi
 prefix.
 """
 
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -12,11 +13,12 @@ from clusterlab.check.global_state import Envelope, GlobalState
 from clusterlab.check.invariants.raft import ELECTION_SAFETY, LEADER_COMPLETENESS, LEADER_ELECTED
 from clusterlab.check.invariants.raft_logs import LOG, last_index, last_term
 from clusterlab.check.invariants.raft_membership import COMMITTED_HELD_BY_QUORUM
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
-from clusterlab.course.planted_bugs.hunts import bug, by_world, searched_raft
+from clusterlab.course.planted_bugs.hunts import bug, by_model, raft_bug
 from clusterlab.experiments.raft.membership import ChangesInOneStep
 from clusterlab.experiments.raft.models import (
     NOOP,
@@ -126,9 +128,8 @@ R38_PREFIX = (
 
 ENOUGH = 100_000
 """The maximum number of states to explore. Each bug is found in fewer than 20,000."""
-changing = partial(
-    searched_raft, happens=(LEADER_ELECTED,), timers={**firing(1), "RoundDue": 0}, states_max=ENOUGH
-)
+ONE_ELECTION = Bounds(timers={**firing(1), "RoundDue": 0}, states_max=ENOUGH)
+changing = partial(raft_bug, happens=(LEADER_ELECTED,), bounds=ONE_ELECTION)
 
 
 @changing(
@@ -138,8 +139,8 @@ changing = partial(
     4,
     (3, 3),
     (1, 0),
-    after=R34_PREFIX,
     invoke=TWO_REMOVALS,
+    bounds=replace(ONE_ELECTION, after=R34_PREFIX),
 )
 class ChangesAtOnce(Membership):
     """A new leader changes the membership before committing an entry from its own term."""
@@ -155,8 +156,8 @@ class ChangesAtOnce(Membership):
     4,
     (3, 4),
     (1, 0),
-    after=R36_PREFIX,
     invoke=TWO_REMOVALS,
+    bounds=replace(ONE_ELECTION, after=R36_PREFIX),
 )
 class KeepsWhatWasTaken(Membership):
     """Keeps using a configuration after its log entry has been overwritten."""
@@ -194,8 +195,8 @@ class CountsItself(Membership):
     servers(3, voters=("n1", "n2")),
     (2, 3),
     (1, 0),
-    after=R38_PREFIX,
     invoke=(R38_WISH,),
+    bounds=replace(ONE_ELECTION, after=R38_PREFIX),
 )
 class VotesOnlyAsAMember(Membership):
     """Refuses to vote unless its own log lists it as a voter."""
@@ -209,7 +210,7 @@ class VotesOnlyAsAMember(Membership):
     "R39",
     "etcd quorum/testdata/joint_commit.txt; Raft §6",
     ELECTION_SAFETY,
-    by_world(swapped(Membership)),
+    by_model(swapped(Membership).model_for),
 )
 class MergesBoth(Membership):
     """In a joint configuration, requires one overall majority instead of one in each half."""
@@ -219,4 +220,4 @@ class MergesBoth(Membership):
         return len(everybody & set(servers)) >= majority(len(everybody))
 
 
-bug("R35", "Raft §6", ELECTION_SAFETY, by_world(swapped(Membership)))(ChangesInOneStep)
+bug("R35", "Raft §6", ELECTION_SAFETY, by_model(swapped(Membership).model_for))(ChangesInOneStep)

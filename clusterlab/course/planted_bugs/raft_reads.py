@@ -12,22 +12,24 @@ from typing import Any, TypeAlias
 
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
 from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED, LEASED_ALONE
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.faults import Heal, Link, Partition, Schedule, Skew
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Add, Counter, Read, Register
 from clusterlab.course.planted_bugs.hunts import (
-    Scripted,
+    ScriptedModel,
     bug,
+    by_model,
     by_seeds,
     by_storm,
-    by_world,
-    searched,
+    checked_bug,
 )
 from clusterlab.experiments.raft.models import firing, reads
 from clusterlab.experiments.raft.reads import ReadsLocally
 from clusterlab.fuzz.builtin_models.raft import SKEW_MAX, writer_and_readers
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Command, Raft
 from clusterlab.protocols.raft.leader_contact import CalledElection
@@ -72,27 +74,29 @@ def cut_off_bit_by_bit(random: Random, servers: Sequence[NodeId]) -> Schedule:
     return faults
 
 
-def leases(bound: float, storm: Storm) -> Callable[[type[Any]], Trial]:
-    """Return a trial factory for three servers that assume clock drift is limited by `bound`."""
+def leases(bound: float, storm: Storm) -> Callable[[type[Any]], Model]:
+    """Return a model factory for three servers that assume clock drift is limited by `bound`."""
 
-    def trial(server: type[LeaseReads]) -> Trial:
-        return Scripted(
-            partial(server.group, 3, spec=Register(), clock_rate_bound=bound),
-            clients=writer_and_readers,
-            spec=Register(),
-            fault_phase_ms=800.0 * ATTEMPTS,
-            script=storm,
-            network=QUICK,
+    def model(server: type[LeaseReads]) -> Model:
+        return ScriptedModel(
+            Model(
+                partial(server.group, 3, spec=Register(), clock_rate_bound=bound),
+                clients=writer_and_readers,
+                spec=Register(),
+                network=QUICK,
+                faults=Faults(fault_phase_ms=800.0 * ATTEMPTS),
+            ),
+            storm,
         )
 
-    return trial
+    return model
 
 
 @bug(
     "R43",
     "etcd #7331; Ongaro's dissertation, section 6.4",
     LINEARIZABLE,
-    by_world(reads(ReadIndex)),
+    by_model(reads(ReadIndex).model_for),
 )
 class ReadsBeforeItsNoOp(ReadIndex):
     """Serves reads before committing an entry from its own term."""
@@ -101,7 +105,9 @@ class ReadsBeforeItsNoOp(ReadIndex):
         return True
 
 
-@bug("R44", "Ongaro's dissertation, section 6.4", LINEARIZABLE, by_world(reads(ReadIndex)))
+@bug(
+    "R44", "Ongaro's dissertation, section 6.4", LINEARIZABLE, by_model(reads(ReadIndex).model_for)
+)
 class ReadsWithoutARound(ReadIndex):
     """Serves reads without confirming that it is still the leader."""
 
@@ -202,16 +208,16 @@ def one_server(server: type[Any]) -> list[Node]:
     return [*server.group(1, spec=Counter()), Client("c1", servers=("n1",))]
 
 
-@searched(
+@checked_bug(
     "R40",
     "Ongaro's dissertation, chapter 6; DSLabs, at-most-once",
     linearizable(Counter()),
     one_server,
     (ALL_ANSWERED,),
-    network="multiset",
     invoke=(("c1", Add()), ("c1", Read())),
-    losses=1,
-    timers={**firing(1), "AnswerOverdue": 1, "TryAgain": 0},
+    bounds=Bounds(
+        network="multiset", losses=1, timers={**firing(1), "AnswerOverdue": 1, "TryAgain": 0}
+    ),
 )
 class RemembersNoSession(Raft):
     """Keeps no client sessions, so a retried request is applied twice."""
@@ -221,6 +227,9 @@ class RemembersNoSession(Raft):
         del self.sessions[command.client]
 
 
-bug("R42", "SandTable, Xraft-KV#1; etcd 0.4.1; Consul", LINEARIZABLE, by_world(reads(Raft)))(
-    ReadsLocally
-)
+bug(
+    "R42",
+    "SandTable, Xraft-KV#1; etcd 0.4.1; Consul",
+    LINEARIZABLE,
+    by_model(reads(Raft).model_for),
+)(ReadsLocally)

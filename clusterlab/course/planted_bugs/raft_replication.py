@@ -13,23 +13,25 @@ from clusterlab.check.invariants.raft import (
     QUORUM_LOG_INV,
 )
 from clusterlab.check.invariants.raft_logs import servers as servers_of
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import (
     COMMITS,
     bug,
+    by_model,
     by_seeds,
     by_storm,
-    by_world,
-    searched,
-    searched_raft,
+    checked_bug,
+    raft_bug,
 )
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import ACKNOWLEDGED_STAYS, damage, figure_8, servers, up_to
 from clusterlab.experiments.raft.storage import CutsDamage
 from clusterlab.fuzz.builtin_models.raft import CONVERGES
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Entry, Raft
 from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
@@ -63,12 +65,16 @@ it stops making progress.
 """
 
 
-def storm_and_peace(server: type[Raft]) -> Trial:
-    """Build a trial with one second of faults, after which all three servers must converge."""
-    return Trial(partial(server.group, 3), properties=(CONVERGES, *COMMITS), fault_phase_ms=1_000)
+def storm_and_peace(server: type[Raft]) -> Model:
+    """Build a model with one second of faults, after which all three servers must converge."""
+    return Model(
+        partial(server.group, 3),
+        properties=(CONVERGES, *COMMITS),
+        faults=Faults(fault_phase_ms=1_000),
+    )
 
 
-@searched_raft("R16", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=14)
+@raft_bug("R16", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=14)
 class ObeysOldLeaders(Raft):
     """Accepts entries from the leader of an earlier term."""
 
@@ -79,7 +85,7 @@ class ObeysOldLeaders(Raft):
         super().on_append_entries(src, m)
 
 
-@searched_raft("R17", "RaftOS #26", QUORUM_LOG_INV, 3, (1, 1), (1, 1), depth=9)
+@raft_bug("R17", "RaftOS #26", QUORUM_LOG_INV, 3, (1, 1), (1, 1), depth=9)
 class AlwaysTruncates(Raft):
     """Truncates its log after the entries it receives, even without a conflict."""
 
@@ -88,7 +94,7 @@ class AlwaysTruncates(Raft):
         self.log += entries
 
 
-@searched_raft("R18", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=13)
+@raft_bug("R18", "Raft Fig. 2", QUORUM_LOG_INV, 3, (2, 2), (2, 0), depth=13)
 class NeverTruncates(Raft):
     """Keeps conflicting entries and appends after them."""
 
@@ -96,7 +102,7 @@ class NeverTruncates(Raft):
         """Keep every entry."""
 
 
-@searched_raft(
+@raft_bug(
     "R19",
     "scylladb #9965, copycat PR #266, CCF PR #8172",
     LEADER_COMPLETENESS,
@@ -112,7 +118,7 @@ class TrustsLeaderCommit(Raft):
         super().adopt_leader_commit(leader_commit, self.last_log_index)
 
 
-@searched_raft("R20", "PySyncObj #166", MONOTONIC, 2, (2, 2), (2, 2), depth=13)
+@raft_bug("R20", "PySyncObj #166", MONOTONIC, 2, (2, 2), (2, 2), depth=13)
 class LetsTheCommitIndexFall(Raft):
     """Adopts the leader's commit index even if it is lower than its own."""
 
@@ -121,7 +127,7 @@ class LetsTheCommitIndexFall(Raft):
         self.commit_index = min(leader_commit, last_new)
 
 
-@searched_raft("R21", "RaftOS #25; PySyncObj #167", MONOTONIC, 2, (2, 2), (2, 2), depth=10)
+@raft_bug("R21", "RaftOS #25; PySyncObj #167", MONOTONIC, 2, (2, 2), (2, 2), depth=10)
 class BelievesTheLastReply(Raft):
     """Lets a delayed reply lower a follower's match index."""
 
@@ -131,7 +137,7 @@ class BelievesTheLastReply(Raft):
         self.next_index[peer] = index + 1
 
 
-@searched_raft("R22", "CCF PR #6001, #6016", QUORUM_LOG_INV, 3, (2, 2), (2, 1), depth=11)
+@raft_bug("R22", "CCF PR #6001, #6016", QUORUM_LOG_INV, 3, (2, 2), (2, 1), depth=11)
 class AcknowledgesItsOwnLog(Raft):
     """Acknowledges its whole log instead of only the entries it received."""
 
@@ -140,7 +146,15 @@ class AcknowledgesItsOwnLog(Raft):
         super().acknowledge(leader, self.last_log_index)
 
 
-@searched_raft("R23", "etcd raft, commit 91ff7cd", INDICES_IN_ORDER, 2, (2, 2), (2, 0), crashes=1)
+@raft_bug(
+    "R23",
+    "etcd raft, commit 91ff7cd",
+    INDICES_IN_ORDER,
+    2,
+    (2, 2),
+    (2, 0),
+    bounds=Bounds(crashes=1),
+)
 class GoesBackForEachRefusal(Raft):
     """Decrements the next index even for a delayed or duplicate rejection."""
 
@@ -149,8 +163,15 @@ class GoesBackForEachRefusal(Raft):
         self.unanswered.pop(peer, None)
 
 
-@searched_raft(
-    "R24", "RaftOS #30", COMMITS_WHAT_A_MAJORITY_HOLDS, 2, (2, 2), (2, 0), crashes=1, depth=31
+@raft_bug(
+    "R24",
+    "RaftOS #30",
+    COMMITS_WHAT_A_MAJORITY_HOLDS,
+    2,
+    (2, 2),
+    (2, 0),
+    bounds=Bounds(crashes=1),
+    depth=31,
 )
 @bug("R24b", "RaftOS #30", CONVERGES, by_seeds(storm_and_peace, range(100)))
 class StopsAtAnOldTerm(Raft):
@@ -168,19 +189,19 @@ bug(
     "R15",
     "Raft Figure 8; LogCabin #44, PySyncObj #169",
     LEADER_COMPLETENESS,
-    by_world(figure_8(Raft)),
+    by_model(figure_8(Raft).model_for),
     depth=28,
 )(CountsCopies)
 
 
-@searched_raft(
+@raft_bug(
     "R31",
     "RaftFsync.tla; Jepsen: NATS 2.12.1",
     QUORUM_LOG_INV,
     3,
     (1, 1),
     (1, 0),
-    crashes=1,
+    bounds=Bounds(crashes=1),
     depth=15,
 )
 class AcknowledgesUnwritten(AsyncDisk):
@@ -190,7 +211,9 @@ class AcknowledgesUnwritten(AsyncDisk):
         self.send(leader, AppendReply(self.current_term, True, last_new))
 
 
-@searched_raft("R31b", "RaftFsync.tla", QUORUM_LOG_INV, 3, (1, 1), (1, 0), crashes=1, depth=15)
+@raft_bug(
+    "R31b", "RaftFsync.tla", QUORUM_LOG_INV, 3, (1, 1), (1, 0), bounds=Bounds(crashes=1), depth=15
+)
 class CountsItselfUnwritten(AsyncDisk):
     """A leader counts itself toward the majority before its own write is on disk."""
 
@@ -199,15 +222,13 @@ class CountsItselfUnwritten(AsyncDisk):
         return held[self.quorum - 1]
 
 
-@searched(
+@checked_bug(
     "R32",
     "etcd #14370",
     COMMITTED_IS_DURABLE,
     servers(1),
     COMMITS,
-    bound=up_to(2, 2),
-    timers={"ElectionTimeout": 2},
-    crashes=1,
+    bounds=Bounds(constraint=up_to(2, 2), timers={"ElectionTimeout": 2}, crashes=1),
 )
 class CommitsAlone(AsyncDisk):
     """A single-server cluster commits entries before they are on disk."""
@@ -237,5 +258,5 @@ bug(
     "R46",
     "Alagappan et al., Protocol-Aware Recovery, FAST 2018",
     ACKNOWLEDGED_STAYS,
-    by_world(damage(CutsDamage)),
+    by_model(damage(CutsDamage).model_for),
 )(CutsDamage)

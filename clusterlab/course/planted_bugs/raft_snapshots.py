@@ -12,14 +12,15 @@ from clusterlab.check.invariants.raft import (
     MONOTONIC_ACROSS_RESTARTS,
 )
 from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import Move, arrives, asked, fires
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Counter
-from clusterlab.course.planted_bugs.hunts import bug, by_seeds, searched, searched_raft
+from clusterlab.course.planted_bugs.hunts import bug, by_seeds, checked_bug, raft_bug
+from clusterlab.experiments.bounded_model import ClusterFactory
 from clusterlab.experiments.raft.models import STATES_MAX, WISH, WRITE, elect, firing, up_to
-from clusterlab.experiments.small_world import Nodes
 from clusterlab.fuzz.builtin_models.workloads import counter_clients
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Command, Entry, HeartbeatDue, Raft
 from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, Snapshots
@@ -27,7 +28,7 @@ from clusterlab.protocols.raft.snapshots import InstallSnapshot, Snapshot, Snaps
 HAPPENS = (LEADER_ELECTED, ENTRY_COMMITTED, SNAPSHOT_TAKEN)
 
 
-def servers(size: int, client: NodeId | None = None, **options: Any) -> Nodes:
+def servers(size: int, client: NodeId | None = None, **options: Any) -> ClusterFactory:
     """Return a factory for `size` servers that take a snapshot after every entry.
 
     If `client` names a server, the factory also creates a client of that server.
@@ -85,9 +86,9 @@ CONTRADICTED = (
 """n3 has uncommitted entries from when it was leader. They conflict with n1's snapshot."""
 
 
-def counting(server: type[Snapshots]) -> Trial:
-    """Build a trial with a replicated counter, whose value reveals any request applied twice."""
-    return Trial(
+def counting(server: type[Snapshots]) -> Model:
+    """Build a model with a replicated counter, whose value reveals any request applied twice."""
+    return Model(
         partial(server.group, 3, spec=Counter(), snapshot_entries=3),
         clients=counter_clients,
         properties=HAPPENS,
@@ -95,7 +96,7 @@ def counting(server: type[Snapshots]) -> Trial:
     )
 
 
-in_snapshots = partial(searched_raft, happens=HAPPENS)
+in_snapshots = partial(raft_bug, happens=HAPPENS)
 
 
 @in_snapshots(
@@ -116,8 +117,8 @@ class AppendsBehindTheSnapshot(Snapshots):
     servers(3, "n1"),
     (1, 2),
     (1, 2),
-    after=(*COMMITS_FIRST, *ASKED),
     invoke=WRITE,
+    bounds=Bounds(after=(*COMMITS_FIRST, *ASKED)),
     depth=20,
 )
 class SendsEntriesThatAreGone(Snapshots):
@@ -137,11 +138,13 @@ class SendsEntriesThatAreGone(Snapshots):
     servers(3),
     (2, 2),
     (2, 1),
-    after=(
-        *COMMITS_FIRST,
-        fires("n1", HeartbeatDue()),
-        arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
-        *elect("n2", "n3", 2, (1, 1)),
+    bounds=Bounds(
+        after=(
+            *COMMITS_FIRST,
+            fires("n1", HeartbeatDue()),
+            arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
+            *elect("n2", "n3", 2, (1, 1)),
+        )
     ),
     depth=23,
 )
@@ -161,8 +164,8 @@ class TakesOverTheTerm(Snapshots):
     servers(3, "n1"),
     (1, 2),
     (1, 2),
-    after=LATE,
     invoke=WRITE,
+    bounds=Bounds(after=LATE),
 )
 class TakesAnySnapshot(Snapshots):
     """Installs a snapshot that is older than its own state."""
@@ -178,8 +181,8 @@ class TakesAnySnapshot(Snapshots):
     servers(3, "n3"),
     (2, 2),
     (2, 2),
-    after=CONTRADICTED,
     invoke=WRITE,
+    bounds=Bounds(after=CONTRADICTED),
 )
 class KeepsWhatDiffers(Snapshots):
     """Keeps the entries after a snapshot without checking the snapshot's last term."""
@@ -188,22 +191,24 @@ class KeepsWhatDiffers(Snapshots):
         return self.entries_after(snapshot.last_index)
 
 
-@searched(
+@checked_bug(
     "R30",
     "Raft §7, Figure 13",
     STATE_IS_FOLD,
     servers(3, "n1", snapshot_entries=2, chunk_pieces=2),
     HAPPENS,
-    after=(
-        *(*COMMITS_FIRST, *ASKED),
-        *replicate("n1", "n2", AppendEntries(1, 1, 1, (PUT,), 1)),
-        *hears_of(2),
-    ),
     invoke=WRITE,
-    bound=up_to(1, 2),
-    timers=firing(1, 2),
-    crashes=1,
-    states_max=STATES_MAX,
+    bounds=Bounds(
+        after=(
+            *(*COMMITS_FIRST, *ASKED),
+            *replicate("n1", "n2", AppendEntries(1, 1, 1, (PUT,), 1)),
+            *hears_of(2),
+        ),
+        constraint=up_to(1, 2),
+        timers=firing(1, 2),
+        crashes=1,
+        states_max=STATES_MAX,
+    ),
 )
 class TakesPiecesAsTheyCome(Snapshots):
     """Assembles snapshot chunks in arrival order, ignoring their offsets."""
@@ -212,16 +217,14 @@ class TakesPiecesAsTheyCome(Snapshots):
         return True
 
 
-@searched(
+@checked_bug(
     "R33",
     "etcd raft, commit 8ecce32",
     STATE_IS_FOLD,
     servers(1, "n1", snapshot_entries=3),
     (LEADER_ELECTED, ENTRY_COMMITTED),
     invoke=WRITE,
-    bound=up_to(2, 3),
-    timers=firing(2),
-    crashes=1,
+    bounds=Bounds(constraint=up_to(2, 3), timers=firing(2), crashes=1),
 )
 class TrustsASavedIndex(Snapshots):
     """Persists its commit index, and after a restart assumes that those entries were applied."""

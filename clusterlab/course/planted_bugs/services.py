@@ -7,6 +7,7 @@ retry.
 """
 
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
@@ -15,12 +16,13 @@ from clusterlab.check.invariants.membership import ACCURACY
 from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY
 from clusterlab.check.invariants.quorums import VECTORS_DIFFER
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm, by_world, searched
+from clusterlab.course.planted_bugs.hunts import bug, by_model, by_seeds, by_storm, checked_bug
 from clusterlab.experiments.cap.models import (
     CONVERGED,
-    WHOLE,
+    QUORUM_BOUNDS,
     AsksTooFew,
     NeverWritesBack,
     ReadsAll,
@@ -34,7 +36,7 @@ from clusterlab.experiments.computing.coupled_models import AsTheyCome
 from clusterlab.experiments.election.models import (
     HIGHEST_LEADS,
     bully_with_a_death,
-    lease_of_a_tick,
+    lease_model,
     two_candidates,
     whole_ring,
 )
@@ -49,7 +51,6 @@ from clusterlab.fuzz.builtin_models.services import (
     ONE_OWNER_PER_SLOT,
     ONE_POD_PER_NAME,
 )
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Refused
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.computing.policies import OneByOne
@@ -196,7 +197,7 @@ def with_a_clock_ahead(candidate: type[Any]) -> list[Node]:
     "E1",
     "Stoller 1997, Leader Election in Distributed Systems with Crash Failures",
     HIGHEST_LEADS,
-    by_world(bully_with_a_death(Bully)),
+    by_model(bully_with_a_death(Bully).model_for),
 )
 class LosesPatience(Bully):
     """Declares itself leader on a timeout, even though a higher-ranked node had replied."""
@@ -209,7 +210,7 @@ class LosesPatience(Bully):
     "E2",
     "Chang and Roberts 1979; TLA+ examples, chang_roberts",
     ONE_PRIMARY,
-    by_world(whole_ring(Ring)),
+    by_model(whole_ring(Ring).model_for),
 )
 class PassesEverythingOn(Ring):
     """Forwards IDs lower than its own, so every candidate's message completes the ring."""
@@ -225,7 +226,7 @@ class PassesEverythingOn(Ring):
     "E3",
     "Kubernetes, Lease objects and their resourceVersion",
     LEASES_DISJOINT,
-    by_world(lease_of_a_tick(LeaseCandidate), lambda store: two_candidates(LeaseCandidate, store)),
+    by_model(lambda store: lease_model(two_candidates(LeaseCandidate, store))),
 )
 class WritesWithoutComparing(LeaseStore):
     """Accepts every write, even one based on a stale version."""
@@ -238,7 +239,7 @@ class WritesWithoutComparing(LeaseStore):
     "E4",
     "client-go leaderelection.go, on clock skew",
     LEASES_DISJOINT,
-    by_world(lease_of_a_tick(LeaseCandidate), with_a_clock_ahead),
+    by_model(lambda candidate: lease_model(with_a_clock_ahead(candidate))),
 )
 class BelievesTheRecord(LeaseCandidate):
     """Compares its own clock with the renewal time from the lease holder's clock."""
@@ -247,8 +248,8 @@ class BelievesTheRecord(LeaseCandidate):
         return self.record.name is None or self.now_ms - self.record.renewed_ms >= self.lease_ms
 
 
-def storm(store: type[Any]) -> Trial:
-    """Build a trial with five servers and three replicas per key."""
+def storm(store: type[Any]) -> Model:
+    """Build a model with five servers and three replicas per key."""
     return quorum_model(store, 5)
 
 
@@ -259,14 +260,13 @@ class LooksAtTheClock(AtomicStore):
     order: Order = "clock"
 
 
-@searched(
+@checked_bug(
     "D4",
     "Dynamo, section 4.4; Cassandra, which breaks ties by value",
     CONVERGED,
     two_writers,
     invoke=(("c1", Put("x", 1)), ("c2", Put("x", 2))),
-    ticks=1,
-    **{**WHOLE, "network": "multiset"},
+    bounds=replace(QUORUM_BOUNDS, ticks=1),
 )
 class KeepsItsOwn(QuorumStore):
     """Keeps its current version if another one has the same timestamp."""
@@ -285,11 +285,16 @@ class CountsStandIns(AtomicStore):
     sloppy: bool = True
 
 
+def _write_times_out(store: type[AtomicStore]) -> Model:
+    model = write_then_read("", store).model_for(store)
+    return replace(model, bounds=replace(model.bounds, timers=no_timers(abandon=1)))
+
+
 @bug(
     "D8",
     "Cassandra: a write that timed out may still appear",
     LINEARIZABLE,
-    by_world(write_then_read("", WritesAll), timers=no_timers(abandon=1)),
+    by_model(_write_times_out),
 )
 class CallsItFailed(WritesAll):
     """Reports a write that missed its quorum as failed, although some replicas keep it."""
@@ -315,8 +320,8 @@ bug(
     "D1",
     "Gifford 1979, Weighted Voting for Replicated Data",
     LINEARIZABLE,
-    by_world(write_then_read("", ReadsAll)),
+    by_model(write_then_read("", ReadsAll).model_for),
 )(AsksTooFew)
-bug("D2", "Attiya, Bar-Noy and Dolev 1995", LINEARIZABLE, by_world(two_reads(WritesAll)))(
+bug("D2", "Attiya, Bar-Noy and Dolev 1995", LINEARIZABLE, by_model(two_reads(WritesAll).model_for))(
     NeverWritesBack
 )

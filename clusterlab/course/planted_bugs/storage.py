@@ -3,6 +3,7 @@
 Each source states the rule that the bug violates. None is cited as a report of a real bug.
 """
 
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.invariants.clients import ALL_ANSWERED, EVERY_CLIENT_IS_ANSWERED, LINEARIZABLE
@@ -13,12 +14,13 @@ from clusterlab.check.invariants.storage import (
     READS_ARE_FRESH,
     STRIPE_IS_REPAIRED,
 )
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Put
-from clusterlab.course.planted_bugs.hunts import Hunt, bug, by_search, by_seeds, by_storm, by_world
+from clusterlab.course.planted_bugs.hunts import Hunt, bug, by_model, by_seeds, by_storm
 from clusterlab.experiments.storage.failures import TIMERS, ForgetsVersions, StaleReplica
 from clusterlab.fuzz.builtin_models.storage import file_system_model
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.storage import (
     ChunkServer,
     FileClient,
@@ -43,7 +45,7 @@ class AcknowledgesAlone(ChunkServer):
         super().track(chunk, client, write._replace(missing=frozenset()))
 
 
-def _two_writes(*clients: tuple[str, ...], **bounds: Any) -> Hunt:
+def _two_writes(*clients: tuple[str, ...], bounds: Bounds) -> Hunt:
     """Build a hunt in which each client writes its values to a chunk with two replicas."""
 
     def nodes(chunk_server: type[Any]) -> list[Node]:
@@ -55,14 +57,15 @@ def _two_writes(*clients: tuple[str, ...], **bounds: Any) -> Hunt:
 
     timers = dict.fromkeys(TIMERS, 0) | {"LeaseExpired": len(clients) - 1}
     properties = (CURRENT_REPLICAS_ARE_FRESH, ALL_ANSWERED)
-    return by_search(nodes, properties=properties, timers=timers, **bounds)
+    bounds = replace(bounds, timers=timers)
+    return by_model(lambda server: Model(nodes(server), properties=properties, bounds=bounds))
 
 
 @bug(
     "F2",
     f"{GFS}, section 3.1",
     CURRENT_REPLICAS_ARE_FRESH,
-    _two_writes(("a",), ("b",), network="fifo"),
+    _two_writes(("a",), ("b",), bounds=Bounds(network="fifo")),
 )
 class ConfirmsOldPrimary(ChunkServer):
     """Confirms a write from a primary that has been replaced, as if it were a duplicate."""
@@ -77,7 +80,7 @@ class ConfirmsOldPrimary(ChunkServer):
     "F3",
     "Birrell and Nelson 1984",
     CURRENT_REPLICAS_ARE_FRESH,
-    _two_writes(("a", "b"), network="multiset", duplicates=1),
+    _two_writes(("a", "b"), bounds=Bounds(network="multiset", duplicates=1)),
 )
 class AppliesDuplicates(ChunkServer):
     """Applies a delayed duplicate of a write, which overwrites newer data."""
@@ -86,7 +89,9 @@ class AppliesDuplicates(ChunkServer):
         return super().after_write(replica._replace(serials=()), client, m)
 
 
-bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_world(StaleReplica.worlds[0]))(ForgetsVersions)
+bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_model(StaleReplica.worlds[0].model_for))(
+    ForgetsVersions
+)
 
 
 @bug(
@@ -103,7 +108,7 @@ class RejectsHigherVersions(MetadataServer):
         return {server for server, report in self.reports.items() if report.get(chunk) == current}
 
 
-def _full_racks(meta: type[Any]) -> Trial:
+def _full_racks(meta: type[Any]) -> Model:
     return file_system_model(meta, 6)
 
 

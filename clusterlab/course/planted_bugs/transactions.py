@@ -7,11 +7,11 @@ from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.invariants.transactions import PLACES_ADD_UP, SAGA_IS_ATOMIC
+from clusterlab.check.model.model import Model
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, by_storm
 from clusterlab.fuzz.builtin_models.transactions import SAGAS_END, saga_model
 from clusterlab.fuzz.builtin_models.workloads import ANSWERED
-from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.transactions import (
     Cancel,
     LockingStore,
@@ -128,14 +128,14 @@ class ForgetsCancellations(SagaService):
         self.canceled.clear()
 
 
-def _saga_with(orchestrator: type[Node]) -> Trial:
-    trial = saga_model(SagaService, 3)
+def _saga_with(orchestrator: type[Node]) -> Model:
+    model = saga_model(SagaService, 3)
 
     def nodes() -> list[Node]:
-        desk, *services = trial.nodes()
+        desk, *services = model.servers()
         return [orchestrator(**desk.configuration()), *services]
 
-    return replace(trial, nodes=nodes)
+    return replace(model, nodes=nodes)
 
 
 @bug(

@@ -6,6 +6,8 @@ from typing import Any
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.byzantine import GENERALS, ONE_REQUEST_PER_NUMBER
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import sometimes
 from clusterlab.check.search.report import Report
 from clusterlab.core.display.tables import Metrics, Table
@@ -41,7 +43,7 @@ def check_generals(size: int, traitor: NodeId, **options: Any) -> Report:
     """
     _check_size(size)
     nodes = with_lying_general(OralGeneral.group(size, **options), traitor)
-    return explore(nodes, properties=(*GENERALS, ALL_DECIDE), timers=0)
+    return explore(Model(nodes, properties=(*GENERALS, ALL_DECIDE), bounds=Bounds(timers=0)))
 
 
 def is_before_commit_phase(node: NodeView) -> bool:
@@ -50,12 +52,13 @@ def is_before_commit_phase(node: NodeView) -> bool:
     return all(vote.signer == node.id for some in votes for vote in some)
 
 
-PREPARE_PHASE: dict[str, Any] = {
-    "properties": (ONE_REQUEST_PER_NUMBER, A_REQUEST_IS_PREPARED),
-    "timers": 0,
-    "bound": is_before_commit_phase,
-}
-"""The arguments for `explore` that check PBFT's first two phases."""
+def prepare_phase_model(nodes: Nodes) -> Model:
+    """Return a model of PBFT's first two phases."""
+    return Model(
+        nodes,
+        properties=(ONE_REQUEST_PER_NUMBER, A_REQUEST_IS_PREPARED),
+        bounds=Bounds(timers=0, constraint=is_before_commit_phase),
+    )
 
 
 def check_pbft(replicas: int = 4, quorum: int = 3) -> Report:
@@ -71,7 +74,7 @@ def check_pbft(replicas: int = 4, quorum: int = 3) -> Report:
     """
     _check_size(replicas)
     group = PBFT.group(replicas, fixed_quorum=quorum, status_ms=None)
-    return explore(with_lying_primary(group), **PREPARE_PHASE)
+    return explore(prepare_phase_model(with_lying_primary(group)))
 
 
 def compare_quorums(sizes: Iterable[tuple[int, int]]) -> Table:

@@ -1,16 +1,19 @@
 """Bounded models of quorum stores, with two replicas of one key and clients that never retry."""
 
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import arrives, asked
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.dynamo import AtomicStore
 from clusterlab.protocols.dynamo.messages import Fetch, Fetched, ReplicaWrite
@@ -118,12 +121,10 @@ def bounded(node: NodeView) -> bool:
 
 
 WRITE_THEN_READ: tuple[tuple[NodeId, Message], ...] = (("c1", Put("x", 1)), ("c2", Get("x")))
-WHOLE: dict[str, Any] = {
-    "network": "set",
-    "timers": no_timers(),
-    "bound": bounded,
-    "states_max": 150_000,
-}
+QUORUM_BOUNDS = Bounds(
+    network="multiset", timers=no_timers(), constraint=bounded, states_max=150_000
+)
+
 
 WRITE = (1, 1)
 """The ID of a coordinator's first operation in its first incarnation."""
@@ -141,9 +142,6 @@ HALF_WRITTEN = (
 # --- models for the experiments ------------------------------------------------------------------
 
 
-ONCE = {**WHOLE, "network": "multiset"}
-
-
 class ByTheClock(WritesAll):
     """Last-write-wins, with timestamps from the coordinator's wall clock."""
 
@@ -152,33 +150,34 @@ class ByTheClock(WritesAll):
 
 def write_then_read(
     about: str, node: type[AtomicStore], breaks: str | None = LINEARIZABLE
-) -> SmallWorld:
+) -> BoundedModel:
     """Return a model in which c1 writes through n1, and afterward c2 reads through n2."""
-    return SmallWorld(
+    return BoundedModel(
         about,
         node,
-        one_reader,
-        ONCE,
+        lambda kind: Model(
+            one_reader(kind),
+            properties=(linearizable(KeyValue()), ALL_ANSWERED),
+            invoke=WRITE_THEN_READ,
+            bounds=replace(QUORUM_BOUNDS, prune=reads_late),
+        ),
         breaks=breaks,
-        properties=(linearizable(KeyValue()), ALL_ANSWERED),
-        invoke=WRITE_THEN_READ,
-        prune=reads_late,
     )
 
 
-def two_reads(node: type[AtomicStore], breaks: str | None = None) -> SmallWorld:
+def two_reads(node: type[AtomicStore], breaks: str | None = None) -> BoundedModel:
     """Return a model in which a write has reached one replica, and then c2 and c3 read in turn."""
     detail = "without write-back" if breaks else "with write-back"
-    return SmallWorld(
+    return BoundedModel(
         f"A write has reached one of two replicas; c2 reads, and then c3 reads ({detail})",
         node,
-        two_readers,
-        ONCE,
+        lambda kind: Model(
+            two_readers(kind),
+            properties=linearizable(KeyValue()),
+            invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
+            bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=one_after_the_other),
+        ),
         breaks=breaks,
-        after=HALF_WRITTEN,
-        properties=linearizable(KeyValue()),
-        invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
-        prune=one_after_the_other,
     )
 
 
@@ -188,18 +187,18 @@ def overlaps(world: GlobalState) -> bool:
     return bool(second.reserved and (first.operation is not None or not first.reserved))
 
 
-def two_writes(node: type[AtomicStore], breaks: str | None = None) -> SmallWorld:
+def two_writes(node: type[AtomicStore], breaks: str | None = None) -> BoundedModel:
     """Return a model in which c2 and then c1 write in the same clock tick. IDs break the tie."""
     detail = "the coordinator's wall clock" if breaks else "a logical counter"
-    return SmallWorld(
+    return BoundedModel(
         "One read and two writes, with both writes in the same clock tick; timestamps come from "
         f"{detail}",
         node,
-        lambda store: [*store.group(2), *_clients(2)],
-        ONCE,
+        lambda store: Model(
+            [*store.group(2), *_clients(2)],
+            properties=linearizable(KeyValue()),
+            invoke=(("c2", Put("x", "first")), ("c1", Put("x", "second")), ("c1", Get("x"))),
+            bounds=replace(QUORUM_BOUNDS, prune=overlaps, ticks=1 if breaks else 0),
+        ),
         breaks=breaks,
-        properties=linearizable(KeyValue()),
-        invoke=(("c2", Put("x", "first")), ("c1", Put("x", "second")), ("c1", Get("x"))),
-        prune=overlaps,
-        ticks=1 if breaks else 0,
     )

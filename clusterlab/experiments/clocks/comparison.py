@@ -1,17 +1,19 @@
 """Run the same writes with four kinds of clock, while one server's wall clock is ahead."""
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.network import Network
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Comparison, Experiment, Results, RunContext
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.clocks.causality import (
     COUNTS_TELL,
     EFFECTS_ARE_LATER,
     KEY,
     with_event_recording,
 )
-from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.clocks import (
     ClockStore,
     HybridStore,
@@ -67,17 +69,20 @@ class ClockRun(Experiment):
         yield Check(name, at_once == (0 if tells_apart else KEYS), f"{at_once} of {KEYS} are lost")
 
 
-def _in_every_run(store: type[ClockStore], clocks: str, order: Property, breaks: str) -> SmallWorld:
+def _in_every_run(
+    store: type[ClockStore], clocks: str, order: Property, breaks: str
+) -> BoundedModel:
     """Return a model of three servers and two writes in the same millisecond."""
-    return SmallWorld(
+    return BoundedModel(
         f"Three servers with {clocks}, and two writes in the same millisecond",
         store,
-        lambda kind: with_event_recording(kind).group(3),
+        lambda kind: Model(
+            with_event_recording(kind).group(3),
+            properties=order,
+            invoke=(("n1", Put(KEY, "a")), ("n2", Put(KEY, "b"))),
+            bounds=Bounds(network="multiset", ticks=0),
+        ),
         breaks=breaks or None,
-        properties=order,
-        network="multiset",
-        invoke=(("n1", Put(KEY, "a")), ("n2", Put(KEY, "b"))),
-        ticks=0,
     )
 
 

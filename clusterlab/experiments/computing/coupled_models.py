@@ -1,11 +1,11 @@
 """Bounded models of a three-member ring all-reduce, and of gang scheduling on two machines."""
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import always, sometimes
 from clusterlab.core.node import Node
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.fuzz.builtin_models.computing import SUMS_ARE_CORRECT
 from clusterlab.protocols.computing.all_reduce import Part, Ring
 from clusterlab.protocols.computing.batch import Job, Scheduler
@@ -31,15 +31,18 @@ def _is_over(world: GlobalState) -> bool:
     return all(member.round > ROUNDS for member in world.nodes)
 
 
-RING_BOUNDS: dict[str, Any] = {
-    "properties": (SUMS_ARE_CORRECT, sometimes("all members have the sums", _is_over)),
-    "network": "multiset",
-}
+def ring_model(nodes: Nodes) -> Model:
+    """Return a model of an all-reduce in which messages can be reordered."""
+    return Model(
+        nodes,
+        properties=(SUMS_ARE_CORRECT, sometimes("all members have the sums", _is_over)),
+        bounds=Bounds(network="multiset"),
+    )
 
 
-def ring(member: type[Ring], *, breaks: str | None = None) -> SmallWorld:
+def ring(member: type[Ring], *, breaks: str | None = None) -> BoundedModel:
     about = "A ring of three members, in which any member can be slow and messages can be reordered"
-    return SmallWorld(about, member, small_ring, RING_BOUNDS, breaks=breaks)
+    return BoundedModel(about, member, lambda kind: ring_model(small_ring(kind)), breaks=breaks)
 
 
 # --- gangs ---------------------------------------------------------------------------------------
@@ -64,29 +67,35 @@ def _goes_on(world: GlobalState) -> bool | str:
     return f"{', '.join(holdings)}, and each is waiting for the other's machine"
 
 
-GANG_BOUNDS: dict[str, Any] = {
-    "properties": (
-        always(GOES_ON, _goes_on),
-        sometimes("all jobs are done", lambda world: len(world["scheduler"].ended) == len(JOBS)),
-    ),
-    "network": "fifo",
-    "ticks": 0,
-    "timers": {"ReportDue": 0, "SilentFor": 0, "RetryDue": 0},
-}
+def gang_model(nodes: Nodes) -> Model:
+    """Return a model in which all jobs must finish without a deadlock."""
+    return Model(
+        nodes,
+        properties=(
+            always(GOES_ON, _goes_on),
+            sometimes(
+                "all jobs are done", lambda world: len(world["scheduler"].ended) == len(JOBS)
+            ),
+        ),
+        bounds=Bounds(
+            network="fifo", ticks=0, timers={"ReportDue": 0, "SilentFor": 0, "RetryDue": 0}
+        ),
+    )
 
 
-def gangs(scheduler: type[Scheduler], *, breaks: str | None = None) -> SmallWorld:
+def gangs(scheduler: type[Scheduler], *, breaks: str | None = None) -> BoundedModel:
     """Build a model of three jobs that each need both machines.
 
     The machines become free one at a time.
     """
-    return SmallWorld(
+    return BoundedModel(
         "Two machines, and three jobs that each need both",
         scheduler,
-        lambda kind: [
-            *batch_cluster(2, kind),
-            Submitter("users", jobs=tuple((0, job) for job in JOBS)),
-        ],
-        GANG_BOUNDS,
+        lambda kind: gang_model(
+            [
+                *batch_cluster(2, kind),
+                Submitter("users", jobs=tuple((0, job) for job in JOBS)),
+            ]
+        ),
         breaks=breaks,
     )

@@ -3,9 +3,12 @@
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import Ghost, always, sometimes
 from clusterlab.core.node import Node, NodeId
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.word_count import Counts, count_words
 
@@ -83,21 +86,20 @@ def small_job(leader: type[JobLeader], **options: Any) -> list[Node]:
     return [*computing_cluster(2, leader=leader, **options), JobClient("user", job=TEXTS)]
 
 
-BOUNDS: dict[str, Any] = {
-    "properties": PROPERTIES,
-    "network": "multiset",
-    "crashes": 1,
-    "crashing": ("n1", "n2"),
-    "restarts": "never",
-    "timers": {"Silence": 1, "HeartbeatDue": 0},
-}
+def job_model(nodes: Nodes) -> Model:
+    """Return a model in which one worker can crash for good, and one can be declared dead."""
+    return Model(
+        nodes,
+        properties=PROPERTIES,
+        faults=Faults(crashable=("n1", "n2"), restarts="never"),
+        bounds=Bounds(network="multiset", crashes=1, timers={"Silence": 1, "HeartbeatDue": 0}),
+    )
 
 
-def job(leader: type[JobLeader], *, breaks: str | None = None) -> SmallWorld:
-    return SmallWorld(
+def job(leader: type[JobLeader], *, breaks: str | None = None) -> BoundedModel:
+    return BoundedModel(
         "Two workers run two tasks; one worker can crash, and one can be declared dead",
         leader,
-        small_job,
-        BOUNDS,
+        lambda kind: job_model(small_job(kind)),
         breaks=breaks,
     )

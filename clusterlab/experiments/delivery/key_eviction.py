@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.experiments.base import Check, Comparison, Results, RunContext
 from clusterlab.experiments.delivery import models as delivery_models
@@ -62,12 +63,12 @@ class DeliveryKeyEviction(Comparison):
 
     name = "delivery-key-eviction"
     worlds = (
-        delivery_models.payments(
+        delivery_models.payment_model(
             "The bank stores only one idempotency key",
             BoundedDedupBank,
             breaks="NeverTwice",
             room=1,
-            crashes=0,
+            bounds=Bounds(),
         ),
     )
     compared = (

@@ -9,9 +9,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, PredicateResult, always, sometimes
-from clusterlab.core.node import Node, NodeId
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.core.node import NodeId
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.delivery import Bank, Shop
 from clusterlab.protocols.delivery.shop import Sale
 
@@ -72,9 +75,17 @@ def everybody_pays(customers: int) -> Any:
     )
 
 
-def payments(
-    about: str, bank: type[Bank], *, breaks: str | None = None, room: int | None = None, **more: Any
-) -> SmallWorld:
+ONE_CRASH = Bounds(crashes=1)
+
+
+def payment_model(
+    about: str,
+    bank: type[Bank],
+    *,
+    breaks: str | None = None,
+    room: int | None = None,
+    bounds: Bounds = ONE_CRASH,
+) -> BoundedModel:
     """Return a model with two customers, an unreliable network, and a bank that can crash once.
 
     Args:
@@ -82,18 +93,17 @@ def payments(
         bank: The bank class to check.
         breaks: The name of the property that is expected to fail, if any.
         room: The number of idempotency keys that the bank can store, if there is a limit.
-        **more: Extra arguments for `explore`.
+        bounds: The bounds of the model. Only the bank can crash.
     """
 
-    def nodes(kind: type[Any]) -> list[Node]:
+    def model_for(kind: type[Any]) -> Model:
         options = {} if room is None else {"capacity": room}
-        return [kind("bank", **options), Shop("shop")]
+        return Model(
+            [kind("bank", **options), Shop("shop")],
+            properties=(NEVER_TWICE, AS_TOLD, everybody_pays(2)),
+            invoke=[("shop", Sale(10)), ("shop", Sale(100))],
+            faults=Faults(crashable=("bank",)),
+            bounds=bounds,
+        )
 
-    bounds = {
-        "properties": (NEVER_TWICE, AS_TOLD, everybody_pays(2)),
-        "invoke": [("shop", Sale(10)), ("shop", Sale(100))],
-        "crashes": 1,
-        "crashing": ("bank",),
-        **more,
-    }
-    return SmallWorld(about, bank, nodes, bounds, breaks)
+    return BoundedModel(about, bank, model_for, breaks)

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import Range
 from clusterlab.core.naming.aliases import aliases
@@ -65,14 +66,16 @@ class DeliveryStrategies(Comparison):
 
     name = "delivery-strategies"
     worlds = (
-        delivery_models.payments(
+        delivery_models.payment_model(
             "The shop retries without idempotency keys",
             delivery.Bank,
             breaks="NeverTwice",
-            crashes=0,
+            bounds=Bounds(),
         ),
-        delivery_models.payments("The shop retries with idempotency keys", delivery.IdempotentBank),
-        delivery_models.payments(
+        delivery_models.payment_model(
+            "The shop retries with idempotency keys", delivery.IdempotentBank
+        ),
+        delivery_models.payment_model(
             "The shop retries with idempotency keys, and the bank applies payments in order",
             delivery.OrderedBank,
         ),

@@ -1,9 +1,11 @@
 """A bounded model of SWIM's gossip: a healthy member is suspected, and updates are reordered."""
 
 from clusterlab.check.global_state import NodeView
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always_step, sometimes
 from clusterlab.core.node import Message, Node, NodeId, Timer
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.membership.swim import ALIVE, SUSPECT, MemberUpdate, SuspicionOver, Swim
 
 
@@ -82,13 +84,17 @@ DEFENDS_ITSELF = sometimes(
 )
 
 
-def one_accusation(member: type[Swim]) -> SmallWorld:
+def one_accusation(member: type[Swim]) -> BoundedModel:
     """Build a model in which a suspicion, its timeout and its refutation occur in any order."""
-    return SmallWorld(
+    return BoundedModel(
         "Three members: n1 wrongly suspects n3, and updates arrive in any order",
         member,
-        three,
-        properties=(NO_OLD_NEWS, IS_ACCUSED, DEFENDS_ITSELF),
-        network="multiset",
-        timers={"AnswerLost": 1, "SuspicionOver": 2, "PeriodDue": 0, "PingTimeout": 0},
+        lambda kind: Model(
+            three(kind),
+            properties=(NO_OLD_NEWS, IS_ACCUSED, DEFENDS_ITSELF),
+            bounds=Bounds(
+                network="multiset",
+                timers={"AnswerLost": 1, "SuspicionOver": 2, "PeriodDue": 0, "PingTimeout": 0},
+            ),
+        ),
     )

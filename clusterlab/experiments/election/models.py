@@ -1,12 +1,15 @@
 """Bounded models of leader election, and the timing assumption that the bully algorithm needs."""
 
-from typing import Any
+from dataclasses import replace
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY, TERMS_OF_OFFICE
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
 
 SOMEBODY_LEADS = sometimes(
@@ -51,52 +54,65 @@ HIGHEST_LEADS = always(
 """If running servers reply in time, only the running server with the highest ID can be leader."""
 
 
-def bully_with_a_death(server: type[Bully]) -> SmallWorld:
-    return SmallWorld(
+def bully_with_a_death(server: type[Bully]) -> BoundedModel:
+    return BoundedModel(
         "Three servers; the one with the highest ID can crash, and running servers reply in time",
         server,
-        lambda cls: cls.group(3),
-        properties=(HIGHEST_LEADS, TWO_HAVE_LED),
-        network="fifo",
-        crashes=1,
-        crashing=("n3",),
-        restarts="never",
-        timers={"AnswerOverdue": 1, "CoordinatorOverdue": 1, "CoordinatorDue": 0},
-        prune=too_early,
+        lambda cls: Model(
+            cls.group(3),
+            properties=(HIGHEST_LEADS, TWO_HAVE_LED),
+            faults=Faults(crashable=("n3",), restarts="never"),
+            bounds=Bounds(
+                network="fifo",
+                crashes=1,
+                timers={"AnswerOverdue": 1, "CoordinatorOverdue": 1, "CoordinatorDue": 0},
+                prune=too_early,
+            ),
+        ),
     )
 
 
-def bully_cut_in_two(server: type[Bully]) -> SmallWorld:
-    return SmallWorld(
+def bully_cut_in_two(server: type[Bully]) -> BoundedModel:
+    return BoundedModel(
         "Three servers, with any possible partition",
         server,
-        lambda cls: cls.group(3),
-        properties=ONE_PRIMARY,
-        network="multiset",
-        partitions=1,
-        timers={"AnswerOverdue": 1, "CoordinatorOverdue": 0, "CoordinatorDue": 0},
+        lambda cls: Model(
+            cls.group(3),
+            properties=ONE_PRIMARY,
+            bounds=Bounds(
+                network="multiset",
+                partitions=1,
+                timers={"AnswerOverdue": 1, "CoordinatorOverdue": 0, "CoordinatorDue": 0},
+            ),
+        ),
         breaks=ONE_PRIMARY.name,
     )
 
 
-def whole_ring(server: type[Ring]) -> SmallWorld:
-    return SmallWorld(
+def whole_ring(server: type[Ring]) -> BoundedModel:
+    return BoundedModel(
         "Three servers in a ring, which all start an election at the same time",
         server,
-        lambda cls: cls.group(3),
-        properties=(ONE_PRIMARY, SOMEBODY_LEADS),
-        network="fifo",
-        timers=dict.fromkeys(("PassOverdue", "LeaderSilent", "HeartbeatDue"), 0),
+        lambda cls: Model(
+            cls.group(3),
+            properties=(ONE_PRIMARY, SOMEBODY_LEADS),
+            bounds=Bounds(
+                network="fifo",
+                timers=dict.fromkeys(("PassOverdue", "LeaderSilent", "HeartbeatDue"), 0),
+            ),
+        ),
     )
 
 
-LEASE_TICKS: dict[str, Any] = {
-    "properties": (LEASES_DISJOINT, SOMEBODY_LEADS),
-    "network": "multiset",
-    "ticks": 2,
-    "tick_ms": 50,
-    "timers": {"TryDue": 3, "DeadlineOver": 0},
-}
+def lease_model(nodes: Nodes) -> Model:
+    """Return a model in which the clock ticks twice, and leases must not overlap."""
+    return Model(
+        nodes,
+        properties=(LEASES_DISJOINT, SOMEBODY_LEADS),
+        bounds=Bounds(
+            network="multiset", ticks=2, tick_ms=50, timers={"TryDue": 3, "DeadlineOver": 0}
+        ),
+    )
 
 
 def two_candidates(
@@ -106,22 +122,23 @@ def two_candidates(
     return [*candidates, store("store")]
 
 
-def lease_of_a_tick(candidate: type[LeaseCandidate]) -> SmallWorld:
-    return SmallWorld(
+def lease_of_a_tick(candidate: type[LeaseCandidate]) -> BoundedModel:
+    return BoundedModel(
         "Two candidates and a one-tick lease; any message can be delayed",
         candidate,
-        two_candidates,
-        LEASE_TICKS,
+        lambda kind: lease_model(two_candidates(kind)),
     )
 
 
-def lease_with_a_death(candidate: type[LeaseCandidate]) -> SmallWorld:
-    return SmallWorld(
+def lease_with_a_death(candidate: type[LeaseCandidate]) -> BoundedModel:
+    def model_for(kind: type[LeaseCandidate]) -> Model:
+        model = lease_model(two_candidates(kind))
+        timers = {"TryDue": 2, "DeadlineOver": 0}
+        return replace(model, bounds=replace(model.bounds, crashes=1, timers=timers))
+
+    return BoundedModel(
         "Two candidates and a one-tick lease; either candidate or the store can crash and "
         "restart once",
         candidate,
-        two_candidates,
-        LEASE_TICKS,
-        crashes=1,
-        timers={"TryDue": 2, "DeadlineOver": 0},
+        model_for,
     )

@@ -1,13 +1,16 @@
 """Bounded models of servers that replicate a log, and of their failover managers."""
 
-from functools import partial
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.primary_backup import ACKED_IS_KEPT, ONE_PRIMARY
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.split_brain import models as pairs
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.failover import SwitchOver
@@ -43,28 +46,31 @@ def replaced_before_it_answered(world: GlobalState) -> bool:
     return bool("n1" in world.up and world["m"].epoch > 1) or bool(waits and "n1" not in world.up)
 
 
-DEATH: dict[str, Any] = {
-    "properties": (ACKED_IS_KEPT, pairs.ACKED, pairs.TWO_SERVED),
-    "network": "fifo",
-    "invoke": pairs.WRITE,
-    "crashes": 1,
-    "crashing": ("n1",),
-    "restarts": "never",
-    "timers": {**MANAGER_RESTS, **pairs.CLIENT_RESTS},
-    "bound": pairs.epochs_up_to(2, 4),
-    "prune": replaced_before_it_answered,
-}
+def primary_crash_model(nodes: Nodes) -> Model:
+    """Return a model with one write, in which the primary can crash for good."""
+    return Model(
+        nodes,
+        properties=(ACKED_IS_KEPT, pairs.ACKED, pairs.TWO_SERVED),
+        invoke=pairs.WRITE,
+        faults=Faults(crashable=("n1",), restarts="never"),
+        bounds=Bounds(
+            network="fifo",
+            crashes=1,
+            timers={**MANAGER_RESTS, **pairs.CLIENT_RESTS},
+            constraint=pairs.epochs_up_to(2, 4),
+            prune=replaced_before_it_answered,
+        ),
+    )
 
 
 def death_of_the_leader(
     store: type[Store], *, size: int = 2, breaks: bool = False, **options: Any
-) -> SmallWorld:
-    return SmallWorld(
+) -> BoundedModel:
+    return BoundedModel(
         f"{size} servers ({store.__name__.lower()}), a manager and one write; the primary can "
         "crash",
         store,
-        partial(servers_and_client, size, **options),
-        DEATH,
+        lambda kind: primary_crash_model(servers_and_client(size, kind, **options)),
         breaks=ACKED_IS_KEPT.name if breaks else None,
     )
 
@@ -98,39 +104,52 @@ def returned_before_another_served(world: GlobalState) -> bool:
     return bool("n1" in world.up and world["m"].epoch > 1 and world["n2"].role != PRIMARY)
 
 
-def return_of_the_leader(store: type[Store]) -> SmallWorld:
-    return SmallWorld(
+def return_of_the_leader(store: type[Store]) -> BoundedModel:
+    def model_for(kind: type[Store]) -> Model:
+        model = primary_crash_model(pair_and_client(kind))
+        return replace(
+            model,
+            properties=(COPIES_AGREE, CAUGHT_UP),
+            faults=replace(model.faults, restarts="keep"),
+            bounds=replace(model.bounds, prune=returned_before_another_served),
+        )
+
+    return BoundedModel(
         "Two servers, a manager and one write; the primary crashes, restarts and catches up",
         store,
-        pair_and_client,
-        DEATH,
-        properties=(COPIES_AGREE, CAUGHT_UP),
-        restarts="keep",
-        prune=returned_before_another_served,
+        model_for,
     )
 
 
-def planned_change(store: type[Store]) -> SmallWorld:
-    return SmallWorld(
+def planned_change(store: type[Store]) -> BoundedModel:
+    return BoundedModel(
         f"Two servers ({store.__name__.lower()}), one write and a planned switchover",
         store,
-        pair_and_client,
-        properties=(ACKED_IS_KEPT, ONE_PRIMARY, pairs.ACKED, pairs.TWO_SERVED),
-        network="multiset",
-        invoke=(*pairs.WRITE, ("m", SwitchOver("n2"))),
-        timers={**MANAGER_RESTS, "LeaderSilent": 0, **pairs.CLIENT_RESTS},
-        bound=pairs.epochs_up_to(2, 4),
+        lambda kind: Model(
+            pair_and_client(kind),
+            properties=(ACKED_IS_KEPT, ONE_PRIMARY, pairs.ACKED, pairs.TWO_SERVED),
+            invoke=(*pairs.WRITE, ("m", SwitchOver("n2"))),
+            bounds=Bounds(
+                network="multiset",
+                timers={**MANAGER_RESTS, "LeaderSilent": 0, **pairs.CLIENT_RESTS},
+                constraint=pairs.epochs_up_to(2, 4),
+            ),
+        ),
     )
 
 
-def elected_manager(store: type[Asynchronous]) -> SmallWorld:
-    return SmallWorld(
+def elected_manager(store: type[Asynchronous]) -> BoundedModel:
+    return BoundedModel(
         "Two servers and one manager, which represents a group of managers that always agree",
         store,
-        lambda server: behind_managers(server, managers=1),
-        properties=ONE_STORE_SERVES,
-        network="multiset",
-        timers={"ElectionTimeout": 1, "OrderDue": 2, "LeaderSilent": 1, **RAFT_RESTS},
-        bound=pairs.epochs_up_to(2, 3),
+        lambda server: Model(
+            behind_managers(server, managers=1),
+            properties=ONE_STORE_SERVES,
+            bounds=Bounds(
+                network="multiset",
+                timers={"ElectionTimeout": 1, "OrderDue": 2, "LeaderSilent": 1, **RAFT_RESTS},
+                constraint=pairs.epochs_up_to(2, 3),
+            ),
+        ),
         breaks=ONE_STORE_SERVES.name,
     )

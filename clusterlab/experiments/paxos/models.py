@@ -6,11 +6,14 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import multi_paxos
 from clusterlab.check.invariants.paxos import CHOSEN_AGREEMENT, VALUE_CHOSEN
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.quorum import Flexible
 from clusterlab.core.spec import Put
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.distinguished_proposer import Distinguished
 from clusterlab.protocols.multi_paxos import MultiPaxos
@@ -60,20 +63,20 @@ def has_heard_nothing(node: NodeView) -> bool:
     return not getattr(node, "votes", None)
 
 
-def ballots(node: type[Proposer], breaks: str | None = None) -> SmallWorld:
+def ballots(node: type[Proposer], breaks: str | None = None) -> BoundedModel:
     """Return a model with two proposers. The Accepted messages show which values are chosen."""
-    return SmallWorld(
+    return BoundedModel(
         "Two proposers with one ballot each, and three acceptors, one of which can crash and "
         "restart",
         node,
-        lambda proposer: duel(proposer, learners=LEARNERS[:1]),
+        lambda proposer: Model(
+            duel(proposer, learners=LEARNERS[:1]),
+            properties=(CHOSEN_AGREEMENT, ACCEPTED),
+            invoke=wishes(2),
+            faults=Faults(crashable=("a1",)),
+            bounds=Bounds(timers=0, constraint=has_heard_nothing, crashes=1),
+        ),
         breaks=breaks,
-        properties=(CHOSEN_AGREEMENT, ACCEPTED),
-        invoke=wishes(2),
-        timers=0,
-        bound=has_heard_nothing,
-        crashes=1,
-        crashing=("a1",),
     )
 
 
@@ -100,29 +103,34 @@ def _somebody_succeeds(world: GlobalState) -> PredicateResult:
     )
 
 
-def overtaking(node: type[Proposer]) -> SmallWorld:
-    return SmallWorld(
+def overtaking(node: type[Proposer]) -> BoundedModel:
+    return BoundedModel(
         "Two proposers that can retry and preempt each other, and one acceptor",
         node,
-        lambda proposer: duel(proposer, acceptors=1, learners=()),
-        properties=always("SomebodySucceeds", _somebody_succeeds),
-        invoke=wishes(2),
-        network="multiset",
-        timers={"ProposalOverdue": 2},
+        lambda proposer: Model(
+            duel(proposer, acceptors=1, learners=()),
+            properties=always("SomebodySucceeds", _somebody_succeeds),
+            invoke=wishes(2),
+            bounds=Bounds(network="multiset", timers={"ProposalOverdue": 2}),
+        ),
         breaks="SomebodySucceeds",
     )
 
 
-def guesses() -> SmallWorld:
-    return SmallWorld(
+def guesses() -> BoundedModel:
+    return BoundedModel(
         "Two servers that may both believe they are the distinguished proposer",
         Distinguished,
-        lambda server: server.group(2),
-        properties=(CHOSEN_AGREEMENT, VALUE_CHOSEN),
-        invoke=(("n1", Propose("x")), ("n2", Propose("y"))),
-        network="multiset",
-        timers={"HeartbeatTimeout": 1, "AliveDue": 0, "ProposalOverdue": 0},
-        depth_max=16,  # two ballots; a failure to adopt a value shows up after 15 steps
+        lambda server: Model(
+            server.group(2),
+            properties=(CHOSEN_AGREEMENT, VALUE_CHOSEN),
+            invoke=(("n1", Propose("x")), ("n2", Propose("y"))),
+            bounds=Bounds(
+                network="multiset",
+                timers={"HeartbeatTimeout": 1, "AliveDue": 0, "ProposalOverdue": 0},
+                depth_max=16,  # two ballots; a failure to adopt a value shows up after 15 steps
+            ),
+        ),
     )
 
 
@@ -151,31 +159,32 @@ def elections(number: int) -> dict[str, int]:
 HAPPENS = (multi_paxos.LEADER_ELECTED, multi_paxos.SLOT_EXECUTED)
 
 
-def two_slots(node: type[MultiPaxos]) -> SmallWorld:
-    return SmallWorld(
+def two_slots(node: type[MultiPaxos]) -> BoundedModel:
+    return BoundedModel(
         "A leader, two followers and two writes; slots can be chosen in any order",
         node,
-        two_writers,
-        properties=(multi_paxos.EXECUTED_IN_ORDER, multi_paxos.AGREEMENT, *HAPPENS),
-        invoke=TWO_WRITES,
-        timers=elections(1),
-        bound=n1_leads_alone,
+        lambda kind: Model(
+            two_writers(kind),
+            properties=(multi_paxos.EXECUTED_IN_ORDER, multi_paxos.AGREEMENT, *HAPPENS),
+            invoke=TWO_WRITES,
+            bounds=Bounds(timers=elections(1), constraint=n1_leads_alone),
+        ),
     )
 
 
-def quorums(names: tuple[NodeId, ...], rules: Flexible, about: str) -> SmallWorld:
+def quorums(names: tuple[NodeId, ...], rules: Flexible, about: str) -> BoundedModel:
 
     def make(server: type[Any]) -> Iterable[Node]:
         replicas = [server(name, members=names, quorums=rules) for name in names]
         return [*replicas, Client("c1", servers=names[:1])]
 
-    return SmallWorld(
+    return BoundedModel(
         about,
         MultiPaxos,
-        make,
-        properties=(multi_paxos.AGREEMENT, multi_paxos.CHOSEN_IS_KEPT, *HAPPENS),
-        invoke=TWO_WRITES[:1],
-        network="multiset",
-        timers=elections(2),
-        depth_max=9,
+        lambda kind: Model(
+            make(kind),
+            properties=(multi_paxos.AGREEMENT, multi_paxos.CHOSEN_IS_KEPT, *HAPPENS),
+            invoke=TWO_WRITES[:1],
+            bounds=Bounds(network="multiset", timers=elections(2), depth_max=9),
+        ),
     )

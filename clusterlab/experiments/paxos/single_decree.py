@@ -10,6 +10,8 @@ from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.check.invariants.paxos import AGREEMENT, CHOSEN_AGREEMENT
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.core.network import Network
@@ -151,11 +153,11 @@ def shortest_disagreement() -> tuple[int, str]:
         The number of events in the run (0 if there is no such run), and an explanation.
     """
     report = explore(
-        PaxosNoPhase1().nodes(),
-        properties=AGREEMENT,
-        network="multiset",
-        invoke=[("p1", Propose("blue")), ("p2", Propose("green"))],
-        timers=0,
-        symmetry=ACCEPTORS,
+        Model(
+            PaxosNoPhase1().nodes(),
+            properties=AGREEMENT,
+            invoke=[("p1", Propose("blue")), ("p2", Propose("green"))],
+            bounds=Bounds(network="multiset", timers=0, symmetry=ACCEPTORS),
+        )
     )
     return len(report.path), report.explanation

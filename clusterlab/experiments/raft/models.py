@@ -13,13 +13,17 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants.clients import ALL_ANSWERED, linearizable
 from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.check.search.moves import Move, arrives, asked, fires
+from clusterlab.check.search.tables import Restarts
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Put, Read, Register, Write
-from clusterlab.experiments.small_world import Nodes, SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel, ClusterFactory
 from clusterlab.protocols import raft
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft.membership import ChangeMembers
@@ -34,7 +38,7 @@ WISH = Put("x", 1)
 WRITE = (("c1", WISH),)
 
 
-def servers(size: int, **options: Any) -> Nodes:
+def servers(size: int, **options: Any) -> ClusterFactory:
     """Return a function that creates `size` servers from a node class."""
 
     def make(server: type[Any]) -> list[Node]:
@@ -105,16 +109,15 @@ NOOP = (raft.Entry(1),)
 FIRST = raft.AppendEntries(1, 0, 0, NOOP, 0)
 
 
-def failover(node: type[raft.Raft]) -> SmallWorld:
-    return SmallWorld(
+def failover(node: type[raft.Raft]) -> BoundedModel:
+    return BoundedModel(
         "Three servers, two elections; one message may be lost",
         node,
-        servers(3),
-        properties=(*invariants.SAFETY, *HAPPENS),
-        network="multiset",
-        losses=1,
-        bound=up_to(2, 1),
-        timers=firing(2),
+        lambda kind: Model(
+            kind.group(3),
+            properties=(*invariants.SAFETY, *HAPPENS),
+            bounds=Bounds(network="multiset", losses=1, constraint=up_to(2, 1), timers=firing(2)),
+        ),
     )
 
 
@@ -139,14 +142,15 @@ Raft doesn't guarantee this property, because the vote can be split.
 """
 
 
-def split_vote(node: type[raft.Raft]) -> SmallWorld:
-    return SmallWorld(
+def split_vote(node: type[raft.Raft]) -> BoundedModel:
+    return BoundedModel(
         "Three servers hold their first election, in which the vote may be split",
         node,
-        servers(3),
-        properties=SOMEBODY_CAN_WIN,
-        bound=up_to(1, 1),
-        timers=firing(3),
+        lambda kind: Model(
+            kind.group(3),
+            properties=SOMEBODY_CAN_WIN,
+            bounds=Bounds(constraint=up_to(1, 1), timers=firing(3)),
+        ),
         breaks=SOMEBODY_CAN_WIN.name,
     )
 
@@ -170,35 +174,41 @@ LEADERS_LEAD_ON = always_step("LeadersLeadOn", _leads_on)
 ALL_HEAR = tuple(move for name in ("n2", "n3") for move in gets(name, "n1", FIRST, 1))
 
 
-def disturbed(node: type[raft.Raft]) -> SmallWorld:
-    return SmallWorld(
+def disturbed(node: type[raft.Raft]) -> BoundedModel:
+    return BoundedModel(
         "n1 is the leader and has contacted both followers; then one election timer fires",
         node,
-        servers(3),
-        after=(*elect("n1", "n2", 1), *ALL_HEAR),
-        properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
-        bound=up_to(2, 2),
-        timers=firing(1),
+        lambda kind: Model(
+            kind.group(3),
+            properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
+            bounds=Bounds(
+                after=(*elect("n1", "n2", 1), *ALL_HEAR), constraint=up_to(2, 2), timers=firing(1)
+            ),
+        ),
         breaks=LEADERS_LEAD_ON.name,
     )
 
 
-def undisturbed(node: type[raft.Raft]) -> SmallWorld:
+def undisturbed(node: type[raft.Raft]) -> BoundedModel:
     resting = ("LeaderQuiet", "QuorumDue", "HeartbeatDue", "RoundDue")
-    return SmallWorld(
+    return BoundedModel(
         "n1 is the leader and has contacted both followers; then election timers fire repeatedly",
         node,
-        servers(3),
-        after=(
-            fires("n1", raft.ElectionTimeout()),
-            arrives("n1", "n2", RequestPreVote(1, 0, 0)),
-            arrives("n2", "n1", PreVoteReply(0, 1, granted=True)),
-            *elect("n1", "n2", 1)[1:],
-            *ALL_HEAR,
+        lambda kind: Model(
+            kind.group(3),
+            properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
+            bounds=Bounds(
+                after=(
+                    fires("n1", raft.ElectionTimeout()),
+                    arrives("n1", "n2", RequestPreVote(1, 0, 0)),
+                    arrives("n2", "n1", PreVoteReply(0, 1, granted=True)),
+                    *elect("n1", "n2", 1)[1:],
+                    *ALL_HEAR,
+                ),
+                constraint=up_to(2, 2),
+                timers={"ElectionTimeout": 3, **dict.fromkeys(resting, 0)},
+            ),
         ),
-        properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
-        bound=up_to(2, 2),
-        timers={"ElectionTimeout": 3, **dict.fromkeys(resting, 0)},
     )
 
 
@@ -216,17 +226,16 @@ FIGURE_8 = (
 )
 
 
-def figure_8(node: type[raft.Raft], breaks: str | None = None) -> SmallWorld:
-    return SmallWorld(
+def figure_8(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
+    return BoundedModel(
         "Three servers in term 3; an entry from term 1 has just reached a majority",
         node,
-        servers(3, entries_max=1),  # so that the old entry is sent by itself
+        lambda kind: Model(
+            kind.group(3, entries_max=1),  # so that the old entry is sent by itself
+            properties=(invariants.LEADER_COMPLETENESS, *HAPPENS),
+            bounds=Bounds(after=FIGURE_8, constraint=up_to(4, 2), timers=firing(1), depth_max=6),
+        ),
         breaks=breaks,
-        after=FIGURE_8,
-        properties=(invariants.LEADER_COMPLETENESS, *HAPPENS),
-        bound=up_to(4, 2),
-        timers=firing(1),
-        depth_max=6,
     )
 
 
@@ -263,41 +272,45 @@ def asks_too_early(world: GlobalState) -> bool:
     return waits and world["n2"].role != invariants.LEADER
 
 
-def reads(node: type[raft.Raft], breaks: str | None = None) -> SmallWorld:
-    return SmallWorld(
+def reads(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
+    return BoundedModel(
         "Three servers, two elections; c1 writes to n2, and after the acknowledgment c2 reads "
         "from n1",
         node,
-        two_clients,
+        lambda kind: Model(
+            two_clients(kind),
+            properties=(linearizable(Register()), ALL_ANSWERED),
+            invoke=(("c1", Write(1)), ("c2", Read())),
+            bounds=Bounds(
+                network="fifo",
+                timers={
+                    "ElectionTimeout": 2,
+                    **dict.fromkeys(("AnswerOverdue", "HeartbeatDue", "TryAgain", "GiveUp"), 0),
+                },
+                constraint=stays_small,
+                prune=asks_too_early,
+            ),
+        ),
         breaks=breaks,
-        properties=(linearizable(Register()), ALL_ANSWERED),
-        network="fifo",
-        invoke=(("c1", Write(1)), ("c2", Read())),
-        timers={
-            "ElectionTimeout": 2,
-            **dict.fromkeys(("AnswerOverdue", "HeartbeatDue", "TryAgain", "GiveUp"), 0),
-        },
-        bound=stays_small,
-        prune=asks_too_early,
     )
 
 
-def deaths(disk: str, breaks: str | None = None) -> SmallWorld:
+def deaths(disk: Restarts, breaks: str | None = None) -> BoundedModel:
     kept = (
         "with its disk intact"
         if disk == "keep"
         else "without data that its disk had reported as written"
     )
-    return SmallWorld(
+    return BoundedModel(
         f"Three servers, one term; one server can crash at any moment and restart {kept}",
         raft.Raft,
-        servers(3),
+        lambda kind: Model(
+            kind.group(3),
+            properties=(invariants.QUORUM_LOG_INV, *HAPPENS),
+            faults=Faults(restarts=disk),
+            bounds=Bounds(constraint=up_to(1, 1), timers=firing(1), crashes=1),
+        ),
         breaks=breaks,
-        properties=(invariants.QUORUM_LOG_INV, *HAPPENS),
-        bound=up_to(1, 1),
-        timers=firing(1),
-        crashes=1,
-        restarts=disk,
     )
 
 
@@ -317,7 +330,7 @@ def _leaders_have_it(world: GlobalState) -> PredicateResult:
 ACKNOWLEDGED_STAYS = always("AcknowledgedStays", _leaders_have_it, reads=("role", "log"))
 
 
-def damage(node: type[raft.Raft], breaks: str | None = None) -> SmallWorld:
+def damage(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
 
     def after_the_fault(server: type[Any]) -> list[Node]:
         first, second, third = server.group(3)
@@ -325,31 +338,33 @@ def damage(node: type[raft.Raft], breaks: str | None = None) -> SmallWorld:
             one.log, one.current_term, one.voted_for = (held,), 1, "n1"
         return [first, second, third]
 
-    return SmallWorld(
+    return BoundedModel(
         "Two of three servers have acknowledged an entry, and one server's copy of the entry is "
         "corrupted",
         node,
-        after_the_fault,
+        lambda kind: Model(
+            after_the_fault(kind),
+            properties=(ACKNOWLEDGED_STAYS, *HAPPENS),
+            bounds=Bounds(constraint=up_to(2, 2), timers=firing(2)),
+        ),
         breaks=breaks,
-        properties=(ACKNOWLEDGED_STAYS, *HAPPENS),
-        bound=up_to(2, 2),
-        timers=firing(2),
     )
 
 
-def snapshots(node: type[raft.Raft]) -> SmallWorld:
+def snapshots(node: type[raft.Raft]) -> BoundedModel:
 
     def with_a_client(server: type[Any]) -> list[Node]:
         return [*server.group(2, snapshot_entries=1), Client("c1", servers=("n1",))]
 
-    return SmallWorld(
+    return BoundedModel(
         "Two servers that compact every applied entry into a snapshot, and one write",
         node,
-        with_a_client,
-        properties=(STATE_IS_FOLD, *HAPPENS, SNAPSHOT_TAKEN),
-        invoke=WRITE,
-        bound=up_to(1, 2),
-        timers=firing(1, 1),
+        lambda kind: Model(
+            with_a_client(kind),
+            properties=(STATE_IS_FOLD, *HAPPENS, SNAPSHOT_TAKEN),
+            invoke=WRITE,
+            bounds=Bounds(constraint=up_to(1, 2), timers=firing(1, 1)),
+        ),
     )
 
 
@@ -376,17 +391,21 @@ SWAP_PREFIX = (
 )
 
 
-def swapped(node: type[raft.Raft], breaks: str | None = None) -> SmallWorld:
-    return SmallWorld(
+def swapped(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
+    return BoundedModel(
         "The membership changes from n1, n2, n3 to n3, n4, n5; only n1, n4 and n5 have seen the "
         "change, and n2 is the leader of the next term",
         node,
-        servers(5, voters=("n1", "n2", "n3")),
+        lambda kind: Model(
+            kind.group(5, voters=("n1", "n2", "n3")),
+            properties=(invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED),
+            invoke=(SWAP,),
+            bounds=Bounds(
+                after=SWAP_PREFIX,
+                constraint=up_to(2, 3),
+                timers={**firing(1), "RoundDue": 0},
+                depth_max=8,
+            ),
+        ),
         breaks=breaks,
-        after=SWAP_PREFIX,
-        properties=(invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED),
-        invoke=(SWAP,),
-        bound=up_to(2, 3),
-        timers={**firing(1), "RoundDue": 0},
-        depth_max=8,
     )

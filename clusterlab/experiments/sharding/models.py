@@ -4,15 +4,20 @@ The clients append to a string. If a write is lost, applied twice or stored on t
 next read of that string reveals the error.
 """
 
+from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, Nodes
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.cap.models import reads_late
-from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer
 from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
@@ -58,59 +63,70 @@ SOMEBODY_SERVES = always(
     messages=("Freeze", "Frozen", "Install", "Installed", "Outdated"),
 )
 
-BOUNDS: dict[str, Any] = {
-    "properties": (linearizable(TextStore()), ALL_ANSWERED),
-    "invoke": WRITE_THEN_READ,
-    "prune": reads_late,
-    "network": "set",
-    "timers": {"AnswerOverdue": 1, "TryAgain": 1, "GiveUp": 0, "StepOverdue": 0},
-}
-"""Bounds for a model in which any message can be delayed or duplicated."""
-
-DIES: dict[str, Any] = {
-    **BOUNDS,
-    "properties": (SOMEBODY_SERVES, linearizable(TextStore()), ALL_ANSWERED),
-    "network": "multiset",
-    "crashes": 1,
-    "crashing": ("m1",),
-}
-"""Bounds for a model in which the mover crashes once, at any point, and restarts."""
-
-SERVER_DIES: dict[str, Any] = {
-    **BOUNDS,
-    "network": "multiset",
-    "crashes": 1,
-    "crashing": ("n1", "n2"),
-    "timers": {**BOUNDS["timers"], "StepOverdue": 1},
-}
-"""Bounds for a model in which a server crashes once, so the mover may have to retry."""
+TIMERS = {"AnswerOverdue": 1, "TryAgain": 1, "GiveUp": 0, "StepOverdue": 0}
 
 
-def slot_moves(
-    about: str, server: type[SlotServer], *plan: Move, breaks: str | None = None, **more: Any
-) -> SmallWorld:
-    return SmallWorld(
-        about, server, lambda kind: one_slot(kind, *plan), BOUNDS, breaks=breaks, **more
+def slot_model(nodes: Nodes) -> Model:
+    """Return a model in which any message can be delayed or duplicated."""
+    return Model(
+        nodes,
+        properties=(linearizable(TextStore()), ALL_ANSWERED),
+        invoke=WRITE_THEN_READ,
+        bounds=Bounds(network="set", timers=TIMERS, prune=reads_late),
     )
 
 
+def mover_crash_model(nodes: Nodes) -> Model:
+    """Return a model in which the mover crashes once, at any point, and restarts."""
+    model = slot_model(nodes)
+    return replace(
+        model,
+        properties=(SOMEBODY_SERVES, *model.properties),
+        faults=Faults(crashable=("m1",)),
+        bounds=replace(model.bounds, network="multiset", crashes=1),
+    )
+
+
+def server_crash_model(nodes: Nodes) -> Model:
+    """Return a model in which a server crashes once, so the mover may have to retry."""
+    model = slot_model(nodes)
+    timers = {**TIMERS, "StepOverdue": 1}
+    return replace(
+        model,
+        faults=Faults(crashable=("n1", "n2")),
+        bounds=replace(model.bounds, network="multiset", crashes=1, timers=timers),
+    )
+
+
+def moving_slot(
+    about: str,
+    server: type[SlotServer],
+    *plan: Move,
+    breaks: str | None = None,
+    model: Callable[[Nodes], Model] = slot_model,
+) -> BoundedModel:
+    return BoundedModel(about, server, lambda kind: model(one_slot(kind, *plan)), breaks)
+
+
 WORLDS = (
-    slot_moves("The slot moves to another server and back", SlotServer, THERE, BACK),
-    slot_moves("The mover crashes once and restarts", SlotServer, THERE, BACK, **DIES),
-    slot_moves("A server crashes once and restarts", SlotServer, THERE, **SERVER_DIES),
-    slot_moves("Servers don't deduplicate requests", ForgetsRequests, THERE, breaks=LINEARIZABLE),
+    moving_slot("The slot moves to another server and back", SlotServer, THERE, BACK),
+    moving_slot(
+        "The mover crashes once and restarts", SlotServer, THERE, BACK, model=mover_crash_model
+    ),
+    moving_slot("A server crashes once and restarts", SlotServer, THERE, model=server_crash_model),
+    moving_slot("Servers don't deduplicate requests", ForgetsRequests, THERE, breaks=LINEARIZABLE),
 )
-COPY_FIRST = slot_moves(
+COPY_FIRST = moving_slot(
     "The old server keeps serving a slot while it moves", CopiesFirst, THERE, breaks=LINEARIZABLE
 )
 OLD_MOVER = (
-    slot_moves(
+    moving_slot(
         "Servers check configuration numbers, and any message can be delayed",
         SlotServer,
         THERE,
         BACK,
     ),
-    slot_moves(
+    moving_slot(
         "Servers don't check configuration numbers", Unfenced, THERE, BACK, breaks=LINEARIZABLE
     ),
 )

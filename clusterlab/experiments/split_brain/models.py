@@ -4,10 +4,13 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import primary_backup as invariants
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Put
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.failover import IsOff, PowerSwitch, Stonith
 from clusterlab.protocols.failover import Managed as ManagedServer
@@ -85,12 +88,12 @@ def lockers(service: type[LockService]) -> list[Node]:
     return [*Leased.pair(drift=0.0), service("lock", lease_ms=50), FencedStorage("disk")]
 
 
-LEASES: dict[str, Any] = {
-    "network": "multiset",
-    "ticks": 1,
-    "tick_ms": 50,
-    "timers": {"KeepAliveDue": 1, "LeaseOver": 0, **dict.fromkeys(("GraceOver", "DiskSilent"), 0)},
-}
+LEASE_BOUNDS = Bounds(
+    network="multiset",
+    ticks=1,
+    tick_ms=50,
+    timers={"KeepAliveDue": 1, "LeaseOver": 0, "GraceOver": 0, "DiskSilent": 0},
+)
 
 
 def witnessed(server: type[Witnessed]) -> list[Node]:
@@ -99,16 +102,6 @@ def witnessed(server: type[Witnessed]) -> list[Node]:
 
 def managed(manager: type[Stonith]) -> list[Node]:
     return ManagedServer.with_disk(manager("m"), PowerSwitch("pdu"))
-
-
-SWITCHED: dict[str, Any] = {
-    "network": "multiset",
-    "invoke": (("pdu", IsOff("n1")),),
-    "crashes": 1,
-    "crashing": ("n1",),
-    "restarts": "never",
-    "timers": {"PrimarySilent": 1, "OrdersDue": 0, "DiskSilent": 0},
-}
 
 
 def has_power_or_is_dead(world: GlobalState) -> bool:
@@ -159,82 +152,106 @@ def epochs_up_to(epoch: int, records: int) -> Any:
 # --- models for the experiments ------------------------------------------------------------------
 
 
-def pair_alone() -> SmallWorld:
-    return SmallWorld(
+def pair_alone() -> BoundedModel:
+    return BoundedModel(
         "A primary, and a backup that may wrongly suspect that the primary has crashed",
         PrimaryBackup,
-        lambda server: server.pair(),
-        properties=invariants.ONE_PRIMARY,
-        network="multiset",
-        timers={"PartnerSilent": 2, "ReplicateDue": 0},
-        bound=epochs_up_to(2, 2),
+        lambda server: Model(
+            server.pair(),
+            properties=invariants.ONE_PRIMARY,
+            bounds=Bounds(
+                network="multiset",
+                timers={"PartnerSilent": 2, "ReplicateDue": 0},
+                constraint=epochs_up_to(2, 2),
+            ),
+        ),
         breaks=invariants.ONE_PRIMARY.name,
     )
 
 
-def pair_with_a_witness() -> SmallWorld:
-    return SmallWorld(
+def pair_with_a_witness() -> BoundedModel:
+    return BoundedModel(
         "A primary, a backup, a witness and one write, with any possible partition",
         Witnessed,
-        witnessed,
-        properties=(invariants.ACKED_IS_KEPT, ACKED),
-        network="multiset",
-        invoke=WRITE,
-        partitions=1,
-        timers={"PartnerSilent": 1, "ReplicateDue": 0, **CLIENT_RESTS},
-        bound=epochs_up_to(2, 3),
+        lambda kind: Model(
+            witnessed(kind),
+            properties=(invariants.ACKED_IS_KEPT, ACKED),
+            invoke=WRITE,
+            bounds=Bounds(
+                network="multiset",
+                partitions=1,
+                timers={"PartnerSilent": 1, "ReplicateDue": 0, **CLIENT_RESTS},
+                constraint=epochs_up_to(2, 3),
+            ),
+        ),
     )
 
 
-def three_with_data() -> SmallWorld:
-    return SmallWorld(
+def three_with_data() -> BoundedModel:
+    return BoundedModel(
         "Three replicas, a controller and one write; the leader can be replaced",
         Replica,
-        lambda server: in_epoch_1(3, server, Controller),
-        properties=(invariants.ACKED_IS_KEPT, ACKED),
-        network="multiset",
-        invoke=WRITE,
-        timers={"LeaderSilent": 1, "OrderDue": 0, "FetchDue": 0, **CLIENT_RESTS},
-        bound=epochs_up_to(2, 4),
-        prune=replaced_too_early,
-        depth_max=18,
+        lambda server: Model(
+            in_epoch_1(3, server, Controller),
+            properties=(invariants.ACKED_IS_KEPT, ACKED),
+            invoke=WRITE,
+            bounds=Bounds(
+                network="multiset",
+                timers={"LeaderSilent": 1, "OrderDue": 0, "FetchDue": 0, **CLIENT_RESTS},
+                constraint=epochs_up_to(2, 4),
+                prune=replaced_too_early,
+                depth_max=18,
+            ),
+        ),
     )
 
 
-def disk_of_two(storage: type[Storage], breaks: str | None = None) -> SmallWorld:
+def disk_of_two(storage: type[Storage], breaks: str | None = None) -> BoundedModel:
 
     def make(disk: type[Storage]) -> list[Node]:
         return [*SignsUnasked.pair(), disk("disk")]
 
-    return SmallWorld(
+    return BoundedModel(
         "Two servers share a disk; each may suspect the other, take over and write a record",
         storage,
-        make,
+        lambda kind: Model(
+            make(kind),
+            properties=(NOTHING_CORRUPTED, TWO_SERVED),
+            bounds=Bounds(
+                network="multiset",
+                timers={"Silence": 2, "HeartbeatDue": 0, "DiskSilent": 0},
+                constraint=epochs_up_to(2, 2),
+            ),
+        ),
         breaks=breaks,
-        properties=(NOTHING_CORRUPTED, TWO_SERVED),
-        network="multiset",
-        timers={"Silence": 2, "HeartbeatDue": 0, "DiskSilent": 0},
-        bound=epochs_up_to(2, 2),
     )
 
 
-def lease_and_disk(storage: type[Storage], breaks: str | None = None) -> SmallWorld:
-    return SmallWorld(
+def lease_and_disk(storage: type[Storage], breaks: str | None = None) -> BoundedModel:
+    return BoundedModel(
         "Two servers, a disk, and a lock with a one-tick lease; any message can be delayed",
         storage,
-        holders,
-        LEASES,
+        lambda kind: Model(
+            holders(kind), properties=(NOTHING_CORRUPTED, TWO_SERVED), bounds=LEASE_BOUNDS
+        ),
         breaks=breaks,
-        properties=(NOTHING_CORRUPTED, TWO_SERVED),
     )
 
 
-def power_switch() -> SmallWorld:
-    return SmallWorld(
+def power_switch() -> BoundedModel:
+    return BoundedModel(
         "Two servers, a shared disk, a power switch, and a manager that may suspect the primary",
         Stonith,
-        managed,
-        SWITCHED,
-        properties=(invariants.ONE_PRIMARY, TWO_SERVED),
-        prune=has_power_or_is_dead,
+        lambda kind: Model(
+            managed(kind),
+            properties=(invariants.ONE_PRIMARY, TWO_SERVED),
+            invoke=(("pdu", IsOff("n1")),),
+            faults=Faults(crashable=("n1",), restarts="never"),
+            bounds=Bounds(
+                network="multiset",
+                crashes=1,
+                timers={"PrimarySilent": 1, "OrdersDue": 0, "DiskSilent": 0},
+                prune=has_power_or_is_dead,
+            ),
+        ),
     )

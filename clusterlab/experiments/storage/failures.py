@@ -4,11 +4,14 @@ from typing import Any
 
 from clusterlab.check.invariants.clients import ALL_ANSWERED
 from clusterlab.check.invariants.storage import READS_ARE_FRESH
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import Node, volatile
 from clusterlab.core.spec import Get, Put
 from clusterlab.experiments.base import Check, Experiment, Results, RunContext
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.storage.files import META, UNAVAILABLE, crash_one_at_a_time, read_file
 from clusterlab.protocols.storage import FileClient, MetadataServer
 from clusterlab.protocols.storage.messages import Chunk
@@ -37,17 +40,21 @@ def _write_then_read(meta: type[Any]) -> list[Node]:
     return [*meta.group(2, replicas=2), client]
 
 
-def _world(meta: type[MetadataServer], about: str, breaks: str | None) -> SmallWorld:
-    return SmallWorld(
+def _world(meta: type[MetadataServer], about: str, breaks: str | None) -> BoundedModel:
+    return BoundedModel(
         f"Two chunk servers, a write, a read, a crash and a false suspicion; {about}",
         meta,
-        _write_then_read,
+        lambda kind: Model(
+            _write_then_read(kind),
+            properties=(READS_ARE_FRESH, ALL_ANSWERED),
+            faults=Faults(crashable=(META, "a1", "b1")),
+            bounds=Bounds(
+                timers=dict.fromkeys(TIMERS, 0) | {"ServerTimeout": 1, "NextOperation": 1},
+                network="fifo",
+                crashes=1,
+            ),
+        ),
         breaks=breaks,
-        properties=(READS_ARE_FRESH, ALL_ANSWERED),
-        timers=dict.fromkeys(TIMERS, 0) | {"ServerTimeout": 1, "NextOperation": 1},
-        network="fifo",
-        crashes=1,
-        crashing=(META, "a1", "b1"),
     )
 
 

@@ -3,11 +3,13 @@
 from contextlib import suppress
 
 from clusterlab.check.invariants.transactions import ALL_OR_NONE
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.experiments.base import Check, Experiment, Results, RunContext
-from clusterlab.experiments.small_world import SmallWorld
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.two_phase_commit import Book, InDoubt, Participant
 
 DOWNTIME_MS = 2_000
@@ -22,19 +24,20 @@ class GivesUp(Participant):
         self.kept = frozenset()
 
 
-def _world(participant: type[Participant], about: str, breaks: str | None) -> SmallWorld:
-    return SmallWorld(
+def _world(participant: type[Participant], about: str, breaks: str | None) -> BoundedModel:
+    return BoundedModel(
         f"Two participants, one transaction and one crash; {about}",
         participant,
-        lambda kind: kind.group(2),
-        breaks=breaks,
-        properties=(
-            ALL_OR_NONE,
-            sometimes("Booked", lambda w: any(node.booked for node in w.having("booked"))),
+        lambda kind: Model(
+            kind.group(2),
+            properties=(
+                ALL_OR_NONE,
+                sometimes("Booked", lambda w: any(node.booked for node in w.having("booked"))),
+            ),
+            invoke=((DESK, Book("ada")),),
+            bounds=Bounds(timers=2, crashes=1),
         ),
-        invoke=((DESK, Book("ada")),),
-        timers=2,
-        crashes=1,
+        breaks=breaks,
     )
 
 

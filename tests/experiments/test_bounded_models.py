@@ -1,16 +1,20 @@
 """Model checking the experiments' bounded models with `--engine check`."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusterlab.check.invariants.raft import ELECTION_SAFETY
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments import CATALOGUE
+from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.experiments.paxos.models import guesses
 from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import figure_8
-from clusterlab.experiments.small_world import SmallWorld
 from clusterlab.protocols.distinguished_proposer import Distinguished
 from tests.effort import some
 
@@ -24,7 +28,7 @@ def test_model_checking_gives_the_expected_result(name):
     assert outcome.ok, outcome.failures()
     assert outcome.states > 0
     assert len(outcome.checks) == len(experiment.worlds)
-    broken = any(world.breaks for world in experiment.worlds)
+    broken = any(model.breaks for model in experiment.worlds)
     assert bool(len(outcome.trace)) == broken, "what goes wrong can be looked at"
 
 
@@ -47,8 +51,10 @@ def test_an_infinite_model_is_searched_deeply_enough():
 
 
 def test_an_unfinished_search_does_not_pass():
-    (world,) = RaftFailover.worlds
-    small = SmallWorld(world.about, world.node, world.nodes, world.bounds, states_max=100)
+    (whole,) = RaftFailover.worlds
+    model = whole.model_for(whole.node)
+    cut_off = replace(model, bounds=replace(model.bounds, states_max=100))
+    small = replace(whole, model_for=lambda _: cut_off)
     assert not small.is_as_expected(small.explore())
 
 
@@ -73,24 +79,28 @@ def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
 
 
 def test_a_passing_model_is_enlarged_until_time_runs_out():
-    world = next(w for w in CATALOGUE["split-brain-stonith"].worlds if w.breaks is None)
-    further = world.explore_further(0.5)
-    assert further.more > 0
+    model = next(w for w in CATALOGUE["split-brain-stonith"].worlds if w.breaks is None)
+    further = model.explore_further(0.5)
+    assert further.increase > 0
     assert further.report.verdict != "violated"
-    assert further.told().startswith(f"also none with each bound raised by {further.more}")
-    assert world.explore_further(0.0) is None
+    assert further.describe().startswith(f"also none with each bound raised by {further.increase}")
+    assert model.explore_further(0.0) is None
 
 
 def test_a_violation_in_a_larger_model_fails_the_check():
     """With one timer each nobody is elected twice; with two, a vote that was forgotten shows."""
-    once = SmallWorld(
-        "One election, and a death",
+    once = BoundedModel(
+        "One election, and a crash",
         ForgetsItsVote,
-        lambda server: server.group(3),
-        properties=ELECTION_SAFETY,
-        timers={"ElectionTimeout": 1, "HeartbeatDue": 0},
-        crashes=1,
-        bound=lambda node: node.current_term <= 1,
+        lambda server: Model(
+            server.group(3),
+            properties=ELECTION_SAFETY,
+            bounds=Bounds(
+                timers={"ElectionTimeout": 1, "HeartbeatDue": 0},
+                crashes=1,
+                constraint=lambda node: node.current_term <= 1,
+            ),
+        ),
     )
 
     class Once(RaftFailover):
