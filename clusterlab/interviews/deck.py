@@ -15,7 +15,7 @@ from pathlib import Path
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import run_experiment
 from clusterlab.interviews.questions import InterviewQuestion, select_questions, topics
-from clusterlab.views.cluster_svg import picture
+from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.state import State
 
 DECK, MODEL = 1_734_902_201, 1_734_902_202
@@ -128,7 +128,7 @@ def _snapshot(run: str) -> str:
     ]
     end = (changes or faults or [len(trace)])[0] + 1
     state = State(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
-    return picture(state.add_all(trace.events[:end]), "auto", trace)
+    return cluster_svg(state.add_all(trace.events[:end]), "auto", trace)
 
 
 def _copy(draft: Path, target: Path) -> None:

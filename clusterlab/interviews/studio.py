@@ -19,7 +19,7 @@ from clusterlab.interviews.crash_tests import CRASH_TESTS, CrashTest, crash
 from clusterlab.interviews.mock import Interview, ScoredAnswer, due_count, format_duration
 from clusterlab.interviews.questions import LEVELS, questions, topics
 from clusterlab.views import show
-from clusterlab.views.cluster_view import Heard
+from clusterlab.views.cluster_view import ResponsiveWidget
 from clusterlab.views.page import script
 from clusterlab.workspace.progress import save_pending
 
@@ -30,7 +30,7 @@ EVENTS_MAX = 30_000
 """The largest trace that is drawn. A longer one would freeze the browser for seconds."""
 
 
-class Stopwatch(Heard):
+class Stopwatch(ResponsiveWidget):
     """A widget that shows the time spent on this question and the time remaining."""
 
     _esm = script("stopwatch")

@@ -9,7 +9,7 @@ from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.maelstrom.clues import Evidence
 from clusterlab.maelstrom.report import Report
 from clusterlab.views.chapters import Chapter
-from clusterlab.views.page import played
+from clusterlab.views.page import replay_page
 
 REPLAY_EVENTS = 12_000
 """Longer traces are cut down to about this many events."""
@@ -27,7 +27,7 @@ def save_replay(folder: Path, trace: Trace, clues: Sequence[Evidence], report: R
             f"This replay has {len(short):,} of the test's {len(trace):,} events: {part}."
         )
     chapters = [Chapter(seq or 0, text) for seq, text in marks]
-    page = played(short, _heading(report), chapters=chapters or None, paragraphs=paragraphs)
+    page = replay_page(short, _heading(report), chapters=chapters or None, paragraphs=paragraphs)
     save_text("the replay", folder / "replay.html", [page])
 
 

@@ -19,7 +19,7 @@ from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Entry
-from clusterlab.views.records import brief, call
+from clusterlab.views.records import brief, format_call
 
 MOVE_MS = 5
 """The cluster time that each move takes.
@@ -46,7 +46,7 @@ class PendingEvent(NamedTuple):
     def text(self) -> str:
         """A short description of the message or timer."""
         payload = self.payload
-        return call(payload.operation) if isinstance(payload, Invoke) else brief(payload)
+        return format_call(payload.operation) if isinstance(payload, Invoke) else brief(payload)
 
 
 class NetworkMove(NamedTuple):

@@ -24,8 +24,8 @@ from clusterlab.core.naming.aliases import aliases, question_name
 from clusterlab.exercises.catalog import find, questions
 from clusterlab.experiments.base import Outcome
 from clusterlab.experiments.question import Question
-from clusterlab.views.cluster_view import Heard
-from clusterlab.views.fallback import LastPicture
+from clusterlab.views.cluster_view import ResponsiveWidget
+from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
 from clusterlab.workspace import progress
 from clusterlab.workspace.old_progress import retired_options
@@ -77,7 +77,7 @@ def option_order(name: str) -> list[int]:
     return places
 
 
-class QuestionWidget(Heard):
+class QuestionWidget(ResponsiveWidget):
     """A question with its options, as a widget."""
 
     _esm = script("question")
@@ -100,7 +100,7 @@ class QuestionWidget(Heard):
             options=[self.question.options[index] for index in self._order],
             chosen=self._order.index(before) if before in self._order else -1,
         )
-        self._fallback = LastPicture(self._repr_mimebundle_, self._static_html)
+        self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
         self.observe(lambda _: self._answered(self._order[self.chosen]), names="chosen")
 
     def _ipython_display_(self) -> None:

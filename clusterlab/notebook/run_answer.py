@@ -21,7 +21,7 @@ from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import as_model
 from clusterlab.protocols.client import Client
 from clusterlab.views import watch
-from clusterlab.views.page import run_of
+from clusterlab.views.page import run_id
 
 CLIENT_PAUSE_MS = 600
 """The pause between a client's operations. A fuzzer's clients are too fast to watch."""
@@ -56,7 +56,7 @@ class AnswerRun:
 
 def _stop_previous_run(shown: Trace) -> None:
     """Stop the answer's cluster, which closes its side panel, if `shown` is a different run."""
-    if _started and run_of(shown) != run_of(_started[-1].trace):
+    if _started and run_id(shown) != run_id(_started[-1].trace):
         _started.pop().stop()
 
 

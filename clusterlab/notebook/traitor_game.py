@@ -27,7 +27,7 @@ from clusterlab.protocols.byzantine.signatures import Signed, mark_forgeries, si
 from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Entry, Host
-from clusterlab.views.records import cut
+from clusterlab.views.records import truncate
 
 NETWORK = Network(delay_ms=(20, 20))
 MOVES_MAX = 100
@@ -201,7 +201,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
             return {
                 "number": self._numbered.index(message) + 1,
                 "type": type(message).__name__,
-                "text": cut(repr(message), TEXT_MAX),
+                "text": truncate(repr(message), TEXT_MAX),
                 "fields": list(message_forms.form(message, suggestions)),
                 **details,
             }
@@ -302,7 +302,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
             sim.settle(sim.now_ms + self._wait_ms)
             action = f"You waited for {self._wait_ms:,g} ms."
         reactions = self._reactions(before, self.trace.events[start:])
-        self.outcome = cut(f"{action} {reactions or 'Nothing visible happens.'}", OUTCOME_MAX)
+        self.outcome = truncate(f"{action} {reactions or 'Nothing visible happens.'}", OUTCOME_MAX)
         self.moves = [*self.moves, move]
         self._check_goal()
 

@@ -21,7 +21,7 @@ from clusterlab.histories.verdict import Verdict
 from clusterlab.views.arrangements import LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter, Script, find_chapters
 from clusterlab.views.cycle_chart import CycleChart
-from clusterlab.views.finding import Finding, Found
+from clusterlab.views.finding import HasViolation, ViolationDisplay
 
 if TYPE_CHECKING:
     from clusterlab.core.display.plot import Plot
@@ -61,10 +61,10 @@ def watch(
         ScenarioError: The layout is unknown or leaves out a node.
     """
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
-    from clusterlab.views.feed import let_time_pass  # noqa: PLC0415 - only needed here
+    from clusterlab.views.feed import start_background_run  # noqa: PLC0415 - only needed here
 
     check_layout(layout, cluster.servers)
-    pace = let_time_pass(cluster, speed)
+    pace = start_background_run(cluster, speed)
     return ClusterView(cluster.trace, cluster, pace, layout=layout, unfold=unfold)
 
 
@@ -72,7 +72,7 @@ def watch(
 def show(what: Verdict) -> IntervalChart | CycleChart: ...
 @overload
 def show(
-    what: Trace | Found,
+    what: Trace | HasViolation,
     nodes: Iterable[Node] = ...,
     layout: LayoutName = ...,
     unfold: Sequence[Part] = ...,
@@ -80,7 +80,7 @@ def show(
     chapters: Script | None = ...,
 ) -> ClusterView: ...
 def show(
-    what: Trace | Found | Verdict,
+    what: Trace | HasViolation | Verdict,
     nodes: Iterable[Node] = (),
     layout: LayoutName = "auto",
     unfold: Sequence[Part] = (),
@@ -124,10 +124,10 @@ def show(
         return IntervalChart(what)
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
 
-    trace = _run_of(what, nodes)
+    trace = _trace_of(what, nodes)
     found = _chapters_of(trace, chapters)
     return ClusterView(
-        trace, finding=Finding.of(what), layout=layout, unfold=unfold, chapters=found
+        trace, finding=ViolationDisplay.of(what), layout=layout, unfold=unfold, chapters=found
     )
 
 
@@ -141,7 +141,7 @@ def _chapters_of(trace: Trace, script: Script | None) -> tuple[Chapter, ...] | N
     return None if script is None else find_chapters(trace, script)
 
 
-def _run_of(what: Trace | Found, nodes: Iterable[Node] = ()) -> Trace:
+def _trace_of(what: Trace | HasViolation, nodes: Iterable[Node] = ()) -> Trace:
     trace = what if isinstance(what, Trace) else what.trace
     if trace is None:
         raise TraceError(
@@ -192,7 +192,7 @@ def svg_of(what: object) -> str | None:
 
 
 def save_html(
-    what: Trace | Found,
+    what: Trace | HasViolation,
     path: str | os.PathLike[str],
     nodes: Iterable[Node] = (),
     *,
@@ -215,5 +215,7 @@ def save_html(
     """
     from clusterlab.views.page import save  # noqa: PLC0415 - only needed here
 
-    trace = _run_of(what, nodes)
-    return save(trace, path, finding=Finding.of(what), chapters=_chapters_of(trace, chapters))
+    trace = _trace_of(what, nodes)
+    return save(
+        trace, path, finding=ViolationDisplay.of(what), chapters=_chapters_of(trace, chapters)
+    )

@@ -33,7 +33,7 @@ REGION_GAP = 0.04
 TWO, THREE = 2, 3
 TIER_ROWS = 8
 """The maximum number of nodes in a column. Larger tiers use several columns."""
-DEEPEST = 3
+MAX_NESTING = 3
 """How many levels of nesting to search for node names in a node's fields."""
 
 
@@ -51,25 +51,25 @@ class Arrangement(NamedTuple):
     """The node positions in a layout, as fractions of the width and height."""
 
     name: str
-    places: dict[NodeId, Point]
+    positions: dict[NodeId, Point]
     boxes: tuple[Box, ...] = ()
-    words: Mapping[NodeId, str] = {}
+    label_sides: Mapping[NodeId, str] = {}
     """Where to put the labels that don't go below their nodes: `above` or `right`."""
-    bulge: float = 0.0
+    curvature: float = 0.0
     """The curvature of message paths, as a fraction of their length. In the line layout, a straight
     path would cross other nodes.
     """
 
     def for_browser(self) -> dict[str, Any]:
         """Return the arrangement as JSON-compatible data."""
-        places = {name: [round(x, 4), round(y, 4)] for name, (x, y) in self.places.items()}
+        positions = {name: [round(x, 4), round(y, 4)] for name, (x, y) in self.positions.items()}
         boxes = [[box.name, *(round(v, 4) for v in box[1:])] for box in self.boxes]
         return {
             "name": self.name,
-            "places": places,
+            "places": positions,
             "boxes": boxes,
-            "bulge": self.bulge,
-            "words": dict(self.words),
+            "bulge": self.curvature,
+            "words": dict(self.label_sides),
         }
 
 
@@ -108,7 +108,7 @@ def arrange(
     if not isinstance(layout, str):
         return _regions(layout, {} if trace is None else contacts(trace))
     if layout == "line":
-        return Arrangement("line", _line(servers), bulge=0.3)
+        return Arrangement("line", _line(servers), curvature=0.3)
     if layout == "tree":
         return Arrangement("tree", _tree(servers))
     if layout == "force":
@@ -155,7 +155,7 @@ def contacts(trace: Trace) -> Links:
     return links
 
 
-_read: WeakKeyDictionary[Trace, tuple[int, Links]] = WeakKeyDictionary()
+_scanned: WeakKeyDictionary[Trace, tuple[int, Links]] = WeakKeyDictionary()
 """For each trace, the number of events read so far and the links that those events revealed."""
 
 
@@ -163,14 +163,14 @@ def _recipients(trace: Trace) -> Links:
     """Return the recipients of each node's messages. Only new events are scanned."""
     events = trace.events
     end = len(events)
-    begin, before = _read.get(trace, (0, {}))
+    begin, before = _scanned.get(trace, (0, {}))
     if begin > end:
         begin, before = 0, {}
     links = {node: set(others) for node, others in before.items()}
     for event in events[begin:end]:
         if event.kind == "send" and event.node is not None and event.data["dst"] != WORLD:
             links.setdefault(event.node, set()).add(event.data["dst"])
-    _read[trace] = end, links
+    _scanned[trace] = end, links
     return links
 
 
@@ -179,12 +179,12 @@ def _names_in(value: object, names: set[NodeId], depth: int = 0) -> set[NodeId]:
         return {value} & names
     if isinstance(value, Mapping):
         value = [*value, *value.values()]
-    if depth > DEEPEST or not isinstance(value, list | tuple | set | frozenset):
+    if depth > MAX_NESTING or not isinstance(value, list | tuple | set | frozenset):
         return set()
     return set().union(*(_names_in(item, names, depth + 1) for item in value))
 
 
-def _kinds(
+def _by_class(
     servers: Sequence[NodeId], nodes: Mapping[NodeId, Node], links: Links
 ) -> list[list[NodeId]]:
     """Group the servers by class.
@@ -222,7 +222,7 @@ def _tiers(servers: Sequence[NodeId], trace: Trace) -> Arrangement | None:
     if not all(name in nodes for name in servers):
         return None
     links = contacts(trace)
-    waiting = _kinds(servers, nodes, links)
+    waiting = _by_class(servers, nodes, links)
     if len(waiting) < 2:
         return None
     reached = {name for client in links.keys() - set(servers) for name in links[client]}
@@ -238,7 +238,7 @@ def _tiers(servers: Sequence[NodeId], trace: Trace) -> Arrangement | None:
 
 
 def _in_columns(tiers: Sequence[Sequence[NodeId]]) -> Arrangement:
-    places: dict[NodeId, Point] = {}
+    positions: dict[NodeId, Point] = {}
     above = []
     for i, tier in enumerate(tiers):
         columns = math.ceil(len(tier) / TIER_ROWS)
@@ -249,9 +249,9 @@ def _in_columns(tiers: Sequence[Sequence[NodeId]]) -> Arrangement:
             y = 0.5 if rows == 1 else 0.5 + (k % rows / (rows - 1) - 0.5) * (1 - 0.55 / rows)
             # Curve the column, so that a link between two nodes doesn't pass through a third.
             bow = 0.4 * (y - 0.5) ** 2 if rows > TWO and columns == 1 else 0.0
-            places[name] = ((i + 0.5 + bow + 0.6 * (k // rows / columns)) / len(tiers), y)
+            positions[name] = ((i + 0.5 + bow + 0.6 * (k // rows / columns)) / len(tiers), y)
     beside = {**dict.fromkeys(above, "above"), **dict.fromkeys(tiers[-1], "right")}
-    return Arrangement("tiers", places, words=beside)
+    return Arrangement("tiers", positions, label_sides=beside)
 
 
 def _line(servers: Sequence[NodeId]) -> dict[NodeId, Point]:
@@ -265,9 +265,9 @@ def _tree(servers: Sequence[NodeId]) -> dict[NodeId, Point]:
     across: dict[int, float] = {}
     leaves = 0
 
-    def place(i: int) -> float:
+    def position(i: int) -> float:
         nonlocal leaves
-        children = [place(child) for child in (2 * i + 1, 2 * i + 2) if child < count]
+        children = [position(child) for child in (2 * i + 1, 2 * i + 2) if child < count]
         if not children:
             leaves += 1
             children = [leaves - 0.5]
@@ -275,7 +275,7 @@ def _tree(servers: Sequence[NodeId]) -> dict[NodeId, Point]:
         return across[i]
 
     if servers:
-        place(0)
+        position(0)
     down = [(i + 1).bit_length() - 0.5 for i in range(count)]
     return {name: (across[i] / leaves, down[i] / depth) for i, name in enumerate(servers)}
 
@@ -289,7 +289,7 @@ def _regions(layout: Regions, links: Links) -> Arrangement:
     columns = len(names) if len(names) <= 4 else math.ceil(len(names) / 2)
     rows = math.ceil(len(names) / max(columns, 1))
     servers = {node for region in layout.values() for node in region}
-    places: dict[NodeId, Point] = {}
+    positions: dict[NodeId, Point] = {}
     boxes = []
     for i, name in enumerate(names):
         width, height = 1 / columns - REGION_GAP, 1 / rows - REGION_GAP
@@ -298,12 +298,12 @@ def _regions(layout: Regions, links: Links) -> Arrangement:
         boxes.append(Box(str(name), x, y, width, height))
         at_home = [c for c in links.keys() - servers if links[c] and links[c] <= {*layout[name]}]
         inside = [*sorted(at_home), *layout[name]]
-        for node, (u, v) in zip(inside, _inside(len(inside), columns), strict=True):
-            places[node] = (x + width * u, y + height * v)
-    return Arrangement("regions", places, tuple(boxes))
+        for node, (u, v) in zip(inside, _positions_in_box(len(inside), columns), strict=True):
+            positions[node] = (x + width * u, y + height * v)
+    return Arrangement("regions", positions, tuple(boxes))
 
 
-def _inside(count: int, boxes: int) -> list[Point]:
+def _positions_in_box(count: int, boxes: int) -> list[Point]:
     """Position `count` nodes in a box. A few nodes form a ring, and larger numbers form rows."""
     if count == 1:
         return [(0.5, 0.5)]

@@ -62,11 +62,11 @@ def find_chapters(trace: Trace, script: Script) -> tuple[Chapter, ...]:
     Raises:
         TraceError: A chapter is malformed, or no event matches its anchor.
     """
-    events = list(_described(trace))
+    events = list(_events_with_keywords(trace))
     chapters: list[Chapter] = []
     start = 0
     for number, entry in enumerate(script, 1):
-        anchor, caption = _checked(number, entry)
+        anchor, caption = _validate_entry(number, entry)
         if anchor == END and events:
             position: int | None = len(events) - 1
         else:
@@ -75,7 +75,7 @@ def find_chapters(trace: Trace, script: Script) -> tuple[Chapter, ...]:
         if position is None:
             raise TraceError(_explain_no_match(number, anchor, events))
         event = events[position][0]
-        chapters.append(Chapter(event.seq, _filled(caption, event)))
+        chapters.append(Chapter(event.seq, _fill_placeholders(caption, event)))
         start = position + 1
         # One step may match twice, for example with a note and a new role of the same name.
         for later_position in range(start, len(events)):
@@ -102,7 +102,7 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
         elif kind == "state" and _takes_new_role(event, roles) and data.get("role") in LEADER_ROLES:
             text = f"{event.node} becomes {data.get('title') or data['role']}."
         elif kind in _CAPTIONS:
-            text = _filled(_CAPTIONS[kind], event)
+            text = _fill_placeholders(_CAPTIONS[kind], event)
             if kind in ("kill", "error"):
                 roles.pop(event.node, None)
         else:
@@ -119,7 +119,7 @@ def _takes_new_role(event: AnyEvent, roles: dict[str | None, object]) -> bool:
     return previous != roles[event.node]
 
 
-def _described(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
+def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
     """Yield each event with the lowercase words that an anchor can use for it."""
     roles: dict[str | None, object] = {}
     for event in trace:
@@ -146,7 +146,7 @@ def _endpoints(event: AnyEvent) -> tuple[object, object]:
     return event.data.get("src", event.node), event.data.get("dst", event.node)
 
 
-def _checked(number: int, entry: object) -> tuple[Anchor, str]:
+def _validate_entry(number: int, entry: object) -> tuple[Anchor, str]:
     match entry:
         case (anchor, str(caption)) if callable(anchor) or (
             isinstance(anchor, str) and anchor.strip()
@@ -180,7 +180,7 @@ def _explain_no_match(number: int, anchor: Anchor, events: list[tuple[AnyEvent, 
     return f"No event in this run matches chapter {number} ({name}). {hint}"
 
 
-def _filled(caption: str, event: AnyEvent) -> str:
+def _fill_placeholders(caption: str, event: AnyEvent) -> str:
     """Replace the placeholders in a caption. Any other braces are left as they are."""
     src, dst = _endpoints(event)
     values = {"node": event.node, "src": src, "dst": dst, "time": f"{event.at_ms:,.0f} ms"}

@@ -10,39 +10,39 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrange, contacts
 from clusterlab.views.figures import figure_rows
-from clusterlab.views.layout import Layout, Ways, lay_out, place_clients
+from clusterlab.views.layout import Layout, Routes, lay_out, place_clients
 from clusterlab.views.palette import (
-    DISK_LOOKS,
-    LEADS,
-    SIGNS,
-    MessageLook,
+    DISK_STYLES,
+    ICONS,
+    LEADER_ROLES,
+    MessageStyle,
     Point,
-    message_look,
-    regular,
-    role_look,
+    message_style,
+    regular_polygon,
+    role_style,
 )
-from clusterlab.views.records import brief, cut, link_words, type_of
-from clusterlab.views.state import NodeState, State, clock_words, node_words, sentence
+from clusterlab.views.records import brief, describe_link_faults, truncate, type_of
+from clusterlab.views.state import NodeState, State, describe_skew, describe_state, node_headline
 from clusterlab.views.svg import (
+    BACKGROUND,
     BAD,
-    DOUBTFUL,
     FAINT,
     FONT,
-    GROUND,
     INK,
     MUTED,
     PALE,
+    UNCERTAIN,
     element,
     stroke,
     text_at,
 )
 
 WIDTH, HEIGHT, FOOT = 900, 380, 52
-CROWD = 9
+LABELED_NODES_MAX = 9
 """The maximum number of nodes that get labels."""
-SMALL = 13
+MIN_NAMED_RADIUS = 13
 """The smallest radius, in px, at which a node's name fits inside it."""
-HEAD_LETTER, LETTER = 7.3, 6.5
+HEAD_CHAR_WIDTH, CHAR_WIDTH = 7.3, 6.5
 """The approximate width of a character in the first and second lines of a label."""
 CLIENT_REACH = 20
 
@@ -50,7 +50,7 @@ DEAD = "#eceef0"
 CROSS = "M-9 -9 L9 9 M9 -9 L-9 9"
 
 
-def picture(
+def cluster_svg(
     state: State,
     layout: LayoutName = AUTO,
     trace: Trace | None = None,
@@ -73,24 +73,24 @@ def picture(
     arrangement = arrange(layout, state.servers, trace)
     ring = lay_out(state.servers, state.groups, WIDTH, HEIGHT, arrangement)
     clients = place_clients(state.clients, state.groups, ring, WIDTH, HEIGHT)
-    places = {**clients, **{name: ring.places[name] for name in state.servers}}
+    positions = {**clients, **{name: ring.positions[name] for name in state.servers}}
     known = {} if trace is None else contacts(trace)
     links = {frozenset((a, b)) for a in known for b in known[a]}
-    ways = Ways(places, {*clients}, ring.radius)
-    words = sentence(state)
+    routes = Routes(positions, {*clients}, ring.radius)
+    words = describe_state(state)
     parts = [
         f"<title>{escape(words)}</title>",
-        element("rect", width=WIDTH, height=height, rx=8, fill=GROUND),
+        element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND),
         *_regions(ring),
-        *(_arrows(arrows, ways) if arrows else _mesh(state, places, links)),
-        *_walls(ring),
-        *_bad_links(state, ways),
-        *_flights(state, ways),
+        *(_arrows(arrows, routes) if arrows else _mesh(state, positions, links)),
+        *_partition_lines(ring),
+        *_bad_links(state, routes),
+        *_messages_in_flight(state, routes),
         *(_server(state, state.nodes[name], ring) for name in state.servers),
         *(
             part
             for name in state.servers
-            for part in _words_beside(state.nodes[name], ring, places)
+            for part in _node_label(state.nodes[name], ring, positions)
         ),
         *(part for name in clients for part in _client(state.nodes[name], clients[name])),
         text_at(24, HEIGHT + 12, words, 13, INK),
@@ -110,8 +110,8 @@ def picture(
     )
 
 
-def _at(place: Point, more: str = "") -> str:
-    return f"translate({place[0]:.1f} {place[1]:.1f}){more}"
+def _at(position: Point, more: str = "") -> str:
+    return f"translate({position[0]:.1f} {position[1]:.1f}){more}"
 
 
 # --- regions, links, walls and messages ---
@@ -121,96 +121,98 @@ def _regions(layout: Layout) -> Iterator[str]:
     for box in layout.boxes:
         at = {"x": box.x, "y": box.y, "width": box.width, "height": box.height, "rx": 12}
         yield element("rect", class_="region", fill="#f7f8f9", stroke=FAINT, **at)
-        name = cut(box.name, int(box.width / 8))
+        name = truncate(box.name, int(box.width / 8))
         yield text_at(box.x + 12, box.y + 18, name, 13, MUTED, weight=600)
 
 
 def _mesh(
-    state: State, places: Mapping[NodeId, Point], links: set[frozenset[NodeId]]
+    state: State, positions: Mapping[NodeId, Point], links: set[frozenset[NodeId]]
 ) -> Iterator[str]:
     """Draw the links of a small cluster, except those broken by a partition or an isolation."""
-    servers = state.servers if len(state.servers) <= CROWD else []
+    servers = state.servers if len(state.servers) <= LABELED_NODES_MAX else []
     side = {name: i for i, group in enumerate(state.groups) for name in group}
     for a, b in combinations(servers, 2):
         plugged = state.nodes[a].isolated is None and state.nodes[b].isolated is None
         if plugged and side.get(a) == side.get(b) and (not links or {a, b} in links):
-            (x1, y1), (x2, y2) = places[a], places[b]
+            (x1, y1), (x2, y2) = positions[a], positions[b]
             yield element("line", x1=x1, y1=y1, x2=x2, y2=y2, stroke=FAINT, stroke_opacity=0.7)
 
 
-def _arrows(arrows: list[tuple[NodeId, NodeId]], ways: Ways) -> Iterator[str]:
-    for way in filter(None, (ways.get(src, dst) for src, dst in arrows if src != dst)):
-        (x1, y1), (x2, y2) = way
+def _arrows(arrows: list[tuple[NodeId, NodeId]], routes: Routes) -> Iterator[str]:
+    for route in filter(None, (routes.get(src, dst) for src, dst in arrows if src != dst)):
+        (x1, y1), (x2, y2) = route
         turn = f" rotate({math.degrees(math.atan2(y2 - y1, x2 - x1)):.1f})"
         yield stroke(f"M{x1:.1f} {y1:.1f} L{x2:.1f} {y2:.1f}", MUTED, 2, class_="arrow")
-        yield stroke("M-9 -6 L0 0 L-9 6", MUTED, 2, transform=_at(way.end, turn))
+        yield stroke("M-9 -6 L0 0 L-9 6", MUTED, 2, transform=_at(route.end, turn))
 
 
-def _walls(layout: Layout) -> Iterator[str]:
-    if layout.walls:
-        d = " ".join(f"M{a:.1f} {b:.1f} L{x:.1f} {y:.1f}" for (a, b), (x, y) in layout.walls)
+def _partition_lines(layout: Layout) -> Iterator[str]:
+    if layout.partition_lines:
+        d = " ".join(
+            f"M{a:.1f} {b:.1f} L{x:.1f} {y:.1f}" for (a, b), (x, y) in layout.partition_lines
+        )
         yield stroke(d, MUTED, 9, "15 2.5", class_="wall")
 
 
-def _bad_links(state: State, ways: Ways) -> Iterator[str]:
+def _bad_links(state: State, routes: Routes) -> Iterator[str]:
     """Draw each faulty link as a labeled arrow, with a bar if the link is blocked."""
     for (src, dst), event in state.links.items():
-        way = ways.get(src, dst)
-        if way is None:
+        route = routes.get(src, dst)
+        if route is None:
             continue
         blocked = bool(event.data.get("block"))
         dash = "6 4" if blocked else "1.5 7" if event.data.get("loss") else "12 6"
-        colour = BAD if blocked else DOUBTFUL
-        (x1, y1), (x2, y2) = way.start, way.end
+        color = BAD if blocked else UNCERTAIN
+        (x1, y1), (x2, y2) = route.start, route.end
         sign = "M0 -9 L0 9 M-12 -5 L-6 0 L-12 5" if blocked else "M-4 -5 L4 0 L-4 5"
         turn = f" rotate({math.degrees(math.atan2(y2 - y1, x2 - x1)):.1f})"
         d, round_ = f"M{x1:.1f} {y1:.1f} L{x2:.1f} {y2:.1f}", {"stroke_linecap": "round"}
-        yield stroke(d, colour, 2, dash, **round_)
+        yield stroke(d, color, 2, dash, **round_)
         yield stroke(
-            sign, colour, 4 if blocked else 2, transform=_at(way.point(0.6), turn), **round_
+            sign, color, 4 if blocked else 2, transform=_at(route.point(0.6), turn), **round_
         )
-        x, y = way.point(0.4)
-        for i, words in enumerate(link_words(event.data)):
+        x, y = route.point(0.4)
+        for i, words in enumerate(describe_link_faults(event.data)):
             yield text_at(x, y + 13 * i - 8, words, 11, INK, "middle")
 
 
-def _flights(state: State, ways: Ways) -> Iterator[str]:
+def _messages_in_flight(state: State, routes: Routes) -> Iterator[str]:
     """Draw the messages in flight.
 
     Duplicates have a shadow, reordered messages have a ring, and held messages have bars.
     """
     for event in state.flights.values():
         src, dst, msg = event.node, event.data["dst"], event.data["msg"]
-        way = ways.get(src, dst)
-        if way is None:
+        route = routes.get(src, dst)
+        if route is None:
             continue
         delay_ms = event.data.get("delay_ms") or 10.0
         held = state.held.get(event.seq)
         at_ms = state.at_ms if held is None else held
-        place = way.point(min(0.86, 0.14 + 0.72 * max(0.0, at_ms - event.at_ms) / delay_ms))
-        look = message_look(type_of(msg))
+        position = route.point(min(0.86, 0.14 + 0.72 * max(0.0, at_ms - event.at_ms) / delay_ms))
+        style = message_style(type_of(msg))
         marks = [f"<title>{escape(f'{src} to {dst}: {brief(msg)}')}</title>"]
         if event.kind == "duplicate":
-            marks.append(element("g", _message_shape(look, GROUND), transform=_at((4, -4))))
-        marks.append(_message_shape(look))
+            marks.append(element("g", _message_shape(style, BACKGROUND), transform=_at((4, -4))))
+        marks.append(_message_shape(style))
         if event.data.get("reordered"):
             ring = {"fill": "none", "stroke": INK, "stroke_width": 1.5, "stroke_dasharray": "3 3"}
             marks.append(element("circle", r=10, **ring))
         if held is not None:
             marks.append(stroke("M-10.5 -8 v16 M10.5 -8 v16", INK, 3))
-        yield element("g", "".join(marks), class_="message", transform=_at(place))
+        yield element("g", "".join(marks), class_="message", transform=_at(position))
 
 
-def _message_shape(look: MessageLook, fill: str | None = None) -> str:
+def _message_shape(style: MessageStyle, fill: str | None = None) -> str:
     line = {
-        "fill": fill or look.colour,
-        "stroke": look.colour if fill else GROUND,
+        "fill": fill or style.colour,
+        "stroke": style.colour if fill else BACKGROUND,
         "stroke_width": 1.5,
         "stroke_linejoin": "round",
     }
-    if not look.corners:
+    if not style.corners:
         return element("circle", r=5.5, **line)
-    points = " ".join(f"{5.5 * x:.1f},{5.5 * y:.1f}" for x, y in look.corners)
+    points = " ".join(f"{5.5 * x:.1f},{5.5 * y:.1f}" for x, y in style.corners)
     return element("polygon", points=points, **line)
 
 
@@ -219,10 +221,10 @@ def _message_shape(look: MessageLook, fill: str | None = None) -> str:
 
 def _server(state: State, node: NodeState, layout: Layout) -> str:
     radius = layout.radius
-    look = role_look(node.role)
-    ink = INK if node.dead or node.paused else look.ink
+    style = role_style(node.role)
+    ink = INK if node.dead or node.paused else style.ink
     parts = [
-        element("circle", r=radius + (3 if radius < SMALL else 10), fill=GROUND),
+        element("circle", r=radius + (3 if radius < MIN_NAMED_RADIUS else 10), fill=BACKGROUND),
         *_timer(state, node, radius),
     ]
     if node.dead:
@@ -231,35 +233,35 @@ def _server(state: State, node: NodeState, layout: Layout) -> str:
         at = {"transform": f"scale({radius / 13:.2f})", "stroke_linecap": "round"}
         parts.append(stroke(CROSS, "#c3c8ce", 3, **at))
     else:
-        body = radius * look.scale
+        body = radius * style.scale
         opacity = 0.45 if node.paused else None
-        parts.append(_body(look.sides, look.turn, body, look.colour, opacity))
-    if node.role in LEADS:
+        parts.append(_body(style.sides, style.turn, body, style.colour, opacity))
+    if node.role in LEADER_ROLES:
         crown = {"fill": "#e69f00", "stroke": INK, "stroke_width": 1.5, "stroke_linejoin": "round"}
-        parts.append(element("path", d=SIGNS["crown"], transform=_at((0, -radius - 13)), **crown))
+        parts.append(element("path", d=ICONS["crown"], transform=_at((0, -radius - 13)), **crown))
     if node.isolated:
         cage = {"fill": "none", "stroke": MUTED, "stroke_width": 6, "stroke_dasharray": "10 2"}
         parts.append(element("circle", r=radius + 15, **cage))
-    if radius >= SMALL:
+    if radius >= MIN_NAMED_RADIUS:
         y = radius * (-0.06 if node.paused else 0.2)
         size = round(min(16, radius * 0.56), 1)
-        parts.append(text_at(0, y, cut(node.name, 4), size, ink, "middle", 600))
+        parts.append(text_at(0, y, truncate(node.name, 4), size, ink, "middle", 600))
     if node.paused:
-        y = radius * 0.36 if radius >= SMALL else -4
+        y = radius * 0.36 if radius >= MIN_NAMED_RADIUS else -4
         parts.append(stroke(f"M-4 {y:.1f} v8 M4 {y:.1f} v8", ink, 3))
     parts += [*_marks(node, radius), *_queue(node.waiting, radius)]
-    place = _at(layout.places[node.name])
-    return element("g", "".join(parts), class_="node", data_node=node.name, transform=place)
+    position = _at(layout.positions[node.name])
+    return element("g", "".join(parts), class_="node", data_node=node.name, transform=position)
 
 
-def _body(sides: int, turn: float, radius: float, colour: str, opacity: float | None) -> str:
+def _body(sides: int, turn: float, radius: float, color: str, opacity: float | None) -> str:
     if not sides:
-        return element("circle", r=radius, fill=colour, opacity=opacity)
+        return element("circle", r=radius, fill=color, opacity=opacity)
     return element(
         "polygon",
-        points=" ".join(f"{x:.1f},{y:.1f}" for x, y in regular(sides, turn, radius * 0.92)),
-        fill=colour,
-        stroke=colour,
+        points=" ".join(f"{x:.1f},{y:.1f}" for x, y in regular_polygon(sides, turn, radius * 0.92)),
+        fill=color,
+        stroke=color,
         stroke_width=radius * 0.2,
         stroke_linejoin="round",
         opacity=opacity,
@@ -269,33 +271,37 @@ def _body(sides: int, turn: float, radius: float, colour: str, opacity: float | 
 def _marks(node: NodeState, radius: float) -> Iterator[str]:
     line = {"stroke_width": 1.5, "stroke_linecap": "round"}
     aside = radius * 0.72 + 7
-    trouble = DISK_LOOKS.get(node.disk)
+    trouble = DISK_STYLES.get(node.disk)
     if trouble is not None:
-        d, place = SIGNS["disk"] + trouble.sign, _at((aside, aside), " scale(1.3)")
+        d, position = ICONS["disk"] + trouble.sign, _at((aside, aside), " scale(1.3)")
         dash = "2.5 2.5" if node.disk == "lies" else None
-        look = {"fill": GROUND, "stroke": BAD, "stroke_dasharray": dash, **line}
-        yield element("path", class_="disk", d=d, transform=place, **look)
-        if radius >= SMALL:
+        style = {"fill": BACKGROUND, "stroke": BAD, "stroke_dasharray": dash, **line}
+        yield element("path", class_="disk", d=d, transform=position, **style)
+        if radius >= MIN_NAMED_RADIUS:
             yield text_at(aside + 12, aside + 5, trouble.words, 11, INK)
-    elif node.disk and radius >= SMALL:
-        look = {"fill": "#a8d9cb", "stroke": MUTED, **line}
-        yield element("path", class_="disk", d=SIGNS["disk"], transform=_at((aside, aside)), **look)
-    words = clock_words(node)
+    elif node.disk and radius >= MIN_NAMED_RADIUS:
+        style = {"fill": "#a8d9cb", "stroke": MUTED, **line}
+        yield element(
+            "path", class_="disk", d=ICONS["disk"], transform=_at((aside, aside)), **style
+        )
+    words = describe_skew(node)
     if words:
-        place = _at((-aside, aside))
-        yield element("path", d=SIGNS["clock"], transform=place, fill=GROUND, stroke=INK, **line)
+        position = _at((-aside, aside))
+        yield element(
+            "path", d=ICONS["clock"], transform=position, fill=BACKGROUND, stroke=INK, **line
+        )
         yield text_at(-aside - 10, aside + 4, words, 11, INK, "end")
 
 
 def _queue(waiting: int, radius: float) -> Iterator[str]:
     """Draw a badge that shows a node's queue length. The badge grows with the queue."""
     if waiting:
-        most = min(10.0 if radius < SMALL else 22.0, 6 + math.sqrt(waiting))
-        place = _at((radius * 0.72 + most / 2, -radius * 0.72 - most / 2))
+        most = min(10.0 if radius < MIN_NAMED_RADIUS else 22.0, 6 + math.sqrt(waiting))
+        position = _at((radius * 0.72 + most / 2, -radius * 0.72 - most / 2))
         disc = element("circle", r=round(most, 1), fill="#f0e442", stroke=INK, stroke_width=1)
         size = round(min(13, most * (1.15 if waiting < 100 else 0.85)), 1)
         number = text_at(0, size * 0.36, str(waiting), size, INK, "middle", 600)
-        yield element("g", disc + number, class_="queue", transform=place)
+        yield element("g", disc + number, class_="queue", transform=position)
 
 
 def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
@@ -305,7 +311,7 @@ def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
         return
     set_at, due = timer
     left = min(1.0, max(0.0, (due - state.at_ms) / max(due - set_at, 1e-9)))
-    ring = radius + (3 if radius < SMALL else 6.5)
+    ring = radius + (3 if radius < MIN_NAMED_RADIUS else 6.5)
     around = 2 * math.pi * ring
     if left > 0:
         yield element(
@@ -314,32 +320,34 @@ def _timer(state: State, node: NodeState, radius: float) -> Iterator[str]:
             r=ring,
             fill="none",
             stroke=MUTED,
-            stroke_width=1.75 if radius < SMALL else 3.5,
+            stroke_width=1.75 if radius < MIN_NAMED_RADIUS else 3.5,
             stroke_dasharray=f"{left * around:.1f} {around:.1f}",
             transform="rotate(-90)",
         )
 
 
-def _words_beside(node: NodeState, layout: Layout, places: Mapping[NodeId, Point]) -> Iterator[str]:
+def _node_label(
+    node: NodeState, layout: Layout, positions: Mapping[NodeId, Point]
+) -> Iterator[str]:
     """Draw a node's label.
 
     In a large cluster, draw only the node's name, and only if the name doesn't fit inside the node.
     """
-    x, y = layout.places[node.name]
+    x, y = layout.positions[node.name]
     radius = layout.radius
-    if radius < SMALL and layout.fixed:
-        dy = -radius - 9 if layout.bulge and _is_odd(node.name, layout) else radius + 15
-        yield text_at(x, y + dy, cut(node.name, 8), 10, INK, "middle", 600)
+    if radius < MIN_NAMED_RADIUS and layout.fixed:
+        dy = -radius - 9 if layout.curvature and _is_odd(node.name, layout) else radius + 15
+        yield text_at(x, y + dy, truncate(node.name, 8), 10, INK, "middle", 600)
         return
-    if radius < SMALL:
+    if radius < MIN_NAMED_RADIUS:
         turn = math.atan2((y - HEIGHT / 2 - 6) * 1.6, x - WIDTH / 2)
         across, away = math.cos(turn), radius + 11
         anchor = "start" if across > 0.4 else "end" if across < -0.4 else "middle"
         x, y = x + across * away, y + math.sin(turn) * away * 1.15 + 3.5
-        yield text_at(x, y, cut(node.name, 16), 10, INK, anchor, 600)
+        yield text_at(x, y, truncate(node.name, 16), 10, INK, anchor, 600)
         return
-    crowd = len(layout.places) > CROWD
-    head, label = ("", "") if crowd else (node_words(node), node.label)
+    crowd = len(layout.positions) > LABELED_NODES_MAX
+    head, label = ("", "") if crowd else (node_headline(node), node.label)
     if len(node.name) > 4:
         head = " · ".join(filter(None, [node.name, head]))
     away = radius + (24 if node.isolated else 16)
@@ -347,18 +355,25 @@ def _words_beside(node: NodeState, layout: Layout, places: Mapping[NodeId, Point
         "left": (-away, -1.0, "end"),
         "right": (away, -1.0, "start"),
         "below": (0.0, away + 9, "middle"),
-        "above": (0.0, -away - (24 if label else 8) - 6 * (node.role in LEADS), "middle"),
-    }[_side(node.name, layout, places, max(HEAD_LETTER * len(head), LETTER * len(label)) / 2)]
-    yield text_at(x + dx, y + dy + (0 if label else 5), cut(head, 34), 13, INK, anchor, 600)
-    yield text_at(x + dx, y + dy + 16, cut(label, 34), 12, MUTED, anchor)
+        "above": (0.0, -away - (24 if label else 8) - 6 * (node.role in LEADER_ROLES), "middle"),
+    }[
+        _side(
+            node.name,
+            layout,
+            positions,
+            max(HEAD_CHAR_WIDTH * len(head), CHAR_WIDTH * len(label)) / 2,
+        )
+    ]
+    yield text_at(x + dx, y + dy + (0 if label else 5), truncate(head, 34), 13, INK, anchor, 600)
+    yield text_at(x + dx, y + dy + 16, truncate(label, 34), 12, MUTED, anchor)
 
 
-def _side(name: NodeId, layout: Layout, places: Mapping[NodeId, Point], half: float) -> str:
+def _side(name: NodeId, layout: Layout, positions: Mapping[NodeId, Point], half: float) -> str:
     """Choose a side for a node's label, so that the label doesn't cover another node."""
     if layout.fixed:
-        odd = layout.bulge and _is_odd(name, layout)
-        return layout.words.get(name, "above" if odd else "below")
-    x, y = layout.places[name]
+        odd = layout.curvature and _is_odd(name, layout)
+        return layout.label_sides.get(name, "above" if odd else "below")
+    x, y = layout.positions[name]
     reach = layout.radius + 12
     outwards = "left" if x < WIDTH / 2 - 20 else "right"
     away = layout.radius + 17 + half
@@ -366,39 +381,39 @@ def _side(name: NodeId, layout: Layout, places: Mapping[NodeId, Point], half: fl
     inwards = "right" if outwards == "left" else "left"
 
     def hides(side: str, other: NodeId) -> bool:
-        near = reach if other in layout.places else CLIENT_REACH
-        dx, dy = (abs(a - b) for a, b in zip(middles[side], places[other], strict=True))
+        near = reach if other in layout.positions else CLIENT_REACH
+        dx, dy = (abs(a - b) for a, b in zip(middles[side], positions[other], strict=True))
         return other != name and dx < near + half and dy < near + 18
 
-    for side in (outwards, "below" if layout.walls else inwards):
-        if not any(hides(side, other) for other in places):
+    for side in (outwards, "below" if layout.partition_lines else inwards):
+        if not any(hides(side, other) for other in positions):
             return side
     return "below" if y < HEIGHT / 2 else outwards
 
 
 def _is_odd(name: NodeId, layout: Layout) -> bool:
     """Whether a node's label goes above it in the line layout, where labels alternate."""
-    return list(layout.places).index(name) % 2 == 1
+    return list(layout.positions).index(name) % 2 == 1
 
 
-def _client(node: NodeState, place: Point) -> Iterator[str]:
-    ground, ink = (DEAD, PALE) if node.dead else (GROUND, INK)
+def _client(node: NodeState, position: Point) -> Iterator[str]:
+    ground, ink = (DEAD, PALE) if node.dead else (BACKGROUND, INK)
     box = element(
         "rect", x=-17, y=-13, width=34, height=26, rx=7, fill=ground, stroke=ink, stroke_width=1.5
     )
     size = 12 if len(node.name) <= 4 else 9.5
-    name = text_at(0, 4.5, cut(node.name, 6), size, ink, "middle", 600)
-    yield element("g", box + name, class_="node", data_node=node.name, transform=_at(place))
+    name = text_at(0, 4.5, truncate(node.name, 6), size, ink, "middle", 600)
+    yield element("g", box + name, class_="node", data_node=node.name, transform=_at(position))
     if node.health != "up":
         yield text_at(
-            place[0], place[1] + 28, "crashed" if node.dead else "paused", 11, MUTED, "middle"
+            position[0], position[1] + 28, "crashed" if node.dead else "paused", 11, MUTED, "middle"
         )
 
 
 def _legend(state: State) -> Iterator[str]:
     x = 29.0
     for name in state.types:
-        shape = _message_shape(message_look(name))
+        shape = _message_shape(message_style(name))
         yield element("g", shape, transform=_at((x, HEIGHT + 34)))
         yield text_at(x + 10, HEIGHT + 38, name, 12, MUTED)
         x += 34 + 6.6 * len(name)

@@ -16,19 +16,20 @@ import anywidget
 import traitlets
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter
-from clusterlab.views.cluster_svg import picture
-from clusterlab.views.fallback import LastPicture, after_each_cell, when_run_again
+from clusterlab.views.cluster_svg import cluster_svg
+from clusterlab.views.fallback import StaticFallback, after_each_cell, when_run_again
 from clusterlab.views.feed import Feed
-from clusterlab.views.finding import Finding
-from clusterlab.views.page import recorded, run_of, save, script, style
-from clusterlab.views.state import State, sentence
-from clusterlab.views.values import Values
+from clusterlab.views.finding import ViolationDisplay
+from clusterlab.views.page import replay_message, run_id, save, script, style
+from clusterlab.views.state import State, describe_state
+from clusterlab.views.values import FieldHistory
 
-FRESH_S = 15.0
+AUTO_SCROLL_S = 15.0
 """How many seconds a new view may scroll the page to keep itself in sight.
 
 If the browser opens the view later than that, the notebook has been reopened and shouldn't scroll.
@@ -37,7 +38,7 @@ before_display: list[Callable[[Trace], None]] = []
 """Functions to call with a view's trace, just before a notebook displays the view."""
 
 
-class Heard(anywidget.AnyWidget):
+class ResponsiveWidget(anywidget.AnyWidget):
     """A widget that uses the page's subshell to receive messages even while a cell is running.
 
     ipykernel 7.4 routes a widget's messages to the shell from which the widget last sent a message.
@@ -64,7 +65,8 @@ class KeyGuard(anywidget.AnyWidget):
     _esm = script("key_guard")
 
 
-class ClusterView(Heard):
+@aliases(sentence="summary")
+class ClusterView(ResponsiveWidget):
     """The notebook widget that `watch` and `show` return.
 
     The widget reads trace events and turns clicks into faults. It is independent of any protocol:
@@ -79,36 +81,36 @@ class ClusterView(Heard):
         trace: Trace,
         cluster: BaseCluster | None = None,
         speed: float = 1.0,
-        finding: Finding | None = None,
+        finding: ViolationDisplay | None = None,
         layout: LayoutName = AUTO,
         unfold: Sequence[Part] = (),
         chapters: Sequence[Chapter] | None = None,
     ) -> None:
         super().__init__()
         check_layout(layout, trace.meta.get("servers") or State.of(trace).servers)
-        self._shown_at = -FRESH_S
+        self._shown_at = -AUTO_SCROLL_S
         self._layout = layout
         self._unfold = unfold
         self._finding = finding
         self._chapters = chapters
         self._lock = threading.Lock()
         self._feed = None if cluster is None else Feed(cluster, self.send, speed, layout, unfold)
-        self._use(trace)
-        self._place = LastPicture(self._repr_mimebundle_, self._still)
-        self._ends: list[Callable[[], None]] = []
+        self._set_trace(trace)
+        self._fallback = StaticFallback(self._repr_mimebundle_, self._static_html)
+        self._cleanups: list[Callable[[], None]] = []
         if cluster is not None:
-            self._ends += [after_each_cell(self._place.refresh), when_run_again(self.close)]
-            cluster.at_stop(self._ends[0])
-            cluster.at_stop(self._place.refresh)
+            self._cleanups += [after_each_cell(self._fallback.refresh), when_run_again(self.close)]
+            cluster.at_stop(self._cleanups[0])
+            cluster.at_stop(self._fallback.refresh)
         self.on_msg(self._receive)
 
-    def _use(self, trace: Trace) -> None:
+    def _set_trace(self, trace: Trace) -> None:
         """Start showing `trace`, and discard everything computed from the previous trace."""
         with self._lock:
             self._given = trace
             self._state = State(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
             self._past: dict[str, Any] | None = None
-            self._values = Values(trace)
+            self._values = FieldHistory(trace)
             self._drawings = Drawings(trace) if self._feed is None else self._feed.drawings
 
     @property
@@ -116,16 +118,16 @@ class ClusterView(Heard):
         """Whether events are being sent to an open view."""
         return self._feed is not None and self._feed.running
 
-    def sentence(self) -> str:
+    def summary(self) -> str:
         """Describe the cluster's current state in one sentence."""
         with self._lock:
-            return sentence(self._after(self._trace))
+            return describe_state(self._state_after(self._trace))
 
     def svg(self) -> str:
         """Return a drawing of the cluster's current state as SVG."""
         with self._lock:
             trace = self._trace
-            return picture(self._after(trace), self._layout, trace, self._drawings)
+            return cluster_svg(self._state_after(trace), self._layout, trace, self._drawings)
 
     def save_html(self, path: str | os.PathLike[str]) -> Path:
         """Write the run so far to one HTML file that plays without a kernel or a network."""
@@ -133,8 +135,8 @@ class ClusterView(Heard):
 
     def close(self) -> None:
         """Remove the view and stop its updates. The cluster keeps running."""
-        while self._ends:
-            self._ends.pop()()
+        while self._cleanups:
+            self._cleanups.pop()()
         if self._feed is not None:
             self._feed.stop()
             self._given, self._feed = self._feed.cluster.trace, None
@@ -145,13 +147,13 @@ class ClusterView(Heard):
         """The trace to draw. For a running cluster, this is its current trace."""
         return self._given if self._feed is None else self._feed.cluster.trace
 
-    def _after(self, trace: Trace) -> State:
+    def _state_after(self, trace: Trace) -> State:
         """Return the state at the end of `trace`, applying only the events that are new."""
-        self._state.know(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
+        self._state.add_nodes(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
         return self._state.add_all(trace.events[self._state.count :])
 
     def _recorded(self) -> dict[str, Any]:
-        message = recorded(
+        message = replay_message(
             self._trace,
             finding=self._finding,
             layout=self._layout,
@@ -159,13 +161,13 @@ class ClusterView(Heard):
             chapters=self._chapters,
         )
         unfold = [*message["unfold"], *self._unfold]
-        return {**message, "run": run_of(self._trace), "unfold": unfold}
+        return {**message, "run": run_id(self._trace), "unfold": unfold}
 
     def _receive(self, _: Any, content: dict[str, Any], __: Any) -> None:
         if content.get("do") == "ready":
-            content["fresh"] = time.monotonic() - self._shown_at < FRESH_S
+            content["fresh"] = time.monotonic() - self._shown_at < AUTO_SCROLL_S
         if self._feed is not None:
-            self._feed.hear(content)
+            self._feed.handle_message(content)
         elif content.get("do") == "ready":
             self._past = self._past or self._recorded()
             self.send({**self._past, "to": content["view"], "fresh": content["fresh"]})
@@ -173,14 +175,14 @@ class ClusterView(Heard):
             self.send(self._values.answer(content))
 
     def __repr__(self) -> str:
-        return self.sentence()
+        return self.summary()
 
     def _ipython_display_(self) -> None:
         """Display the widget, followed by a static image for the saved notebook."""
         for call in before_display:
             call(self._trace)
         self._shown_at = time.monotonic()
-        self._place.show()
+        self._fallback.show()
 
     def _repr_mimebundle_(self, **kwargs: Any) -> tuple[dict[str, Any], dict[str, Any]] | None:
         """Return the widget's MIME bundle, with a one-sentence summary as its plain text."""
@@ -188,14 +190,14 @@ class ClusterView(Heard):
         if bundle is None:
             return None
         data, metadata = bundle
-        return {**data, "text/plain": self.sentence()}, metadata
+        return {**data, "text/plain": self.summary()}, metadata
 
-    def _still(self) -> str:
+    def _static_html(self) -> str:
         """Return the static fallback as HTML."""
         with self._lock:
-            state = self._after(self._given)
-            summary = escape(sentence(state))
-            still = picture(state, self._layout, self._given, self._drawings, budget_s=1.0)
+            state = self._state_after(self._given)
+            summary = escape(describe_state(state))
+            still = cluster_svg(state, self._layout, self._given, self._drawings, budget_s=1.0)
             svg = b64encode(still.encode()).decode()
         captions = "".join(f"<li>{escape(chapter.text)}</li>" for chapter in self._chapters or ())
         return (

@@ -11,12 +11,12 @@ from collections.abc import Callable
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
 
-QUICK_S = 0.2
+WAIT_S = 0.2
 """How long the caller waits for a command. Quick commands therefore take effect in click order."""
-LOOK_S = 0.02
+POLL_S = 0.02
 
 
-class Lanes:
+class CommandQueues:
     """Runs the commands for each node in order, and those for different nodes concurrently."""
 
     def __init__(self, cluster: BaseCluster) -> None:
@@ -37,7 +37,7 @@ class Lanes:
             if before is not None:
                 before.join()
             while node in self._cluster._starting and self._cluster.health(node) == "dead":
-                time.sleep(LOOK_S)  # a cell is restarting the node
+                time.sleep(POLL_S)  # a cell is restarting the node
             results.append(work())
 
         with self._lock:
@@ -47,5 +47,5 @@ class Lanes:
             )
             thread.start()
             self._latest[node] = thread
-        thread.join(QUICK_S)
+        thread.join(WAIT_S)
         return results[0] if results else None

@@ -54,7 +54,7 @@ class _Action:
     is_over: bool = False
 
 
-class Deeds:
+class UndoStack:
     """Applies faults to a cluster and remembers how to undo each one.
 
     Actions may overlap, because a restart is slow. They are undone in the reverse of the order in

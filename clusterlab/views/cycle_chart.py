@@ -16,7 +16,7 @@ from clusterlab.core.files.text import save_text
 from clusterlab.histories.isolation.anomalies import Dependency
 from clusterlab.histories.isolation.checker import MAX_LISTED, IsolationVerdict
 from clusterlab.histories.isolation.transactions import Transaction, key_text, value_text
-from clusterlab.views.svg import BAD, FONT, GROUND, INK, MUTED, element, stroke, text_at
+from clusterlab.views.svg import BACKGROUND, BAD, FONT, INK, MUTED, element, stroke, text_at
 
 WIDTH, MARGIN, LINE = 660, 20, 18
 BOX_LEFT, ARROW_X, RETURN_X = 64, 96, 32
@@ -34,7 +34,7 @@ _THEME = " ".join(
     f'.clusterlab-cycle [{paint}="{color}"] {{ {paint}: var({variable}, {color}) }}'
     for paint in ("fill", "stroke")
     for color, variable in (
-        (GROUND, "--jp-layout-color0"),
+        (BACKGROUND, "--jp-layout-color0"),
         (INK, "--jp-content-font-color1"),
         (MUTED, "--jp-content-font-color2"),
     )
@@ -93,7 +93,7 @@ class _Drawing:
             self._write(MARGIN, f"Levels ruled out: {', '.join(verdict.ruled_out)}.", MUTED)
         height = self.y + 18
         alt_text = " ".join(_CONTROL.sub(" ", verdict.explain()).split())
-        ground = element("rect", width=WIDTH, height=height, rx=8, fill=GROUND)
+        ground = element("rect", width=WIDTH, height=height, rx=8, fill=BACKGROUND)
         return element(
             "svg",
             "\n".join(

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-HIDES = """<style>
+TOGGLE_CSS = """<style>
 .jp-OutputArea-child:has(.clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable)
 + .jp-OutputArea-child:has(.cl-still),
 .jp-OutputArea-child:not(:has(.clusterlab-view, .cl-placeholder, .cl-question, .cl-explorable)):has(
@@ -22,7 +22,7 @@ HIDES = """<style>
 """CSS that shows either the widget or its fallback, and replaces an empty widget with a hint."""
 
 
-class LastPicture:
+class StaticFallback:
     """Displays a widget in a notebook together with its static fallback.
 
     Args:
@@ -33,10 +33,10 @@ class LastPicture:
     def __init__(
         self,
         bundle: Callable[[], tuple[dict[str, Any], dict[str, Any]] | None],
-        still: Callable[[], str],
+        render: Callable[[], str],
     ) -> None:
         self._bundle = bundle
-        self._still = still
+        self._render = render
         self._shown: list[Any] = []
         self._text: dict[str, str] = {}
 
@@ -63,13 +63,13 @@ class LastPicture:
                 handle.update(html, raw=True)
 
     def _html(self) -> dict[str, str]:
-        html = f'<div class="cl-still">{HIDES}{self._still()}</div>'
+        html = f'<div class="cl-still">{TOGGLE_CSS}{self._render()}</div>'
         return {**self._text, "text/html": html}
 
 
 def after_each_cell(call: Callable[[], None]) -> Callable[[], None]:
     """Register `call` to run after every cell. Return a function that unregisters `call`."""
-    return _at_each("post_run_cell", lambda _: call())
+    return _register("post_run_cell", lambda _: call())
 
 
 def when_run_again(call: Callable[[], None]) -> Callable[[], None]:
@@ -89,10 +89,10 @@ def when_run_again(call: Callable[[], None]) -> Callable[[], None]:
         if here in (cell.cell_id, cell.raw_cell):
             call()
 
-    return _at_each("pre_run_cell", begins)
+    return _register("pre_run_cell", begins)
 
 
-def _at_each(event: str, called: Callable[[Any], None]) -> Callable[[], None]:
+def _register(event: str, called: Callable[[Any], None]) -> Callable[[], None]:
     from IPython.core.getipython import get_ipython  # noqa: PLC0415 - only notebooks get here
 
     shell: Any = get_ipython()

@@ -16,17 +16,17 @@ from clusterlab.core.faults import Fault
 from clusterlab.core.node import NodeId
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, arrangements
-from clusterlab.views.command_queues import Lanes
-from clusterlab.views.commands import COMMANDS, Deeds
-from clusterlab.views.page import PAST_LIMIT, past, run_of
+from clusterlab.views.command_queues import CommandQueues
+from clusterlab.views.commands import COMMANDS, UndoStack
+from clusterlab.views.page import HISTORY_LIMIT, history_message, run_id
 from clusterlab.views.records import records_json
 from clusterlab.views.state import State
-from clusterlab.views.values import Values
+from clusterlab.views.values import FieldHistory
 
 PERIOD_S = 1 / 60
 HEARTBEAT_S = 0.1
 """How often the cluster's time is sent when there are no events."""
-ALIVE_S = 1.0
+KEEPALIVE_S = 1.0
 """How often a message is sent even if the cluster's time isn't advancing.
 
 A view that receives nothing for several of these intervals assumes that the kernel has stopped.
@@ -35,7 +35,7 @@ A view that receives nothing for several of these intervals assumes that the ker
 FOLLOW_S, FIRST_FOLLOW_S = 0.01, 0.5
 """The time budgets for computing the nodes' figures: per batch, and when a view opens."""
 
-GONE_S = 150.0
+VIEW_TIMEOUT_S = 150.0
 """A view that sends nothing for this long is considered closed.
 
 The browser doesn't report that a tab was closed. Without this timeout, the feed would keep sending
@@ -66,15 +66,15 @@ class Feed:
         layout: LayoutName = AUTO,
         unfold: Sequence[Part] = (),
         period_s: float = PERIOD_S,
-        past_limit: int = PAST_LIMIT,
+        past_limit: int = HISTORY_LIMIT,
     ) -> None:
         self.cluster = cluster
         self._period_s = period_s
         self._past_limit = past_limit
-        self._deeds = Deeds(cluster)
-        self._lanes = Lanes(cluster)
+        self._undo_stack = UndoStack(cluster)
+        self._command_queues = CommandQueues(cluster)
         self._starting_sent: list[NodeId] = []
-        self._values = Values(cluster.trace)
+        self._values = FieldHistory(cluster.trace)
         self.drawings = Drawings(cluster.trace)
         self._drawings_sent = 0
         self._settled = 0
@@ -85,7 +85,7 @@ class Feed:
         self._lock = threading.RLock()
         self._views: dict[str, float] = {}
         """When each open view last sent a message."""
-        self._gone: set[str] = set()
+        self._closed_views: set[str] = set()
         self._clients = cluster.clients
         """The clients that the views already know about."""
         self._sent = 0
@@ -100,7 +100,7 @@ class Feed:
         """Whether records are being sent."""
         return self._background is not None and self._background.running
 
-    def hear(self, content: Mapping[str, Any], answer: Send | None = None) -> bool:
+    def handle_message(self, content: Mapping[str, Any], reply: Send | None = None) -> bool:
         """Handle a message from a view, and return whether the message changed the cluster."""
         match content:
             case {"do": "ready", "view": str(view)}:
@@ -110,7 +110,7 @@ class Feed:
             case {"do": "values", "view": str()}:
                 self._send(self._values.answer(content))
             case _:
-                return self.command(content, answer)
+                return self.command(content, reply)
         return False
 
     def open(self, view: str, *, fresh: bool = False) -> None:
@@ -122,11 +122,13 @@ class Feed:
                 return  # open views repeat this message as a keepalive
             if first:
                 self._sent = len(self.cluster.trace)
-            returning = view in self._gone  # the view timed out, so it needs the history again
-            self._gone.discard(view)
+            returning = (
+                view in self._closed_views
+            )  # the view timed out, so it needs the history again
+            self._closed_views.discard(view)
             self._send_history(None if returning else view, self._sent, fresh=fresh)
             if not self.running and not self._stopping:
-                self._background = BackgroundTask(self._turn, self._period_s, "clusterlab-view")
+                self._background = BackgroundTask(self._tick, self._period_s, "clusterlab-view")
 
     def leave(self, view: str) -> None:
         """Unregister a view that was closed. Streaming stops when no views are left."""
@@ -140,13 +142,13 @@ class Feed:
             self._background.stop()
             self._background.join(2)
 
-    def command(self, content: Mapping[str, Any], answer: Send | None = None) -> bool:
+    def command(self, content: Mapping[str, Any], send_reply: Send | None = None) -> bool:
         """Carry out a view's command, and return whether it changed anything.
 
-        Replies and error messages are passed to `answer`. If `answer` is None, they are sent to all
-        views. A slow command continues in the background, and counts as a change.
+        Replies and error messages are passed to `send_reply`. If `send_reply` is None, they are
+        sent to all views. A slow command continues in the background, and counts as a change.
         """
-        reply = answer or self._send
+        reply = send_reply or self._send
         action = str(content.get("do"))
         about = f"{action} {content['node']}" if "node" in content else action
 
@@ -166,7 +168,7 @@ class Feed:
 
         def in_turn(fault: Fault | None, work: Callable[[], bool]) -> bool:
             node = None if fault is None else fault.affected_node
-            changed = self._lanes.run(node, lambda: reporting(work))
+            changed = self._command_queues.run(node, lambda: reporting(work))
             if changed is None and node in self._starting():
                 then = "" if action in ("restart", "undo") else f", and '{about}' will follow"
                 say(f"{node} is starting{then}")
@@ -176,17 +178,17 @@ class Feed:
 
         def begin() -> bool:
             if action == "speed":
-                self._pace(float(content["speed"]))
+                self._set_speed(float(content["speed"]))
                 return False
             if action == "undo":
-                fault, undo = self._deeds.plan_undo()
+                fault, undo = self._undo_stack.plan_undo()
                 return in_turn(fault, lambda: say(undo()))
             if action not in COMMANDS:
                 raise ValueError(f"there is no command {action!r}")
             if action == "restart" and content.get("node") in self._starting():
                 return say(f"{content['node']} is already starting")
             faults = COMMANDS[action](content)
-            apply = self._deeds.plan(faults)
+            apply = self._undo_stack.plan(faults)
             return in_turn(faults[0], lambda: apply() or say(f"{about}: nothing changed"))
 
         return reporting(begin)
@@ -196,7 +198,7 @@ class Feed:
         listed = sorted({*self.cluster._starting})
         return [node for node in listed if self.cluster.health(node) == "dead"]
 
-    def _pace(self, speed: float) -> None:
+    def _set_speed(self, speed: float) -> None:
         play = getattr(self.cluster, "play", None)
         if play is None:
             raise ValueError("this cluster's speed can only be set when it starts")
@@ -207,15 +209,15 @@ class Feed:
         trace = self.cluster.trace
         self._clients = self.cluster.clients
         start = max(0, end - self._past_limit)
-        self._before.know(self.cluster.servers, self.cluster.clients)
+        self._before.add_nodes(self.cluster.servers, self.cluster.clients)
         self._before.add_all(trace.events[self._before.count : start])
         self.drawings.follow(end, FIRST_FOLLOW_S)
         self._send(
             {
                 "drawings": self.drawings.window(start),
-                **past(self._before, trace, start, end, self._layout),
+                **history_message(self._before, trace, start, end, self._layout),
                 "to": view,
-                "run": run_of(trace),
+                "run": run_id(trace),
                 "live": True,
                 "starting": self._starting(),
                 "now_ms": self.cluster.now_ms,
@@ -227,11 +229,13 @@ class Feed:
             }
         )
 
-    def _turn(self) -> bool:
+    def _tick(self) -> bool:
         try:
             with self._lock:
-                limit_s = time.monotonic() - GONE_S
-                self._gone |= {view for view, heard in self._views.items() if heard < limit_s}
+                limit_s = time.monotonic() - VIEW_TIMEOUT_S
+                self._closed_views |= {
+                    view for view, heard in self._views.items() if heard < limit_s
+                }
                 self._views = {name: at for name, at in self._views.items() if at >= limit_s}
                 if not self._views:
                     return False
@@ -257,7 +261,7 @@ class Feed:
         starting = self._starting()  # read first, so that the trace has any finished restart
         trace, now_ms, at = self.cluster.trace, self.cluster.now_ms, time.monotonic()
         end = len(trace)
-        quiet_s = ALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
+        quiet_s = KEEPALIVE_S if now_ms == self._sent_ms else HEARTBEAT_S
         # Stay one batch behind, because the newest step may not have recorded its outputs yet.
         settled, self._settled = self._settled, end
         self.drawings.follow(settled, FOLLOW_S)
@@ -293,7 +297,7 @@ class Feed:
         self._sent, self._sent_ms, self._sent_at = end, now_ms, at
 
 
-def let_time_pass(cluster: BaseCluster, speed: float | None) -> float:
+def start_background_run(cluster: BaseCluster, speed: float | None) -> float:
     """If the cluster is simulated, start running it in the background.
 
     Return the cluster's speed.

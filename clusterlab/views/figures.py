@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from clusterlab.core.node import NodeId
 from clusterlab.replay.figures import Plain
-from clusterlab.views.palette import CELL_LOOKS
-from clusterlab.views.records import cut
+from clusterlab.views.palette import CELL_STYLES
+from clusterlab.views.records import truncate
 from clusterlab.views.state import State
-from clusterlab.views.svg import BAD, FAINT, GROUND, INK, MUTED, element, stroke, text_at
+from clusterlab.views.svg import BACKGROUND, BAD, FAINT, INK, MUTED, element, stroke, text_at
 
 ROW_HEIGHT = 54
 ROWS_MAX = 16
@@ -24,7 +24,7 @@ CHAR = 6.6
 GROWING = ("log", "queue", "ranges", "ring", "items", "error")
 """The kinds of figures that expand to fill the available width."""
 FIXED_WIDTH = 150
-GRAY, GREEN, ORANGE = ("#d0d4d9", INK), ("#007a59", GROUND), ("#e69f00", INK)
+GRAY, GREEN, ORANGE = ("#d0d4d9", INK), ("#007a59", BACKGROUND), ("#e69f00", INK)
 
 
 class Context(NamedTuple):
@@ -55,7 +55,7 @@ def figure_rows(
     for number, name in enumerate(rows[:ROWS_MAX]):
         own = {key: column for key, column in columns.items() if name in column}
         band = element("rect", x=16, y=-3, width=width - 32, height=50, rx=8, fill="#f5f6f7")
-        label = text_at(28, 27, cut(name, 9), 13, INK, weight=600)
+        label = text_at(28, 27, truncate(name, 9), 13, INK, weight=600)
         parts.append(
             element(
                 "g",
@@ -96,26 +96,26 @@ def _row(
 
 
 def _shade(number: int) -> tuple[str, str]:
-    return CELL_LOOKS[number % len(CELL_LOOKS)]
+    return CELL_STYLES[number % len(CELL_STYLES)]
 
 
 def _caption(text: str, width: float) -> str:
-    return text_at(0, 10, cut(text, int(width / 5.8)), 10, MUTED)
+    return text_at(0, 10, truncate(text, int(width / 5.8)), 10, MUTED)
 
 
 def _box(
-    x: float, width: float, look: tuple[str, str], *lines: str, solid: bool = True, top: float = 14
+    x: float, width: float, style: tuple[str, str], *lines: str, solid: bool = True, top: float = 14
 ) -> str:
     """Draw a box with up to two lines of text. A box that isn't solid has a dashed outline."""
-    color, ink = look
-    paint = {"fill": color} if solid else {"fill": GROUND, "stroke": color, "stroke_width": 1.5}
+    color, ink = style
+    paint = {"fill": color} if solid else {"fill": BACKGROUND, "stroke": color, "stroke_width": 1.5}
     dash = None if solid else "4 2.5"
     size = {"x": float(x), "y": top, "width": float(width), "height": 43 - top, "rx": 3}
     parts = [element("rect", **size, **paint, stroke_dasharray=dash)]
     shown = [line for line in lines if line and width >= 12]
     for number, line in enumerate(shown):
         y = (top + 43) / 2 + (4 if len(shown) == 1 else 11 * number - 1)
-        text = cut(line, max(2, int(width / (5.5 if number else CHAR))))
+        text = truncate(line, max(2, int(width / (5.5 if number else CHAR))))
         font, weight = (9, 400) if number else (11, 700)
         parts.append(text_at(x + width / 2, y, text, font, ink if solid else INK, "middle", weight))
     return "".join(parts)
@@ -134,7 +134,7 @@ def _log(log: Plain, context: Context) -> Iterator[str]:
         yield text_at(0, 32, f"ends at {_last_index(log)}", 11, MUTED)
     if log["start"] >= first:
         yield _box(
-            0, (min(log["start"], newest) - first + 1) * CELL - 3, (MUTED, GROUND), "snapshot"
+            0, (min(log["start"], newest) - first + 1) * CELL - 3, (MUTED, BACKGROUND), "snapshot"
         )
     for index in range(first, newest + 1):
         x, cell = (index - first) * CELL, cells.get(index)
@@ -142,8 +142,8 @@ def _log(log: Plain, context: Context) -> Iterator[str]:
         if cell is not None:
             epoch, label = cell
             solid = log["committed"] is None or index <= log["committed"]
-            look = _shade((1 if epoch is None else epoch) - 1)
-            yield _box(x, CELL - 3, look, "" if epoch is None else str(epoch), label, solid=solid)
+            style = _shade((1 if epoch is None else epoch) - 1)
+            yield _box(x, CELL - 3, style, "" if epoch is None else str(epoch), label, solid=solid)
         if index in lost and cell is None:
             yield _box(x, CELL - 3, (BAD, INK), "lost", solid=False)
         elif index in lost:
@@ -168,8 +168,8 @@ def _value(value: Plain, context: Context) -> Iterator[str]:
     width = context.width / len(siblings)
     for number, one in enumerate(siblings):
         known = one["text"] is not None
-        look = _shade(one["shade"]) if known and one["compare"] else GRAY
-        yield _box(number * width, width - 3, look, one["text"] or "", one["version"], solid=known)
+        style = _shade(one["shade"]) if known and one["compare"] else GRAY
+        yield _box(number * width, width - 3, style, one["text"] or "", one["version"], solid=known)
 
 
 def _quorum(quorum: Plain, context: Context) -> Iterator[str]:
@@ -178,9 +178,9 @@ def _quorum(quorum: Plain, context: Context) -> Iterator[str]:
     yield _caption(f"{quorum['name']} {reached}", context.width)
     pitch = min(26, context.width / shown)
     for number in range(shown):
-        look = GREEN if number < count and count >= need else GRAY
+        style = GREEN if number < count and count >= need else GRAY
         name = quorum["have"][number : number + 1]
-        yield _box(number * pitch, pitch - 2, look, *name, solid=number < count)
+        yield _box(number * pitch, pitch - 2, style, *name, solid=number < count)
 
 
 def _queue(queue: Plain, context: Context) -> Iterator[str]:
@@ -196,13 +196,13 @@ def _queue(queue: Plain, context: Context) -> Iterator[str]:
 
 def _ranges(ranges: Plain, context: Context) -> Iterator[str]:
     unit = context.width / ranges["size"]
-    look = _shade(list(context.state.nodes).index(context.node))
+    style = _shade(list(context.state.nodes).index(context.node))
     yield _caption(ranges["name"], context.width)
     yield _box(0, context.width, (FAINT, INK))
     for part in ("owned", "moving"):
         for start, stop in ranges[part]:
             text = str(start) if stop - start == 1 else f"{start}–{stop - 1}"
-            yield _box(start * unit, (stop - start) * unit, look, text, solid=part == "owned")
+            yield _box(start * unit, (stop - start) * unit, style, text, solid=part == "owned")
 
 
 def _ring(ring: Plain, context: Context) -> Iterator[str]:
@@ -227,10 +227,10 @@ def _items(figure: Plain, context: Context) -> Iterator[str]:
     yield _caption(figure["name"] + wanted + more, context.width)
     for number, item in enumerate(shown):
         is_active = item["state"] == "active"
-        look = (BAD, INK) if item["state"] == "stopping" else _shade(item["shade"])
+        style = (BAD, INK) if item["state"] == "stopping" else _shade(item["shade"])
         note = item["note"] or ("" if is_active else item["state"])
         solid = is_active and item["progress"] in (None, 1)
-        yield _box(68 * number, 64, look, item["label"], note, solid=solid)
+        yield _box(68 * number, 64, style, item["label"], note, solid=solid)
     for number in range(len(shown), min(desired or 0, int(context.width / 68))):
         yield _box(68 * number, 64, GRAY, "?", solid=False)
 
@@ -253,7 +253,7 @@ def _lease(lease: Plain, context: Context) -> Iterator[str]:
 
 
 def _error(error: Plain, context: Context) -> Iterator[str]:
-    yield text_at(0, 27, cut(error["text"], int(context.width / 5.4)), 10, INK)
+    yield text_at(0, 27, truncate(error["text"], int(context.width / 5.4)), 10, INK)
 
 
 _DRAWERS = {

@@ -22,7 +22,7 @@ FIELDS_MAX = 4
 
 
 @runtime_checkable
-class Found(Protocol):
+class HasViolation(Protocol):
     """A report or counterexample that has a violation to show."""
 
     @builtins.property
@@ -39,7 +39,7 @@ class Found(Protocol):
 
 
 @dataclass(frozen=True)
-class Finding:
+class ViolationDisplay:
     """A violation in a trace."""
 
     property: str
@@ -53,7 +53,7 @@ class Finding:
     """The values of the relevant fields on those nodes, as short strings."""
 
     @classmethod
-    def of(cls, found: Found | Trace) -> Finding | None:
+    def of(cls, found: HasViolation | Trace) -> ViolationDisplay | None:
         """Return the violation in a report or trace, or None if there is none to show.
 
         A trace that was saved with its violation stores the violation in `meta`.
@@ -70,7 +70,7 @@ class Finding:
             get_story() if get_story else explain_run(trace, property=name, explanation=explanation)
         )
         last = trace.events[-1]
-        nodes = named_in(explanation, trace) or ((last.node,) if last.node else ())
+        nodes = nodes_named_in(explanation, trace) or ((last.node,) if last.node else ())
         state = _violating_state(trace, name, explanation, nodes)
         return cls(name, explanation, last.seq, nodes, story, state)
 
@@ -87,7 +87,7 @@ class Finding:
         }
 
 
-def named_in(explanation: str, trace: Trace) -> tuple[NodeId, ...]:
+def nodes_named_in(explanation: str, trace: Trace) -> tuple[NodeId, ...]:
     """Return the nodes that a sentence mentions, ordered by their first appearance in the trace."""
     nodes = dict.fromkeys(event.node for event in trace if event.node is not None)
     return tuple(node for node in nodes if _mentions(explanation, node))

@@ -10,8 +10,8 @@ from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.views.feed import Send
-from clusterlab.views.page import recorded
-from clusterlab.views.values import Values
+from clusterlab.views.page import replay_message
+from clusterlab.views.values import FieldHistory
 
 
 class Game(Protocol):
@@ -40,18 +40,18 @@ def position_message(game: Game) -> dict[str, Any]:
     """Return the message that shows the game's current position in the browser."""
     with game.lock:
         # A ring has the longest links, which leaves the most room for the message buttons.
-        message = recorded(game.trace, layout="ring", chapters=())
+        message = replay_message(game.trace, layout="ring", chapters=())
         return {**message, "start": "end", "unfold": [], "game": game.position()}
 
 
-def make_move(game: Game, content: Mapping[str, Any], answer: Send) -> bool:
-    """Make the move that a view asks for, or pass an error to `answer`. Return whether it moved."""
+def make_move(game: Game, content: Mapping[str, Any], reply: Send) -> bool:
+    """Make the move that a view asks for, or pass an error to `reply`. Return whether it moved."""
     match content:
         case {"do": "move", "action": str(action), "target": int(target) | str(target)}:
             try:
                 game.request(action, target, content.get("details"))
             except ClusterlabError as error:  # a click has no cell that could show a traceback
-                answer({"type": "error", "text": str(error)})
+                reply({"type": "error", "text": str(error)})
             else:
                 return True
     return False
@@ -66,7 +66,7 @@ class GameFeed:
             self._refresh()
             game.listeners.append(self._moved)
 
-    def hear(self, content: Mapping[str, Any]) -> None:
+    def handle_message(self, content: Mapping[str, Any]) -> None:
         """Answer a view that has opened, or that asks for the nodes' fields."""
         with self.game.lock:
             if content.get("do") == "ready":
@@ -83,7 +83,7 @@ class GameFeed:
             self.game.listeners.remove(self._moved)
 
     def _refresh(self) -> None:
-        self._position, self._values = position_message(self.game), Values(self.game.trace)
+        self._position, self._values = position_message(self.game), FieldHistory(self.game.trace)
 
     def _moved(self) -> None:
         self._refresh()

@@ -18,7 +18,7 @@ class GameView(ClusterView):
         super().__init__(game.trace)
         self._game = game
         game.listeners.append(self._refresh)
-        self._ends += [self._stop_listening, when_run_again(self.close)]
+        self._cleanups += [self._stop_listening, when_run_again(self.close)]
 
     def _stop_listening(self) -> None:
         with suppress(ValueError):
@@ -28,9 +28,9 @@ class GameView(ClusterView):
         return position_message(self._game)
 
     def _refresh(self) -> None:
-        self._use(self._game.trace)
+        self._set_trace(self._game.trace)
         self.send({**self._recorded(), "to": None})
-        self._place.refresh()
+        self._fallback.refresh()
 
     def _receive(self, widget: Any, content: dict[str, Any], buffers: Any) -> None:
         if content.get("do") == "move":
@@ -39,6 +39,6 @@ class GameView(ClusterView):
             with self._game.lock:
                 super()._receive(widget, content, buffers)
 
-    def _still(self) -> str:
+    def _static_html(self) -> str:
         goal = self._game.description
-        return (f"<p><b>Goal:</b> {escape(goal)}</p>" if goal else "") + super()._still()
+        return (f"<p><b>Goal:</b> {escape(goal)}</p>" if goal else "") + super()._static_html()

@@ -8,8 +8,8 @@ from typing import Any
 from clusterlab.core.errors import TraceError
 from clusterlab.core.files.text import save_text
 from clusterlab.histories.verdict import Verdict
-from clusterlab.views.interval_drawing import Drawing
-from clusterlab.views.intervals import Bar, Chart, chart_of
+from clusterlab.views.interval_drawing import IntervalDrawing
+from clusterlab.views.intervals import Bar, IntervalLayout, chart_of
 
 TEXT_WIDTH = 72
 
@@ -26,7 +26,7 @@ class IntervalChart:
 
         If the verdict has no history, only the verdict's message is shown.
         """
-        return Drawing(self._chart or Chart(self._verdict, [])).svg()
+        return IntervalDrawing(self._chart or IntervalLayout(self._verdict, [])).svg()
 
     def text(self) -> str:
         """Return the chart as plain text for terminals."""
@@ -50,7 +50,7 @@ class IntervalChart:
         return {"text/html": svg, "image/svg+xml": svg, "text/plain": self.text()}
 
 
-def _lines_of(chart: Chart) -> Iterator[str]:
+def _lines_of(chart: IntervalLayout) -> Iterator[str]:
     """Yield the lines of the text chart.
 
     `[==3==]` marks the third operation in the order, `[XXXX]` marks an operation that can't be
@@ -64,7 +64,7 @@ def _lines_of(chart: Chart) -> Iterator[str]:
     name_width = max(len(name) for name in chart.rows)
     for strip in chart.faults:
         end = "" if strip.end_ms is None else f" to {strip.end_ms:,.0f}"
-        yield f"{'':{name_width}}  fault: {strip.words}, {strip.start_ms:,.0f}{end} ms"
+        yield f"{'':{name_width}}  fault: {strip.label}, {strip.start_ms:,.0f}{end} ms"
     for name, count in chart.rows.items():
         for lane in range(count):
             line = [" "] * (TEXT_WIDTH + 1)

@@ -14,13 +14,13 @@ from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
 from clusterlab.core.result import ok_or_unknown
-from clusterlab.views.intervals import Bar, Chart, Strip, Style
-from clusterlab.views.records import cut
+from clusterlab.views.intervals import Bar, FaultPeriod, IntervalLayout, Style
+from clusterlab.views.records import truncate
 from clusterlab.views.svg import (
+    BACKGROUND,
     BAD,
     FAINT,
     FONT,
-    GROUND,
     INK,
     MUTED,
     PALE,
@@ -41,9 +41,9 @@ LANE, BAR = 46, 15
 STRIP = 20
 """The height of a lane for faults."""
 BADGE = 8.5
-LETTER = 6.1
+CHAR_WIDTH = 6.1
 """The approximate width of one character in a label."""
-THREAD_MAX = 24
+CONNECTOR_MAX = 24
 """If a chart has more numbered operations than this, no line connects the numbers."""
 
 FILLS = {
@@ -61,20 +61,20 @@ STROKES = {
     "later": "#cdd2d8",
     "failed": PALE,
 }
-WRONG = "#a34700"
+FAILING_TEXT = "#a34700"
 SHADE = "#8a6fb0"
 FAULT = "#5b4580"
-GROUNDS = {"#dcebf7": ("#0072b2", 14), "#eef1f4": (MUTED, 10), "#f6f7f8": (MUTED, 5),
+PALE_FILLS = {"#dcebf7": ("#0072b2", 14), "#eef1f4": (MUTED, 10), "#f6f7f8": (MUTED, 5),
            "#fdf0e6": (BAD, 10)}  # fmt: skip
 """The pale fills. Each is a strong color and the percentage of it to mix into the background."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff]")
 
 
-class Drawing:
+class IntervalDrawing:
     """Lays out an interval chart and renders it as SVG."""
 
-    def __init__(self, chart: Chart) -> None:
+    def __init__(self, chart: IntervalLayout) -> None:
         self.chart = chart
         self.labels = chart.labels()
         self.written: dict[tuple[str, int], float] = {}
@@ -114,7 +114,7 @@ class Drawing:
             f"<title>{escape(words)}</title>",
             element("style", _theme_css()),
             self._patterns(),
-            element("rect", width=self.width, height=self.height, rx=8, fill=GROUND),
+            element("rect", width=self.width, height=self.height, rx=8, fill=BACKGROUND),
             *self._headline(),
         ]
         if self.chart.bars:
@@ -122,7 +122,7 @@ class Drawing:
                 *self._axis(),
                 *self._faults(),
                 *self._rows(),
-                *self._thread(),
+                *self._connector(),
                 *(part for bar in self.chart.bars for part in self._operation(bar)),
                 *self._legend(),
             ]
@@ -163,7 +163,7 @@ class Drawing:
             False: "M-4.5 -4.5 L4.5 4.5 M4.5 -4.5 L-4.5 4.5",
             None: "M-4.5 0 H4.5",
         }[valid]
-        sign = stroke(mark, GROUND, 2.6, stroke_linecap="round")
+        sign = stroke(mark, BACKGROUND, 2.6, stroke_linecap="round")
         inside = element("circle", r=12, fill=color) + sign
         yield element("g", inside, transform=f"translate(36 {33 if len(self.words) == 1 else 38})")
         for i, line in enumerate(self.words):
@@ -175,9 +175,9 @@ class Drawing:
             yield stroke(f"M{x:.1f} {self.top} V{self.bottom:.1f}", FAINT, stroke_opacity=0.6)
             yield text_at(x, self.bottom + 14, f"{at_ms:,g} ms", 10.5, MUTED, "middle")
 
-    def _strip_lanes(self) -> list[list[Strip]]:
+    def _strip_lanes(self) -> list[list[FaultPeriod]]:
         """Assign the faults to lanes so that they don't overlap."""
-        lanes: list[list[Strip]] = []
+        lanes: list[list[FaultPeriod]] = []
         ends: list[float] = []
         for strip in self.chart.faults:
             x = self.x(strip.start_ms)
@@ -187,7 +187,7 @@ class Drawing:
                 lanes.append([])
             lanes[lane].append(strip)
             stop = self.x(strip.start_ms if strip.end_ms is None else strip.end_ms)
-            ends[lane] = max(stop, x + 10 + LETTER * len(strip.words)) + 8
+            ends[lane] = max(stop, x + 10 + CHAR_WIDTH * len(strip.label)) + 8
         return lanes
 
     def _faults(self) -> Iterator[str]:
@@ -197,7 +197,7 @@ class Drawing:
             for strip in strips:
                 yield from self._fault(strip, y)
 
-    def _fault(self, strip: Strip, y: float) -> Iterator[str]:
+    def _fault(self, strip: FaultPeriod, y: float) -> Iterator[str]:
         x = self.x(strip.start_ms)
         end = self.x(strip.start_ms if strip.end_ms is None else strip.end_ms)
         height = self.bottom - y - 7
@@ -211,7 +211,7 @@ class Drawing:
             diamond = f"M{x:.1f} {y - 1:.1f} l4.5 4.5 l-4.5 4.5 l-4.5 -4.5 Z"
             yield element("path", d=diamond, fill=SHADE)
         room = self.width - MARGIN - x
-        words = cut(_clean(strip.words), max(4, int(room / LETTER)))
+        words = truncate(_clean(strip.label), max(4, int(room / CHAR_WIDTH)))
         yield text_at(x + 4, y + 16, words, 10.5, FAULT, weight=600)
 
     def _rows(self) -> Iterator[str]:
@@ -220,15 +220,15 @@ class Drawing:
             if i:
                 yield stroke(f"M18 {y - 3:.1f} H{self.width - 18}", FAINT, stroke_opacity=0.7)
             middle = y + (LANE * count) / 2 + 6
-            short = cut(_clean(name), 10)
+            short = truncate(_clean(name), 10)
             yield text_at(GUTTER - 14, middle, short, 13, INK, "end", 600)
 
-    def _thread(self) -> Iterator[str]:
+    def _connector(self) -> Iterator[str]:
         """Yield a line that connects the numbers in order."""
         numbered = sorted(
             (bar for bar in self.chart.bars if bar.style == "placed"), key=lambda b: b.number or 0
         )
-        if not 1 < len(numbered) <= THREAD_MAX:
+        if not 1 < len(numbered) <= CONNECTOR_MAX:
             return
         points = [f"{self._moment(bar):.1f} {self._middle(bar):.1f}" for bar in numbered]
         yield stroke(f"M{' L'.join(points)}", "#0072b2", 1.4, stroke_opacity=0.35)
@@ -260,19 +260,21 @@ class Drawing:
             at = f"translate({right + 12:.1f} {y:.1f})" if bar.known else f"translate({left} {y})"
             disc = element("circle", r=8, fill=BAD)
             cross = stroke(
-                "M-3.4 -3.4 L3.4 3.4 M3.4 -3.4 L-3.4 3.4", GROUND, 2.2, stroke_linecap="round"
+                "M-3.4 -3.4 L3.4 3.4 M3.4 -3.4 L-3.4 3.4", BACKGROUND, 2.2, stroke_linecap="round"
             )
             parts.append(element("g", disc + cross, transform=at))
-        color, weight = (WRONG, 700) if wrong else (MUTED if pale else INK, 400)
+        color, weight = (FAILING_TEXT, 700) if wrong else (MUTED if pale else INK, 400)
         parts += self._label(bar, _clean(label), color, weight)
         if bar.number is not None:
             x = self._moment(bar)
             size, radius = (10.0, BADGE) if bar.number < 100 else (8.0, BADGE + 1.5)
             ink = "#0072b2" if bar.style == "placed" else INK
             parts.append(
-                element("circle", cx=x, cy=y, r=radius, fill=ink, stroke=GROUND, stroke_width=1.5)
+                element(
+                    "circle", cx=x, cy=y, r=radius, fill=ink, stroke=BACKGROUND, stroke_width=1.5
+                )
             )
-            parts.append(text_at(x, y + 3.6, str(bar.number), size, GROUND, "middle", 700))
+            parts.append(text_at(x, y + 3.6, str(bar.number), size, BACKGROUND, "middle", 700))
         yield element("g", "".join(parts), class_=f"operation {bar.style}")
 
     def _label(self, bar: Bar, label: str, color: str, weight: int) -> Iterator[str]:
@@ -281,18 +283,18 @@ class Drawing:
         backwards, room = self._label_fit(bar, label)
         if room < 4:
             return
-        end = right if backwards else left + _letter(bar) * min(room, len(label))
+        end = right if backwards else left + _char_width(bar) * min(room, len(label))
         self.written[bar.operation.client, bar.lane] = end
         yield element(
             "text",
-            escape(cut(label, room)),
+            escape(truncate(label, room)),
             x=right if backwards else left,
             y=self._middle(bar) - BAR / 2 - 5,
             font_size=11,
             fill=color,
             text_anchor="end" if backwards else "start",
             font_weight=weight,
-            stroke=GROUND,  # a halo keeps the text readable over lines
+            stroke=BACKGROUND,  # a halo keeps the text readable over lines
             stroke_width=3,
             stroke_linejoin="round",
             paint_order="stroke",
@@ -301,8 +303,8 @@ class Drawing:
     def _label_fit(self, bar: Bar, label: str) -> tuple[bool, int]:
         """Return whether to right-align a label, and how many characters fit."""
         left, right = self._ends(bar)
-        before, after = self._room(bar)
-        letter = _letter(bar)
+        before, after = self._label_limits(bar)
+        letter = _char_width(bar)
         wanted = letter * len(label)
         backwards = wanted > after - left and right - before > after - left and bar.known
         return backwards, int((right - before if backwards else after - left) / letter)
@@ -311,17 +313,19 @@ class Drawing:
         label = _clean(self.labels[id(bar)])
         return self._label_fit(bar, label)[1] < len(label)
 
-    def _room(self, bar: Bar) -> tuple[float, float]:
+    def _label_limits(self, bar: Bar) -> tuple[float, float]:
         """Return the left and right limits of the space for a bar's label."""
         lane = [
             other
             for other in self.chart.bars
             if (other.operation.client, other.lane) == (bar.operation.client, bar.lane)
         ]
-        place = lane.index(bar)
+        position = lane.index(bar)
         written = self.written.get((bar.operation.client, bar.lane), 0.0)
-        before = max(self._ends(lane[place - 1])[1], written) + 8 if place else float(GUTTER)
-        after = self._ends(lane[place + 1])[0] - 4 if place + 1 < len(lane) else self.width - 10.0
+        before = max(self._ends(lane[position - 1])[1], written) + 8 if position else float(GUTTER)
+        after = (
+            self._ends(lane[position + 1])[0] - 4 if position + 1 < len(lane) else self.width - 10.0
+        )
         return before, after
 
     def _body(self, bar: Bar) -> str:
@@ -335,8 +339,14 @@ class Drawing:
         outline = f"M{right:.1f} {top:.1f} H{left + 7:.1f} a7 7 0 0 0 0 {BAR} H{right:.1f}"
         if bar.number is None:
             return stroke(outline, MUTED, width, "6 4")
-        look = {"fill": FILLS.get(bar.style, GROUND), "fill_opacity": 0.5, "stroke_width": width}
-        return element("path", d=outline, stroke=STROKES[bar.style], stroke_dasharray="6 4", **look)
+        style = {
+            "fill": FILLS.get(bar.style, BACKGROUND),
+            "fill_opacity": 0.5,
+            "stroke_width": width,
+        }
+        return element(
+            "path", d=outline, stroke=STROKES[bar.style], stroke_dasharray="6 4", **style
+        )
 
     def _legend(self) -> Iterator[str]:
         """Yield a legend of the styles in use, and a note if some operations aren't shown."""
@@ -367,19 +377,19 @@ class Drawing:
 
 
 def _theme_css() -> str:
-    ground = f"var(--jp-layout-color0, {GROUND})"
+    ground = f"var(--jp-layout-color0, {BACKGROUND})"
     ink = f"var(--jp-content-font-color1, {INK})"
     rules = {
-        f':not(text)[fill="{GROUND}"]': f"fill: {ground}",
-        f'[stroke="{GROUND}"]': f"stroke: {ground}",
+        f':not(text)[fill="{BACKGROUND}"]': f"fill: {ground}",
+        f'[stroke="{BACKGROUND}"]': f"stroke: {ground}",
         f'text[fill="{INK}"]': f"fill: {ink}",
         f'[stroke="{INK}"]': f"stroke: {ink}",
         f'text[fill="{MUTED}"]': f"fill: var(--jp-content-font-color2, {MUTED})",
         f'[stroke="{FAINT}"]': f"stroke: var(--jp-border-color2, {FAINT})",
         **{f'text[fill="{color}"]': f"fill: color-mix(in srgb, {color} 60%, {ink})"
-           for color in (WRONG, FAULT)},
+           for color in (FAILING_TEXT, FAULT)},
         **{f'[fill="{pale}"]': f"fill: color-mix(in srgb, {strong} {percent}%, {ground})"
-           for pale, (strong, percent) in GROUNDS.items()},
+           for pale, (strong, percent) in PALE_FILLS.items()},
     }  # fmt: skip
     return " ".join(f".clusterlab-verdict {which} {{ {how} }}" for which, how in rules.items())
 
@@ -389,7 +399,7 @@ def _box(
 ) -> str:
     """Return a rectangle in the colors of a bar style."""
     return element(
-        "rect", x=x, y=y, width=width, height=height, rx=rx, fill=FILLS.get(style, GROUND),
+        "rect", x=x, y=y, width=width, height=height, rx=rx, fill=FILLS.get(style, BACKGROUND),
         stroke=STROKES[style], stroke_width=edge,
         stroke_dasharray="1.5 3" if style == "failed" else None,
     )  # fmt: skip
@@ -400,5 +410,5 @@ def _clean(text: str) -> str:
     return _CONTROL.sub("�", text)
 
 
-def _letter(bar: Bar) -> float:
-    return LETTER * (1.12 if bar.style == "failing" else 1)
+def _char_width(bar: Bar) -> float:
+    return CHAR_WIDTH * (1.12 if bar.style == "failing" else 1)

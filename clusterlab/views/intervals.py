@@ -9,7 +9,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.histories.verdict import Verdict
-from clusterlab.views.records import brief, call, link_words
+from clusterlab.views.records import brief, describe_link_faults, format_call
 
 OPERATIONS_MAX = 32
 """The maximum number of operations in a chart. Those closest to the violation are kept."""
@@ -52,25 +52,25 @@ class Bar:
         return returned_ms if self.known and returned_ms is not None else last_ms
 
 
-class Strip(NamedTuple):
+class FaultPeriod(NamedTuple):
     """A fault's description, start time and end time."""
 
-    words: str
+    label: str
     start_ms: float
     end_ms: float | None
     """None for an instantaneous fault."""
-    of_network: bool = False
+    is_network: bool = False
 
 
 @dataclass
-class Chart:
+class IntervalLayout:
     """The contents of an interval chart: bars, rows and faults."""
 
     verdict: Verdict
     bars: list[Bar]
     rows: dict[NodeId, int] = field(default_factory=dict)
     """The number of lanes that each client needs."""
-    faults: list[Strip] = field(default_factory=list)
+    faults: list[FaultPeriod] = field(default_factory=list)
     first_ms: float = 0.0
     last_ms: float = 1.0
     total: int = 0
@@ -88,7 +88,7 @@ class Chart:
         found = {}
         for bar in self.bars:
             operation, name = bar.operation, type(bar.operation.call).__name__
-            label = call(operation.call)
+            label = format_call(operation.call)
             if operation.outcome == "ok" and (name in with_results or bar.style == "failing"):
                 label += f" → {_value(operation.value)}"
             if bar.style == "failing" and self.verdict.violation and not self.verdict.violations:
@@ -101,14 +101,14 @@ def _value(value: Any) -> str:
     return repr(value)[:24] if isinstance(value, str) else brief(value)
 
 
-def chart_of(verdict: Verdict) -> Chart | None:
+def chart_of(verdict: Verdict) -> IntervalLayout | None:
     """Build the chart for a verdict. Return None if the verdict's history is missing or empty."""
     history = verdict.history
     if history is None or not history.operations:
         return None
-    chosen = _chosen(verdict, history.operations)
+    chosen = _select_operations(verdict, history.operations)
     bars = [_bar(verdict, operation, index) for index, operation in chosen]
-    chart = Chart(verdict, bars, total=len(history.operations))
+    chart = IntervalLayout(verdict, bars, total=len(history.operations))
     starts = [bar.operation.invoked_ms for bar in bars]
     ends = [bar.operation.returned_ms for bar in bars if bar.operation.returned_ms is not None]
     chart.first_ms, chart.last_ms = min(starts), max([*starts, *ends])
@@ -116,11 +116,11 @@ def chart_of(verdict: Verdict) -> Chart | None:
         chart.last_ms = chart.first_ms + 1.0
     margin_ms = (chart.last_ms - chart.first_ms) * 0.02
     chart.last_ms += margin_ms
-    _into_lanes(chart)
+    _assign_lanes(chart)
     _place_moments(chart)
     chart.faults = [
         strip
-        for strip in strips(history.faults, chart.last_ms)
+        for strip in fault_periods(history.faults, chart.last_ms)
         if strip.start_ms <= chart.last_ms and (strip.end_ms or strip.start_ms) >= chart.first_ms
     ]
     return chart
@@ -136,7 +136,7 @@ def _numbers(verdict: Verdict) -> dict[int, int]:
     return {id(op): n for n, op in enumerate(verdict.order, 1)}
 
 
-def _chosen(
+def _select_operations(
     verdict: Verdict, operations: Sequence[Operation]
 ) -> list[tuple[int | None, Operation]]:
     """Return the operations to show and their numbers, in order of invocation."""
@@ -189,9 +189,9 @@ def _bar(verdict: Verdict, operation: Operation, number: int | None) -> Bar:
 # --- layout ------------------------------------------------------------------------------------
 
 
-def _into_lanes(chart: Chart) -> None:
+def _assign_lanes(chart: IntervalLayout) -> None:
     """Give each client a row, with lanes for operations that overlap."""
-    for name in sorted({bar.operation.client for bar in chart.bars}, key=_natural):
+    for name in sorted({bar.operation.client for bar in chart.bars}, key=_natural_sort_key):
         ends: list[float] = []
         for bar in (bar for bar in chart.bars if bar.operation.client == name):
             begin_ms = bar.operation.invoked_ms
@@ -201,12 +201,12 @@ def _into_lanes(chart: Chart) -> None:
         chart.rows[name] = len(ends)
 
 
-def _natural(name: str) -> tuple[int, str]:
+def _natural_sort_key(name: str) -> tuple[int, str]:
     """Return a sort key that puts c2 before c10."""
     return len(name), name
 
 
-def _place_moments(chart: Chart) -> None:
+def _place_moments(chart: IntervalLayout) -> None:
     """Choose a point inside each numbered bar, so that the points are in order if possible."""
     numbered = sorted(
         (bar for bar in chart.bars if bar.number is not None), key=lambda bar: bar.number or 0
@@ -220,34 +220,34 @@ def _place_moments(chart: Chart) -> None:
     latest.reverse()
     in_time = all(a <= b for a, b in zip(earliest, latest, strict=True))
     ranges = list(zip(earliest, latest, strict=True))
-    for place, bar in enumerate(numbered):
-        low, high = ranges[place]
+    for position, bar in enumerate(numbered):
+        low, high = ranges[position]
         if not in_time or chart.verdict.violations:
             low, high = bar.operation.invoked_ms, bar.end_ms(chart.last_ms)
             bar.moment_ms = (low + high) / 2
             continue
         # Spread out operations that share a time range, so that their numbers don't overlap.
         alike = [i for i, other in enumerate(ranges) if other == (low, high)]
-        share = (alike.index(place) + 1) / (len(alike) + 1)
+        share = (alike.index(position) + 1) / (len(alike) + 1)
         bar.moment_ms = low + (high - low) * share
 
 
 # --- faults ------------------------------------------------------------------------------------
 
 
-def strips(faults: Iterable[AnyEvent], last_ms: float) -> list[Strip]:
+def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPeriod]:
     """Return the period of each fault, in order of their start times.
 
     A crash lasts until the node restarts, and a partition until it heals. Faults that are still
     active end at `last_ms`.
     """
-    found: list[Strip] = []
+    found: list[FaultPeriod] = []
     active: dict[Any, tuple[str, float]] = {}
 
     def end(key: Any, at_ms: float) -> None:
         if key in active:
             words, start_ms = active.pop(key)
-            found.append(Strip(words, start_ms, at_ms, of_network=key[0] == "net"))
+            found.append(FaultPeriod(words, start_ms, at_ms, is_network=key[0] == "net"))
 
     def begin(key: Any, words: str, at_ms: float) -> None:
         if key not in active or active[key][0] != words:  # otherwise, it just continues
@@ -263,7 +263,7 @@ def strips(faults: Iterable[AnyEvent], last_ms: float) -> list[Strip]:
             case "restart":
                 end(("kill", node), at_ms)
                 if data.get("disk") == "lose":
-                    found.append(Strip(f"{node} lost its disk", at_ms, None))
+                    found.append(FaultPeriod(f"{node} lost its disk", at_ms, None))
             case "pause":
                 begin(("pause", node), f"{node} is paused", at_ms)
             case "resume":
@@ -273,7 +273,7 @@ def strips(faults: Iterable[AnyEvent], last_ms: float) -> list[Strip]:
             case "partition":
                 begin(("net", "cut"), f"partition {_sides(data['groups'])}", at_ms)
             case "link":
-                link, words = ("net", data["src"], data["dst"]), link_words(data)
+                link, words = ("net", data["src"], data["dst"]), describe_link_faults(data)
                 end(link, at_ms)
                 if words:
                     begin(link, f"{data['src']} to {data['dst']}: {', '.join(words)}", at_ms)
@@ -281,7 +281,7 @@ def strips(faults: Iterable[AnyEvent], last_ms: float) -> list[Strip]:
                 for key in [key for key in active if key[0] == "net"]:
                     end(key, at_ms)
             case "skew":
-                found.append(Strip(f"{node}'s clock is skewed", at_ms, None))
+                found.append(FaultPeriod(f"{node}'s clock is skewed", at_ms, None))
     for key in list(active):
         end(key, last_ms)
     return sorted(found, key=lambda strip: strip.start_ms)

@@ -19,17 +19,17 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrangements
 from clusterlab.views.chapters import Chapter, automatic_chapters, find_chapters
-from clusterlab.views.cluster_svg import picture
-from clusterlab.views.finding import Finding
+from clusterlab.views.cluster_svg import cluster_svg
+from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.palette import for_browser
 from clusterlab.views.records import records_json
-from clusterlab.views.state import State, sentence
+from clusterlab.views.state import State, describe_state
 from clusterlab.views.svg import FONT
-from clusterlab.views.values import Values
+from clusterlab.views.values import FieldHistory
 
 HERE = Path(__file__).parent
 STYLES = ("cluster_view", "player", "drawing", "stage", "table", "figures", "guide", "dock")
-PAST_LIMIT = 20_000
+HISTORY_LIMIT = 20_000
 """The number of recent events that a new view of a running cluster receives."""
 RECORDED_LIMIT = 200_000
 """The maximum number of events in a replay. Older events are left out."""
@@ -51,7 +51,7 @@ def style(*names: str) -> str:
     )
 
 
-def past(
+def history_message(
     before: State, trace: Trace, start: int, end: int, layout: LayoutName = AUTO
 ) -> dict[str, Any]:
     """Return the message that initializes a view with the events from `start` to `end`.
@@ -81,24 +81,24 @@ def past(
 _runs: WeakKeyDictionary[Trace, str] = WeakKeyDictionary()
 
 
-def run_of(trace: Trace) -> str:
+def run_id(trace: Trace) -> str:
     """Return an ID for the run. Views with the same ID share one cursor."""
     return _runs.setdefault(trace, uuid4().hex)
 
 
-def so_far(trace: Trace) -> Trace:
+def trace_snapshot(trace: Trace) -> Trace:
     """Return a snapshot of a growing trace, with the same run ID."""
     now = Trace(**trace.meta)
     now.events, now.nodes = trace.events.copy(), trace.nodes
     now.drawings = trace.drawings
-    _runs[now] = run_of(trace)
+    _runs[now] = run_id(trace)
     return now
 
 
-def recorded(
+def replay_message(
     trace: Trace,
     limit: int = RECORDED_LIMIT,
-    finding: Finding | None = None,
+    finding: ViolationDisplay | None = None,
     layout: LayoutName = AUTO,
     drawings: Drawings | None = None,
     *,
@@ -116,7 +116,7 @@ def recorded(
     drawings = drawings or Drawings(trace)
     drawings.follow(end)
     shown = {
-        **past(before, trace, start, end, layout),
+        **history_message(before, trace, start, end, layout),
         "drawings": drawings.window(start),
         "live": False,
         "start": "play",
@@ -134,8 +134,8 @@ def recorded(
     return shown if finding is None else {**shown, "finding": finding.data()}
 
 
-def page(data: dict[str, Any], title: str, still: str, paragraphs: Sequence[str] = ()) -> str:
-    """Return an HTML page that replays `data`, or shows `still` if scripts are disabled.
+def page(data: dict[str, Any], title: str, fallback: str, paragraphs: Sequence[str] = ()) -> str:
+    """Return an HTML page that replays `data`, or shows `fallback` if scripts are disabled.
 
     The `paragraphs` are plain text, and appear below the title.
     """
@@ -163,7 +163,7 @@ main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
 <main>
 <h1>{escape(title)}</h1>{introduction}
 <div id="clusterlab"></div>
-<noscript>{still}</noscript>
+<noscript>{fallback}</noscript>
 </main>
 <script type="application/json" id="clusterlab-data">{inside}</script>
 <script type="module">
@@ -174,10 +174,10 @@ main > p {{ margin: 0 0 12px; overflow-wrap: anywhere; }}
 """
 
 
-def played(
+def replay_page(
     trace: Trace,
     title: str | None = None,
-    finding: Finding | None = None,
+    finding: ViolationDisplay | None = None,
     layout: LayoutName = AUTO,
     *,
     chapters: Sequence[Chapter] | None = None,
@@ -186,16 +186,18 @@ def played(
     """Return an HTML page that replays a trace, below a title and some paragraphs of text."""
     state = State.of(trace)
     drawings = Drawings(trace)
-    data = recorded(trace, finding=finding, layout=layout, drawings=drawings, chapters=chapters)
-    data["values"] = Values(trace).saved(data["left_out"])
-    still = picture(state, layout, trace, drawings)
-    return page(data, title or sentence(state), still, paragraphs)
+    data = replay_message(
+        trace, finding=finding, layout=layout, drawings=drawings, chapters=chapters
+    )
+    data["values"] = FieldHistory(trace).saved(data["left_out"])
+    fallback = cluster_svg(state, layout, trace, drawings)
+    return page(data, title or describe_state(state), fallback, paragraphs)
 
 
 def save(
     trace: Trace,
     path: str | os.PathLike[str],
-    finding: Finding | None = None,
+    finding: ViolationDisplay | None = None,
     layout: LayoutName = AUTO,
     *,
     chapters: Sequence[Chapter] | None = None,
@@ -205,5 +207,5 @@ def save(
     Raises:
         TraceError: The file can't be written.
     """
-    text = played(trace, finding=finding, layout=layout, chapters=chapters)
+    text = replay_page(trace, finding=finding, layout=layout, chapters=chapters)
     return save_text("the replay", Path(path), [text], TraceError)

@@ -16,16 +16,16 @@ from typing import NamedTuple, TypeAlias, TypeVar
 from clusterlab.core.trace import FAULT_KINDS, KINDS
 
 Point: TypeAlias = tuple[float, float]
-Look = TypeVar("Look")
+StyleT = TypeVar("StyleT")
 
 LEADER = "leader"
-LEADS = frozenset((LEADER, "primary", "active", "master"))
+LEADER_ROLES = frozenset((LEADER, "primary", "active", "master"))
 """The roles that are drawn with a crown."""
 
 DARK_INK, LIGHT_INK = "#14181d", "#ffffff"
 
 
-class RoleLook(NamedTuple):
+class RoleStyle(NamedTuple):
     """A node's fill color, text color and polygon. A polygon with 0 sides is a circle."""
 
     colour: str
@@ -37,28 +37,31 @@ class RoleLook(NamedTuple):
     """A factor for the radius, so that all shapes look equally large."""
 
 
-class MessageLook(NamedTuple):
+class MessageStyle(NamedTuple):
     """A message type's color and the corners of its unit-sized shape. A circle has no corners."""
 
     colour: str
     corners: tuple[Point, ...]
 
 
-class DiskLook(NamedTuple):
+class DiskStyle(NamedTuple):
     """The label and the icon path for a disk fault."""
 
     words: str
     sign: str
 
 
-def regular(sides: int, turn: float, radius: float = 1.0) -> tuple[Point, ...]:
+def regular_polygon(sides: int, turn: float, radius: float = 1.0) -> tuple[Point, ...]:
     """The corners of a regular polygon, starting at the top and rotated by `turn` degrees."""
     angles = (math.radians(turn - 90 + 360 * i / sides) for i in range(sides))
     return tuple((round(radius * math.cos(a), 3), round(radius * math.sin(a), 3)) for a in angles)
 
 
 def _star(points: int, inner: float, radius: float) -> tuple[Point, ...]:
-    outer, inside = regular(points, 0, radius), regular(points, 180 / points, radius * inner)
+    outer, inside = (
+        regular_polygon(points, 0, radius),
+        regular_polygon(points, 180 / points, radius * inner),
+    )
     return tuple(corner for pair in zip(outer, inside, strict=True) for corner in pair)
 
 
@@ -68,59 +71,59 @@ def _plus(arm: float, radius: float) -> tuple[Point, ...]:
             (a, r), (-a, r), (-a, a), (-r, a), (-r, -a), (-a, -a))  # fmt: skip
 
 
-def _table(*rows: tuple[Look, str]) -> dict[str, Look]:
-    return {name: look for look, names in rows for name in names.split(", ")}
+def _table(*rows: tuple[StyleT, str]) -> dict[str, StyleT]:
+    return {name: style for style, names in rows for name in names.split(", ")}
 
 
-COLOURS = ("#D55E00", "#0072B2", "#009E73", "#CC79A7", "#4A545E", "#8A6FB0", "#A6761D", "#56B4E9")
-NO_ROLE_LOOK = RoleLook("#B8BEC6", DARK_INK, 0, 0, 1.0)
+COLORS = ("#D55E00", "#0072B2", "#009E73", "#CC79A7", "#4A545E", "#8A6FB0", "#A6761D", "#56B4E9")
+NO_ROLE_STYLE = RoleStyle("#B8BEC6", DARK_INK, 0, 0, 1.0)
 ROLES = _table(
-    (RoleLook("#E69F00", DARK_INK, 6, 0, 1.06), ", ".join(sorted(LEADS))),
+    (RoleStyle("#E69F00", DARK_INK, 6, 0, 1.06), ", ".join(sorted(LEADER_ROLES))),
     (
-        RoleLook("#56B4E9", DARK_INK, 0, 0, 1.0),
+        RoleStyle("#56B4E9", DARK_INK, 0, 0, 1.0),
         (
             "follower, backup, standby, secondary, passive, replica, acceptor, server, worker, "
             "calm, loyal general"
         ),
     ),
-    (RoleLook("#CC79A7", DARK_INK, 4, 0, 1.17), "candidate, proposer, suspicious"),
+    (RoleStyle("#CC79A7", DARK_INK, 4, 0, 1.17), "candidate, proposer, suspicious"),
     (
-        RoleLook("#009E73", DARK_INK, 4, 45, 1.14),
+        RoleStyle("#009E73", DARK_INK, 4, 45, 1.14),
         "balancer, router, tier, machine, worker node, bank",
     ),
-    (RoleLook("#F0E442", DARK_INK, 5, 0, 1.1), "learner, pre-candidate, disk, account, mover"),
+    (RoleStyle("#F0E442", DARK_INK, 5, 0, 1.1), "learner, pre-candidate, disk, account, mover"),
     (
-        RoleLook("#0072B2", LIGHT_INK, 8, 22.5, 1.04),
+        RoleStyle("#0072B2", LIGHT_INK, 8, 22.5, 1.04),
         "manager, witness, arbiter, lock, store, API server, scheduler, aggregator",
     ),
-    (RoleLook("#D55E00", DARK_INK, 3, 0, 1.3), "alarm, power, detected a failure, traitor, twins"),
-    (NO_ROLE_LOOK, "idle"),
+    (RoleStyle("#D55E00", DARK_INK, 3, 0, 1.3), "alarm, power, detected a failure, traitor, twins"),
+    (NO_ROLE_STYLE, "idle"),
 )
 _BODIES = ((3, 180, 1.3), (4, 0, 1.17), (4, 45, 1.14), (5, 180, 1.1), (8, 22.5, 1.04))
 SHAPES = (
     (),
-    regular(4, 45, 1.2),
-    regular(3, 0, 1.3),
-    regular(4, 0, 1.3),
+    regular_polygon(4, 45, 1.2),
+    regular_polygon(3, 0, 1.3),
+    regular_polygon(4, 0, 1.3),
     _plus(0.42, 1.15),
     _star(5, 0.5, 1.45),
-    regular(6, 0, 1.15),
-    regular(3, 180, 1.3),
+    regular_polygon(6, 0, 1.15),
+    regular_polygon(3, 180, 1.3),
 )
 MESSAGES = _table(
     # Client requests and replies.
-    (MessageLook("#A6761D", SHAPES[6]), "Request, Work, Pay"),
-    (MessageLook("#56B4E9", SHAPES[7]), "Reply, Done, Paid"),
+    (MessageStyle("#A6761D", SHAPES[6]), "Request, Work, Pay"),
+    (MessageStyle("#56B4E9", SHAPES[7]), "Reply, Done, Paid"),
     # Writes and their acknowledgments.
     (
-        MessageLook("#D55E00", SHAPES[0]),
+        MessageStyle("#D55E00", SHAPES[0]),
         (
             "AppendEntries, Accept, Replicate, Merge, WriteBlock, Rumor, "
             "ReplicaWrite, Record, SessionIs, PrePrepare"
         ),
     ),
     (
-        MessageLook("#0072B2", SHAPES[1]),
+        MessageStyle("#0072B2", SHAPES[1]),
         (
             "AppendReply, Accepted, ReplicateAck, BlockWritten, Compare, "
             "ReplicaWriteAck, Recorded, SessionKnown"
@@ -128,39 +131,39 @@ MESSAGES = _table(
     ),
     # Requests for votes or for state, and their replies.
     (
-        MessageLook("#009E73", SHAPES[2]),
+        MessageStyle("#009E73", SHAPES[2]),
         "RequestVote, Prepare, Election, Claim, TakeLock, Fetch, PingRequest",
     ),
-    (MessageLook("#CC79A7", SHAPES[3]), "VoteReply, Promise, Granted, Alive, LockTaken, Fetched"),
+    (MessageStyle("#CC79A7", SHAPES[3]), "VoteReply, Promise, Granted, Alive, LockTaken, Fetched"),
     # Heartbeats and health checks.
     (
-        MessageLook("#4A545E", SHAPES[4]),
+        MessageStyle("#4A545E", SHAPES[4]),
         "Heartbeat, Coordinator, Lead, Vouch, CheckHealth, Ping, OpenSession",
     ),
-    (MessageLook("#7C8894", SHAPES[0]), "Led, Vouched, Healthy, Ack, SessionOpened"),
+    (MessageStyle("#7C8894", SHAPES[0]), "Led, Vouched, Healthy, Ack, SessionOpened"),
     # State transfers and their acknowledgments.
     (
-        MessageLook("#882255", SHAPES[4]),
+        MessageStyle("#882255", SHAPES[4]),
         "HandOver, HandOff, Install, Freeze, Transfer, CatchUp, ReadAll, Close",
     ),
     (
-        MessageLook("#882255", SHAPES[7]),
+        MessageStyle("#882255", SHAPES[7]),
         "HandedOver, HandedOff, Installed, Frozen, Learn, Contents, LogEnd",
     ),
     # Rejections and redirects.
-    (MessageLook("#8A6FB0", SHAPES[5]), "Nack, NotLeader, Deposed, Rejected, LogGap, Moved"),
+    (MessageStyle("#8A6FB0", SHAPES[5]), "Nack, NotLeader, Deposed, Rejected, LogGap, Moved"),
 )
 
-SIGNS = {
+ICONS = {
     "crown": "M-11 6 L-12 -5 L-5.5 0 L0 -9 L5.5 0 L12 -5 L11 6 Z",
     "disk": "M-5 -4.5 A5 2 0 0 1 5 -4.5 V4.5 A5 2 0 0 1 -5 4.5 Z M-5 -4.5 A5 2 0 0 0 5 -4.5",
     "clock": "M0 -7 A7 7 0 1 1 -0.01 -7 Z M0 -4 V0 L3 2",
 }
-DISK_LOOKS = {
-    "lies": DiskLook("disk lies", ""),
-    "forgot": DiskLook("disk forgot writes", " M-7 -7 L7 7"),
-    "lost": DiskLook("disk lost", " M-7 -7 L7 7"),
-    "damaged": DiskLook("disk damaged", " M2 -8 L-2.5 -1 L2.5 1 L-2 8"),
+DISK_STYLES = {
+    "lies": DiskStyle("disk lies", ""),
+    "forgot": DiskStyle("disk forgot writes", " M-7 -7 L7 7"),
+    "lost": DiskStyle("disk lost", " M-7 -7 L7 7"),
+    "damaged": DiskStyle("disk damaged", " M2 -8 L-2.5 -1 L2.5 1 L-2 8"),
 }
 """The disk faults.
 
@@ -169,7 +172,7 @@ discarded those writes. A "lost" disk was replaced by an empty one, and a "damag
 unreadable data.
 """
 
-CELL_LOOKS = (
+CELL_STYLES = (
     ("#56B4E9", DARK_INK),
     ("#E69F00", DARK_INK),
     ("#009E73", DARK_INK),
@@ -184,21 +187,21 @@ The colors repeat, so cells also have labels.
 """
 
 
-def role_look(role: str | None) -> RoleLook:
+def role_style(role: str | None) -> RoleStyle:
     """The color and shape of a role."""
     if role is None or role in ROLES:
-        return NO_ROLE_LOOK if role is None else ROLES[role]
+        return NO_ROLE_STYLE if role is None else ROLES[role]
     number = _number_of(role)
-    colour = COLOURS[number % len(COLOURS)]
-    ink = LIGHT_INK if colour in ("#0072B2", "#4A545E") else DARK_INK
-    return RoleLook(colour, ink, *_BODIES[number // len(COLOURS) % len(_BODIES)])
+    color = COLORS[number % len(COLORS)]
+    ink = LIGHT_INK if color in ("#0072B2", "#4A545E") else DARK_INK
+    return RoleStyle(color, ink, *_BODIES[number // len(COLORS) % len(_BODIES)])
 
 
-def message_look(name: str) -> MessageLook:
+def message_style(name: str) -> MessageStyle:
     """The color and shape of a message type."""
     number = _number_of(name)
-    shape = SHAPES[number // len(COLOURS) % len(SHAPES)]
-    return MESSAGES.get(name) or MessageLook(COLOURS[number % len(COLOURS)], shape)
+    shape = SHAPES[number // len(COLORS) % len(SHAPES)]
+    return MESSAGES.get(name) or MessageStyle(COLORS[number % len(COLORS)], shape)
 
 
 def _number_of(name: str) -> int:
@@ -212,16 +215,16 @@ def _number_of(name: str) -> int:
 def for_browser() -> dict[str, object]:
     """All colors and shapes as JSON."""
     return {
-        "leads": sorted(LEADS),
-        "noRole": NO_ROLE_LOOK._asdict(),
-        "roles": {role: look._asdict() for role, look in ROLES.items()},
-        "messages": {name: look._asdict() for name, look in MESSAGES.items()},
-        "colours": COLOURS,
+        "leads": sorted(LEADER_ROLES),
+        "noRole": NO_ROLE_STYLE._asdict(),
+        "roles": {role: style._asdict() for role, style in ROLES.items()},
+        "messages": {name: style._asdict() for name, style in MESSAGES.items()},
+        "colours": COLORS,
         "bodies": _BODIES,
         "shapes": SHAPES,
-        "cells": [{"colour": colour, "ink": ink} for colour, ink in CELL_LOOKS],
-        "disks": {state: look._asdict() for state, look in DISK_LOOKS.items()},
-        "signs": SIGNS,
+        "cells": [{"colour": color, "ink": ink} for color, ink in CELL_STYLES],
+        "disks": {state: style._asdict() for state, style in DISK_STYLES.items()},
+        "signs": ICONS,
         "kinds": KINDS,
         "faults": sorted(kind for kind in FAULT_KINDS if not kind.endswith("_message")),
     }

@@ -18,7 +18,7 @@ from clusterlab.core.values import Patch, Splice
 TEXT_LIMIT = 160
 
 
-class _Short(Repr):
+class _ShortRepr(Repr):
     """A Repr that formats a NamedTuple with its own `__str__` if it has one.
 
     Other NamedTuples are formatted with their field names.
@@ -35,10 +35,10 @@ class _Short(Repr):
             named = zip(kind._fields, x, strict=True) if level > 0 else ()
             inside = ", ".join(f"{name}={self.repr1(value, level - 1)}" for name, value in named)
             text = f"{kind.__name__}({inside if level > 0 else '...'})"
-        return cut(text, self.maxother)
+        return truncate(text, self.maxother)
 
 
-_short = _Short()
+_short = _ShortRepr()
 _short.maxtuple = _short.maxlist = _short.maxdict = _short.maxset = 3
 _short.maxlevel = 3
 _short.maxstring = _short.maxother = 48
@@ -47,35 +47,35 @@ _short.maxstring = _short.maxother = 48
 def brief(value: Any) -> str:
     """The repr of a value, shortened to fit a label: `Reply(serial=3, result=None)`."""
     if isinstance(value, str):
-        return cut(value)
+        return truncate(value)
     if is_dataclass(value) and not isinstance(value, type):
         inside = ", ".join(f"{f.name}={_short.repr(getattr(value, f.name))}" for f in fields(value))
-        return cut(f"{type(value).__name__}({inside})" if inside else type(value).__name__)
-    return cut(_short.repr(value))
+        return truncate(f"{type(value).__name__}({inside})" if inside else type(value).__name__)
+    return truncate(_short.repr(value))
 
 
-def call(operation: Any) -> str:
+def format_call(operation: Any) -> str:
     """Format an operation as a call, omitting trailing default arguments: `Put('x', 1)`."""
     if is_dataclass(operation) and not isinstance(operation, type):
         given = [(getattr(operation, f.name), f.default) for f in fields(operation)]
         while given and given[-1][0] == given[-1][1]:
             given.pop()
         inside = ", ".join(_short.repr(value) for value, _ in given)
-        return cut(f"{type(operation).__name__}({inside})")
+        return truncate(f"{type(operation).__name__}({inside})")
     return brief(operation)
 
 
-def cut(text: str, length: int = TEXT_LIMIT) -> str:
+def truncate(text: str, length: int = TEXT_LIMIT) -> str:
     """Truncate a string to at most `length` characters."""
     return text if len(text) <= length else text[: length - 1] + "…"
 
 
 def type_of(msg: Any) -> str:
     """The name of a message's type. If the message is a string, that string is the name."""
-    return cut(msg)[:24] if isinstance(msg, str) else type(msg).__name__
+    return truncate(msg)[:24] if isinstance(msg, str) else type(msg).__name__
 
 
-def link_words(data: Mapping[str, Any]) -> list[str]:
+def describe_link_faults(data: Mapping[str, Any]) -> list[str]:
     """List the faults of a link, such as `loses 50%`. The list is empty for a healthy link."""
     words = ["blocked"] if data.get("block") else []
     for name, verb in (("loss", "loses"), ("duplicate", "duplicates"), ("reorder", "reorders")):
@@ -118,9 +118,9 @@ def role_of(shown: Mapping[str, Any]) -> Any:
 def _shown(d: Mapping[str, Any]) -> dict[str, Any]:
     role, epoch = role_of(d), epoch_of(d)
     return {
-        "role": None if role is None else cut(str(role)),
+        "role": None if role is None else truncate(str(role)),
         "epoch": epoch if isinstance(epoch, int) else None if epoch is None else brief(epoch),
-        "label": cut(label_of(d)),
+        "label": truncate(label_of(d)),
         **({"waiting": d["waiting"]} if d.get("waiting") else {}),
     }
 
@@ -130,10 +130,12 @@ def _timer(d: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _saved(d: Mapping[str, Any]) -> dict[str, Any]:
-    return {"values": {cut(str(name)): saved(value) for name, value in d["values"].items()}}
+    return {
+        "values": {truncate(str(name)): format_saved(value) for name, value in d["values"].items()}
+    }
 
 
-def saved(value: Any) -> Any:
+def format_saved(value: Any) -> Any:
     """Format a saved value. A tuple is formatted as a splice, with one string per item."""
     if type(value) is tuple:
         value = Splice(0, value)
@@ -149,7 +151,7 @@ def saved(value: Any) -> Any:
 def _fault(d: Mapping[str, Any]) -> dict[str, Any]:
     """Convert the fields of a fault. Numbers are kept, and everything else becomes a string."""
     return {
-        cut(str(name)): value if isinstance(value, int | float) else brief(value)
+        truncate(str(name)): value if isinstance(value, int | float) else brief(value)
         for name, value in d.items()
         if value is not None
     }
@@ -166,16 +168,16 @@ _DATA: dict[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
     "cancel_timer": _timer,
     "fire": _timer,
     "note": lambda d: {
-        "name": cut(str(d["name"])),
+        "name": truncate(str(d["name"])),
         "text": "" if d.get("data") is None else brief(d["data"]),
     },
-    "invoke": lambda d: {"text": call(d["operation"])},
+    "invoke": lambda d: {"text": format_call(d["operation"])},
     "return": lambda d: {
         "outcome": d["outcome"],
         "text": brief(d.get("value")),
-        **({"of": call(d["operation"])} if d.get("operation") is not None else {}),
+        **({"of": format_call(d["operation"])} if d.get("operation") is not None else {}),
     },
-    "error": lambda d: {"error": cut(str(d["error"]))},
+    "error": lambda d: {"error": truncate(str(d["error"]))},
     "partition": dict,
     "link": dict,
 }

@@ -15,8 +15,8 @@ import traitlets
 
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
-from clusterlab.views.cluster_view import Heard
-from clusterlab.views.fallback import LastPicture
+from clusterlab.views.cluster_view import ResponsiveWidget
+from clusterlab.views.fallback import StaticFallback
 from clusterlab.views.page import script, style
 from clusterlab.views.plot_drawing import plot_html
 
@@ -24,7 +24,7 @@ VALUES_MAX = 1_000
 EXAMPLE = "explorable(my_function, timeout_ms=range(100, 501, 50))"
 
 
-class Explorable(Heard):
+class Explorable(ResponsiveWidget):
     """A figure that redraws when a slider moves. Create one with `explorable`."""
 
     _esm = script("explorable")
@@ -47,7 +47,7 @@ class Explorable(Heard):
             ],
             positions=[_start(values, defaults[name]) for name, values in self._choices.items()],
         )
-        self._output = LastPicture(self._repr_mimebundle_, self.html)
+        self._output = StaticFallback(self._repr_mimebundle_, self.html)
         self._redraw()
         self.observe(lambda _: self._redraw(), names="positions")
 

@@ -11,15 +11,15 @@ from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.trace import Trace, epoch_of
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import Splice
-from clusterlab.views.palette import LEADS
-from clusterlab.views.records import label_of, link_words, role_of, type_of
+from clusterlab.views.palette import LEADER_ROLES
+from clusterlab.views.records import describe_link_faults, label_of, role_of, type_of
 
 FLIGHTS_LIMIT = 4_000
 """The maximum number of messages in flight that are tracked. The oldest are dropped first."""
 
-_KEPT = {"pause": "paused", "isolate": "isolated", "skew": "skew", "invoke": "operation"}
-_OVER = {"resume": "paused", "return": "operation"}
-"""`_KEPT` and `_OVER` give the `NodeState` field that each kind of event sets or clears."""
+_SETS_FIELD = {"pause": "paused", "isolate": "isolated", "skew": "skew", "invoke": "operation"}
+_CLEARS_FIELD = {"resume": "paused", "return": "operation"}
+"""These two tables give the `NodeState` field that each kind of event sets or clears."""
 
 NUMBERS = ("No", "One", "Two", "Three", "Four", "Five", "Six", "Seven", "Eight", "Nine", "Ten")
 
@@ -31,7 +31,7 @@ class NodeState:
     name: NodeId
     client: bool
     dead: bool = False
-    life: AnyEvent | None = None
+    started: AnyEvent | None = None
     paused: AnyEvent | None = None
     isolated: AnyEvent | None = None
     shown: AnyEvent | None = None
@@ -39,7 +39,7 @@ class NodeState:
     operation: AnyEvent | None = None
     disk: str = ""
     """The disk's state: `saved` once the node has written to it, or a fault from DISK_LOOKS."""
-    ill: AnyEvent | None = None
+    disk_fault: AnyEvent | None = None
     """The event that caused the current disk fault."""
     timers: dict[Any, AnyEvent] = field(default_factory=dict)
 
@@ -87,7 +87,12 @@ class NodeState:
 
     def events(self) -> list[AnyEvent]:
         """The events from which this state can be rebuilt."""
-        kept = (self.ill, self.life, self.shown, *(getattr(self, name) for name in _KEPT.values()))
+        kept = (
+            self.disk_fault,
+            self.started,
+            self.shown,
+            *(getattr(self, name) for name in _SETS_FIELD.values()),
+        )
         return [*filter(None, kept), *self.timers.values()]
 
 
@@ -104,14 +109,14 @@ class State:
 
         The key is the sequence number of the send event.
         """
-        self.cut: AnyEvent | None = None
+        self.partition: AnyEvent | None = None
         self.links: dict[tuple[NodeId, NodeId], AnyEvent] = {}
         self.at_ms = 0.0
         self.count = 0
         self._servers_known = False
-        self.know(servers, clients)
+        self.add_nodes(servers, clients)
 
-    def know(self, servers: Iterable[NodeId], clients: Iterable[NodeId]) -> None:
+    def add_nodes(self, servers: Iterable[NodeId], clients: Iterable[NodeId]) -> None:
         """Add these nodes, whether or not they have done anything yet."""
         for name in servers:
             self._servers_known = True
@@ -138,7 +143,7 @@ class State:
     @property
     def groups(self) -> tuple[tuple[NodeId, ...], ...]:
         """The sides of the current partition, or an empty tuple if there is none."""
-        return () if self.cut is None else self.cut.data["groups"]
+        return () if self.partition is None else self.partition.data["groups"]
 
     def add_all(self, events: Iterable[AnyEvent]) -> State:
         """Apply these events, and return the state itself."""
@@ -162,7 +167,7 @@ class State:
         elif kind == "release_message":
             self.held.pop(data["message"], None)
         elif kind == "partition":
-            self.cut = event
+            self.partition = event
         elif kind == "heal":
             self._heal()
         elif kind == "link":
@@ -175,8 +180,8 @@ class State:
         kept = [event for node in self.nodes.values() for event in node.events()]
         kept += self.flights.values()
         kept += self.links.values()
-        if self.cut is not None:
-            kept.append(self.cut)
+        if self.partition is not None:
+            kept.append(self.partition)
         return sorted(kept, key=lambda event: event.seq)
 
     def _node(self, name: NodeId) -> NodeState:
@@ -199,7 +204,7 @@ class State:
             del self.flights[next(iter(self.flights))]
 
     def _heal(self) -> None:
-        self.cut = None
+        self.partition = None
         self.links.clear()
         self.held.clear()
         for node in self.nodes.values():
@@ -207,7 +212,7 @@ class State:
 
     def _link(self, event: AnyEvent) -> None:
         between = (event.data["src"], event.data["dst"])
-        if link_words(event.data):
+        if describe_link_faults(event.data):
             self.links[between] = event
         else:
             self.links.pop(between, None)
@@ -217,19 +222,19 @@ class State:
 
         A disk fault persists unless the damaged data is overwritten.
         """
-        if node.disk == "damaged" and node.ill is not None:
-            value = values.get(node.ill.data["field"])
+        if node.disk == "damaged" and node.disk_fault is not None:
+            value = values.get(node.disk_fault.data["field"])
             if value is None or (type(value) is Splice and value.keep):
                 return
         if node.disk != "lies":
-            node.disk, node.ill = "saved", None
+            node.disk, node.disk_fault = "saved", None
 
     def _change_node(self, node: NodeState, event: AnyEvent, kind: str, data: Any) -> None:
         if kind in ("kill", "error", "restart", "start"):
-            node.life = event
+            node.started = event
             node.dead = kind in ("kill", "error")
             if data.get("disk") == "lose":
-                node.disk, node.ill = "lost", None
+                node.disk, node.disk_fault = "lost", None
             elif node.disk == "lies":
                 node.disk = "forgot"
             node.forget_memory()
@@ -241,27 +246,29 @@ class State:
         elif kind == "save":
             self._save(node, data["values"])
         elif kind in ("disk_lies", "corrupt_disk"):
-            node.ill = event if data.get("lies", True) else None
-            node.disk = "damaged" if kind == "corrupt_disk" else "lies" if node.ill else "saved"
+            node.disk_fault = event if data.get("lies", True) else None
+            node.disk = (
+                "damaged" if kind == "corrupt_disk" else "lies" if node.disk_fault else "saved"
+            )
         elif kind == "set_timer":
             node.timers[data["timer"]] = event
         elif kind in ("fire", "cancel_timer"):
             node.timers.pop(data["timer"], None)
-        elif kind in _KEPT:
-            setattr(node, _KEPT[kind], event)
-        elif kind in _OVER:
-            setattr(node, _OVER[kind], None)
+        elif kind in _SETS_FIELD:
+            setattr(node, _SETS_FIELD[kind], event)
+        elif kind in _CLEARS_FIELD:
+            setattr(node, _CLEARS_FIELD[kind], None)
 
 
-def sentence(state: State) -> str:
+def describe_state(state: State) -> str:
     """Describe the state: `Five nodes at 20 ms: n2 is the leader in epoch 3; n4 is down.`."""
     servers = [state.nodes[name] for name in state.servers]
     count = NUMBERS[len(servers)] if len(servers) < len(NUMBERS) else str(len(servers))
     start = f"{count} node{'' if len(servers) == 1 else 's'} at {state.at_ms:,.0f} ms"
-    said = [_who_leads(state, servers)]
-    said.append(_are([n.name for n in servers if n.dead], "down"))
-    said.append(_are([n.name for n in servers if n.health == "paused"], "paused"))
-    said.append(_are([n.name for n in servers if n.isolated], "isolated"))
+    said = [_describe_leaders(state, servers)]
+    said.append(_describe_group([n.name for n in servers if n.dead], "down"))
+    said.append(_describe_group([n.name for n in servers if n.health == "paused"], "paused"))
+    said.append(_describe_group([n.name for n in servers if n.isolated], "isolated"))
     if state.groups:
         sides = " | ".join(", ".join(group) for group in state.groups)
         said.append(f"the network is partitioned: {sides}")
@@ -269,19 +276,19 @@ def sentence(state: State) -> str:
     return f"{start}: {inside}." if inside else f"{start}."
 
 
-def _who_leads(state: State, servers: list[NodeState]) -> str:
-    leaders = [node for node in servers if node.role in LEADS]
+def _describe_leaders(state: State, servers: list[NodeState]) -> str:
+    leaders = [node for node in servers if node.role in LEADER_ROLES]
     if leaders:
         return ", ".join(
             f"{n.name} is the {n.role}".replace("the active", "active")
             + (f" in epoch {n.epoch}" if n.epoch is not None else "")
             for n in leaders
         )
-    if LEADS.intersection(state.roles):
+    if LEADER_ROLES.intersection(state.roles):
         return "there is no leader"
     roles = [node.role for node in servers if node.role is not None]
     counts = {role: roles.count(role) for role in dict.fromkeys(roles)}
-    return ", ".join(_counted(count, role) for role, count in counts.items())
+    return ", ".join(_count_role(count, role) for role, count in counts.items())
 
 
 _NOT_NOUNS = {
@@ -295,10 +302,10 @@ _NOT_NOUNS = {
 }
 
 
-def _counted(count: int, role: str) -> str:
+def _count_role(count: int, role: str) -> str:
     """Count the nodes in a role. Only nouns get a plural.
 
-    >>> [_counted(2, role) for role in ("replica", "witness", "calm", "suspicious")]
+    >>> [_count_role(2, role) for role in ("replica", "witness", "calm", "suspicious")]
     ['2 replicas', '2 witnesses', '2 calm', '2 suspicious']
     """
     if count > 1 and role.endswith("ss"):
@@ -308,13 +315,13 @@ def _counted(count: int, role: str) -> str:
     return f"{count} {role}s"
 
 
-def _are(names: list[NodeId], what: str) -> str:
+def _describe_group(names: list[NodeId], what: str) -> str:
     if len(names) < 2:
         return f"{names[0]} is {what}" if names else ""
     return f"{', '.join(names[:-1])} and {names[-1]} are {what}"
 
 
-def node_words(node: NodeState) -> str:
+def node_headline(node: NodeState) -> str:
     """The first line of a node's label, such as `leader · epoch 3`."""
     if node.dead:
         return "crashed"
@@ -325,7 +332,7 @@ def node_words(node: NodeState) -> str:
     return " · ".join(filter(None, words))
 
 
-def clock_words(node: NodeState) -> str:
+def describe_skew(node: NodeState) -> str:
     """Describe a node's clock skew, such as `+500 ms ×1.5`. Return "" if the clock isn't skewed."""
     offset_ms = 0 if node.skew is None else node.skew.data["offset_ms"]
     offset = f"{'+' if offset_ms > 0 else '−'}{abs(offset_ms):,} ms" if offset_ms else ""

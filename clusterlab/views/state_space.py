@@ -14,8 +14,8 @@ from clusterlab.check.search.report import Report
 from clusterlab.check.search.state_graph import GraphState, StateGraph
 from clusterlab.core.errors import ScenarioError
 from clusterlab.histories.verdict import pluralize
-from clusterlab.views.charts.parts import BAND, DOWN, GAP, figure_of, plain
-from clusterlab.views.records import brief, cut
+from clusterlab.views.charts.parts import BAND, DOWN, GAP, escape_text, figure_of
+from clusterlab.views.records import brief, truncate
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -27,7 +27,7 @@ LABELS_MAX = 30
 """If a graph has more edges than this, only the edges on the path are labeled."""
 LINES_MAX = 14
 
-Place: TypeAlias = tuple[float, float]
+Position: TypeAlias = tuple[float, float]
 
 
 def state_space(report: Report) -> Chart:
@@ -36,11 +36,11 @@ def state_space(report: Report) -> Chart:
     Raises:
         ScenarioError: The search was run without `keep_graph=True`.
     """
-    graph = _kept(report)
-    places = layers(graph)
+    graph = _stored_graph(report)
+    positions = layers(graph)
     figure = figure_of("State space", _summary(report, graph), "")
-    _draw_edges(figure, graph, places)
-    _draw_states(figure, report, graph, places)
+    _draw_edges(figure, graph, positions)
+    _draw_states(figure, report, graph, positions)
     figure.update_layout(height=560, hovermode="closest")
     figure.update_xaxes(
         title="Steps from the initial state", dtick=1, showgrid=False, zeroline=False
@@ -49,19 +49,7 @@ def state_space(report: Report) -> Chart:
     return figure
 
 
-def state_graph(report: Report) -> nx.DiGraph[int]:
-    """Return a search's states and transitions as a NetworkX graph.
-
-    States are numbered from 0 and have the attributes `depth`, `fields` (by node), `dead` and
-    `messages`. Each edge has `moves`, which describes its transitions as strings.
-
-    Raises:
-        ScenarioError: The search was run without `keep_graph=True`.
-    """
-    return _as_networkx(_kept(report))
-
-
-def _kept(report: Report) -> StateGraph:
+def _stored_graph(report: Report) -> StateGraph:
     if report.graph is None:
         raise ScenarioError(
             "This search didn't keep its state graph. Call explore(..., keep_graph=True) on a "
@@ -81,7 +69,7 @@ def _as_networkx(graph: StateGraph) -> nx.DiGraph[int]:
     return result
 
 
-def layers(graph: StateGraph) -> list[Place]:
+def layers(graph: StateGraph) -> list[Position]:
     """Return each state's position: x is its depth, and y is centered on 0."""
     columns: dict[int, list[int]] = {}
     for index, state in enumerate(graph.states):
@@ -112,7 +100,7 @@ def layers(graph: StateGraph) -> list[Place]:
 
 
 def _spread(column: Sequence[int]) -> dict[int, float]:
-    return {state: place - (len(column) - 1) / 2 for place, state in enumerate(column)}
+    return {state: position - (len(column) - 1) / 2 for position, state in enumerate(column)}
 
 
 def _mean(values: Sequence[float]) -> float | None:
@@ -132,30 +120,30 @@ def _summary(report: Report, graph: StateGraph) -> str:
 # --- drawing -----------------------------------------------------------------------------------
 
 
-def _draw_edges(figure: Chart, graph: StateGraph, places: Sequence[Place]) -> None:
+def _draw_edges(figure: Chart, graph: StateGraph, positions: Sequence[Position]) -> None:
     path = list(zip(graph.path, graph.path[1:], strict=False))
     onward = [(edge.source, edge.target) for edge in graph.edges]
-    _line(figure, onward, places, "transition", {"color": "#B8BEC6", "width": 1})
+    _line(figure, onward, positions, "transition", {"color": "#B8BEC6", "width": 1})
     if path:
-        _line(figure, path, places, "path", {"color": GAP, "width": 4})
+        _line(figure, path, positions, "path", {"color": GAP, "width": 4})
     moves = {(edge.source, edge.target): edge.moves for edge in graph.edges}
-    middles = [_middle(places, pair) for pair in moves]
+    middles = [_middle(positions, pair) for pair in moves]
     figure.add_scatter(
         x=[x for x, _ in middles],
         y=[y for _, y in middles],
         mode="markers",
         marker={"size": 9, "opacity": 0},
         showlegend=False,
-        text=["<br>".join(map(plain, group)) for group in moves.values()],
+        text=["<br>".join(map(escape_text, group)) for group in moves.values()],
         hovertemplate="%{text}<extra></extra>",
     )
     for index, pair in enumerate(moves if len(moves) <= LABELS_MAX else path):
-        x, y = _middle(places, pair)
+        x, y = _middle(positions, pair)
         figure.add_annotation(
             x=x,
             y=y,
             yshift=13 if index % 2 else -13,  # alternate, so that labels don't overlap
-            text=plain(_label(moves.get(pair, ()))),
+            text=escape_text(_label(moves.get(pair, ()))),
             showarrow=False,
             font={"size": 10},
             bgcolor=BAND,
@@ -164,30 +152,32 @@ def _draw_edges(figure: Chart, graph: StateGraph, places: Sequence[Place]) -> No
 
 def _label(moves: Sequence[str]) -> str:
     short = [move.partition("(")[0].replace(" -> ", "→") for move in dict.fromkeys(moves)]
-    return cut(" or ".join(dict.fromkeys(short)))
+    return truncate(" or ".join(dict.fromkeys(short)))
 
 
 def _line(
     figure: Chart,
     pairs: Iterable[tuple[int, int]],
-    places: Sequence[Place],
+    positions: Sequence[Position],
     name: str,
     line: Mapping[str, Any],
 ) -> None:
     xs: list[float | None] = []
     ys: list[float | None] = []
     for a, b in pairs:
-        xs += [places[a][0], places[b][0], None]
-        ys += [places[a][1], places[b][1], None]
+        xs += [positions[a][0], positions[b][0], None]
+        ys += [positions[a][1], positions[b][1], None]
     figure.add_scatter(x=xs, y=ys, mode="lines", name=name, line=dict(line), hoverinfo="skip")
 
 
-def _middle(places: Sequence[Place], pair: tuple[int, int]) -> Place:
-    (x0, y0), (x1, y1) = places[pair[0]], places[pair[1]]
+def _middle(positions: Sequence[Position], pair: tuple[int, int]) -> Position:
+    (x0, y0), (x1, y1) = positions[pair[0]], positions[pair[1]]
     return (x0 + x1) / 2, (y0 + y1) / 2
 
 
-def _draw_states(figure: Chart, report: Report, graph: StateGraph, places: Sequence[Place]) -> None:
+def _draw_states(
+    figure: Chart, report: Report, graph: StateGraph, positions: Sequence[Position]
+) -> None:
     end = graph.path[-1] if graph.path else None
     wrong = report.verdict == "violated"
     kinds: dict[str, list[int]] = {}
@@ -210,8 +200,8 @@ def _draw_states(figure: Chart, report: Report, graph: StateGraph, places: Seque
     for kind, group in kinds.items():
         color, symbol = looks.get(kind, (GAP, "x"))
         figure.add_scatter(
-            x=[places[index][0] for index in group],
-            y=[places[index][1] for index in group],
+            x=[positions[index][0] for index in group],
+            y=[positions[index][1] for index in group],
             mode="markers",
             name=kind,
             marker={
@@ -237,4 +227,4 @@ def _tooltip(number: int, state: GraphState, first: GraphState) -> str:
     lines += [f"in flight: {message}" for message in state.messages]
     if len(lines) > LINES_MAX:
         lines = [*lines[:LINES_MAX], f"and {len(lines) - LINES_MAX} more"]
-    return "<br>".join(plain(cut(line)) for line in lines)
+    return "<br>".join(escape_text(truncate(line)) for line in lines)

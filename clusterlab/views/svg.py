@@ -3,8 +3,8 @@
 import math
 from xml.sax.saxutils import escape, quoteattr
 
-INK, MUTED, PALE, FAINT, GROUND = "#1f2429", "#66707a", "#9aa2ab", "#d9dde2", "#ffffff"
-BAD, DOUBTFUL = "#d55e00", "#e69f00"
+INK, MUTED, PALE, FAINT, BACKGROUND = "#1f2429", "#66707a", "#9aa2ab", "#d9dde2", "#ffffff"
+BAD, UNCERTAIN = "#d55e00", "#e69f00"
 FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
 
 
@@ -18,10 +18,10 @@ def element(name: str, inside: str = "", /, **attributes: object) -> str:
     return f"<{name}{quoted}>{inside}</{name}>" if inside else f"<{name}{quoted}/>"
 
 
-def stroke(d: str, colour: str, width: float = 1, dash: str | None = None, **more: object) -> str:
+def stroke(d: str, color: str, width: float = 1, dash: str | None = None, **more: object) -> str:
     """Return an unfilled SVG path."""
-    look = {"fill": "none", "stroke": colour, "stroke_width": width, "stroke_dasharray": dash}
-    return element("path", d=d, **look, **more)
+    style = {"fill": "none", "stroke": color, "stroke_width": width, "stroke_dasharray": dash}
+    return element("path", d=d, **style, **more)
 
 
 def _number(value: object) -> str:
@@ -33,7 +33,7 @@ def text_at(
     y: float,
     text: str,
     size: float,
-    colour: str,
+    color: str,
     anchor: str = "start",
     weight: int = 400,
 ) -> str:
@@ -44,7 +44,7 @@ def text_at(
         x=float(x),
         y=float(y),
         font_size=size,
-        fill=colour,
+        fill=color,
         text_anchor=anchor,
         font_weight=weight,
     )

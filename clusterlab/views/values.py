@@ -22,11 +22,11 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.figures import term_of as number_in
 from clusterlab.replay.reconstruct import NodeState, Reconstruction
-from clusterlab.views.records import cut
+from clusterlab.views.records import truncate
 
 JSON: TypeAlias = Any
 
-SHORT, WHOLE = 44, 600
+SHORT_LENGTH, FULL_LENGTH = 44, 600
 """The maximum length of a value in the table and in its tooltip."""
 CELLS_MAX = 200
 """How many of a log's newest entries are sent at the start of a window."""
@@ -39,12 +39,12 @@ CHUNK = 200
 BUDGET_S = 0.4
 """The time budget for one request. A long run needs several requests."""
 
-_whole = Repr()
-_whole.maxtuple = _whole.maxlist = _whole.maxdict = _whole.maxset = 60
-_whole.maxlevel, _whole.maxstring, _whole.maxother = 8, WHOLE, WHOLE
+_full_repr = Repr()
+_full_repr.maxtuple = _full_repr.maxlist = _full_repr.maxdict = _full_repr.maxset = 60
+_full_repr.maxlevel, _full_repr.maxstring, _full_repr.maxother = 8, FULL_LENGTH, FULL_LENGTH
 
 
-class Log(NamedTuple):
+class LogValue(NamedTuple):
     """A log as a tuple of entries. None is an empty slot."""
 
     start: int
@@ -52,7 +52,7 @@ class Log(NamedTuple):
     entries: tuple[Any, ...]
 
 
-class Change(NamedTuple):
+class FieldChange(NamedTuple):
     """The fields of a node that an event changed, as JSON."""
 
     seq: int
@@ -68,13 +68,13 @@ class Change(NamedTuple):
     """`up`, `dead`, or `disk` if only the durable fields are known."""
 
 
-class Values:
+class FieldHistory:
     """The fields of all nodes over a run, computed on demand from a trace that may be growing."""
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
         self._walk = Reconstruction(trace)
-        self._changes: list[Change] = []
+        self._changes: list[FieldChange] = []
         self._now: dict[NodeId, dict[str, Any]] = {}
         self._marks: dict[NodeId, Mapping[str, Mapping[str, int]]] = {}
         self._states: dict[NodeId, str] = {}
@@ -96,7 +96,7 @@ class Values:
             last = bisect_left(self._changes, end, key=attrgetter("seq"))
             ready = reached >= start
             before = self._changes[:first] if ready and base else []
-            values: dict[NodeId, Change] = {}
+            values: dict[NodeId, FieldChange] = {}
             for change in before:
                 values[change.node] = _joined(values.get(change.node), change)
             return {
@@ -143,7 +143,7 @@ class Values:
             if budget_s is not None and time.perf_counter() - begun > budget_s:
                 return
 
-    def _change(self, seen: NodeState) -> Change | None:
+    def _change(self, seen: NodeState) -> FieldChange | None:
         """Return how a node has changed since its last step, or None if it hasn't."""
         old = self._now.get(seen.node, {})
         new = dict(seen.fields)
@@ -161,16 +161,16 @@ class Values:
         self._states[seen.node] = state
         if same:
             return None
-        return Change(seen.seq, seen.node, changed, marks, state)
+        return FieldChange(seen.seq, seen.node, changed, marks, state)
 
 
 _NOTHING = object()
 
 
-def shown(value: Any) -> JSON:
+def format_value(value: Any) -> JSON:
     """Format a value. A long value becomes a `[short, whole]` pair."""
-    text = cut(_whole.repr(value), WHOLE)
-    return text if len(text) <= SHORT else [cut(text, SHORT), text]
+    text = truncate(_full_repr.repr(value), FULL_LENGTH)
+    return text if len(text) <= SHORT_LENGTH else [truncate(text, SHORT_LENGTH), text]
 
 
 def number_of(entry: Any) -> int | None:
@@ -183,7 +183,7 @@ def number_of(entry: Any) -> int | None:
     return first if type(first) is int else number_of(first)
 
 
-def as_log(value: Any, start: int = 0) -> Log | None:
+def as_log(value: Any, start: int = 0) -> LogValue | None:
     """Return the value as a log, or None if it doesn't have that shape.
 
     >>> as_log(((1, "x"), (2, "y")))
@@ -202,7 +202,7 @@ def as_log(value: Any, start: int = 0) -> Log | None:
         and any(entry is not None for entry in value)
         and all(entry is None or number_of(entry) is not None for entry in value)
     ):
-        return Log(start, tuple(value))
+        return LogValue(start, tuple(value))
     return None
 
 
@@ -210,7 +210,7 @@ def _as_json(old: Any, new: Any, start: int) -> JSON:
     """Convert a value to JSON. For a log, include only the cells that have changed."""
     log = as_log(new, start)
     if log is None:
-        return shown(new)
+        return format_value(new)
     before = as_log(old, start)
     keep = 0
     if before is not None and before.start == log.start:
@@ -221,7 +221,9 @@ def _as_json(old: Any, new: Any, start: int) -> JSON:
 
 
 def _cell(entry: Any) -> JSON:
-    return None if entry is None else [number_of(entry), cut(_whole.repr(entry), WHOLE)]
+    return (
+        None if entry is None else [number_of(entry), truncate(_full_repr.repr(entry), FULL_LENGTH)]
+    )
 
 
 def _plain(marks: Mapping[str, Mapping[str, int]]) -> dict[str, dict[str, int]]:
@@ -232,7 +234,7 @@ def _plain(marks: Mapping[str, Mapping[str, int]]) -> dict[str, dict[str, int]]:
     }
 
 
-def _joined(old: Change | None, new: Change) -> Change:
+def _joined(old: FieldChange | None, new: FieldChange) -> FieldChange:
     if old is None:
         return new
     fields = dict(old.fields)
@@ -244,10 +246,10 @@ def _joined(old: Change | None, new: Change) -> Change:
         else:
             fields[name] = value
     marks = old.marks if new.marks is None else new.marks
-    return Change(new.seq, new.node, fields, marks, new.state)
+    return FieldChange(new.seq, new.node, fields, marks, new.state)
 
 
-def _shortened(change: Change) -> Change:
+def _shortened(change: FieldChange) -> FieldChange:
     """Drop all but the newest cells from the logs in a change."""
     fields = dict(change.fields)
     for name, value in fields.items():

@@ -58,13 +58,13 @@ def test_bars_appear_when_the_teacher_closes_the_question(room: Room) -> None:
     tabs = [Tab(room, name) for name in "abc"]
     room.ask(*COLOURS)
     for tab, option in zip(tabs, (1, 1, 7), strict=True):  # 7 is no valid option
-        room.hear(tab.guest, {"do": "vote", "option": option})
+        room.handle_message(tab.guest, {"do": "vote", "option": option})
     seen = tabs[0].last("room")["question"]
     assert (seen["chosen"], seen["counts"], seen["open"]) == (1, [], True)
     assert room.voted == 2
     assert room.close_vote() == {"blue": 0, "<b>orange</b>": 2}
     assert tabs[2].last("room")["question"]["counts"] == [0, 2]
-    room.hear(tabs[2].guest, {"do": "vote", "option": 0})
+    room.handle_message(tabs[2].guest, {"do": "vote", "option": 0})
     assert room.close_vote() == {"blue": 0, "<b>orange</b>": 2}
     assert "&lt;b&gt;orange" in bars(room.votes[-1], 2)
 
@@ -107,8 +107,10 @@ def test_a_repeated_question_shows_both_votes(room):
     tab = Tab(room, "a")
     for option in (0, 1):
         room.ask(*COLOURS)
-        room.hear(tab.guest, {"do": "vote", "option": option})
-    room.hear(tab.guest, {"do": "vote", "option": 0, "poll": 1})  # too late for the first poll
+        room.handle_message(tab.guest, {"do": "vote", "option": option})
+    room.handle_message(
+        tab.guest, {"do": "vote", "option": 0, "poll": 1}
+    )  # too late for the first poll
     room.close_vote()
     seen = tab.last("room")["question"]
     assert (seen["earlier"], seen["counts"]) == ([1, 0], [0, 1])
@@ -142,7 +144,7 @@ def test_the_class_summary_counts_the_first_answer_after_the_run():
 def test_a_closed_room_shows_the_last_answers_and_takes_no_question(room: Room) -> None:
     tab = Tab(room, "a")
     room.ask(*COLOURS)
-    room.hear(tab.guest, {"do": "vote", "option": 0})
+    room.handle_message(tab.guest, {"do": "vote", "option": 0})
     room.close()
     assert tab.last("room")["question"]["counts"] == [1, 0]
     for late in (lambda: room.ask(*COLOURS), lambda: room.let("act")):
@@ -154,17 +156,17 @@ def test_only_those_who_may_act_change_the_cluster_and_not_without_end(
     room: Room, cluster: Any
 ) -> None:
     ada, bob = Tab(room, "a"), Tab(room, "b")
-    room.hear(ada.guest, {"do": "name", "name": "  Ada \n"})
-    room.hear(bob.guest, {"do": "kill", "node": "n1"})
+    room.handle_message(ada.guest, {"do": "name", "name": "  Ada \n"})
+    room.handle_message(bob.guest, {"do": "kill", "node": "n1"})
     assert "hasn't allowed faults" in bob.last("error")["text"]
     assert cluster.trace.fault_counts() == {}
     room.let("act", "ada")
     for node in ("n1", "n2", "n3"):
-        room.hear(ada.guest, {"do": "kill", "node": node})
+        room.handle_message(ada.guest, {"do": "kill", "node": node})
     assert cluster.trace.fault_counts() == {"kill": 2}
     assert "have a turn" in ada.last("error")["text"]
     assert bob.last("said")["text"] == "Ada: kill n2"
-    room.hear(ada.guest, {"do": "speed", "speed": 1000})
+    room.handle_message(ada.guest, {"do": "speed", "speed": 1000})
     assert "can kill" in ada.last("error")["text"]
     with pytest.raises(ScenarioError, match="Guests: Ada, guest 2"):
         room.let("act", "Eve")
@@ -174,9 +176,9 @@ def test_a_request_that_makes_no_sense_is_answered_to_its_sender_alone(room: Roo
     ada, bob = Tab(room, "a"), Tab(room, "b")
     for request in ({"do": "ready"}, {"do": "values", "view": "v"}, {"do": "dance"}):
         ada.heard.clear()
-        room.hear(ada.guest, request)
+        room.handle_message(ada.guest, request)
         assert ada.last("error")
-    room.hear(ada.guest, {"do": "values", "view": "v", "from": 0, "until": 9})
+    room.handle_message(ada.guest, {"do": "values", "view": "v", "from": 0, "until": 9})
     assert ada.last("values")["to"] == "v"
     assert {one["type"] for one in bob.heard} == {"room"}
 
@@ -184,7 +186,7 @@ def test_a_request_that_makes_no_sense_is_answered_to_its_sender_alone(room: Roo
 def test_the_same_browser_is_the_same_guest(room: Room) -> None:
     first = Tab(room, "a")
     room.ask(*COLOURS)
-    room.hear(first.guest, {"do": "vote", "option": 0})
+    room.handle_message(first.guest, {"do": "vote", "option": 0})
     again = Tab(room, "a")
     room.leave(first.guest, first.take)  # the old tab is closed after the new one was opened
     assert [str(guest) for guest in room.present] == ["guest 1"]
@@ -290,7 +292,9 @@ def lesson():
 
 def lie(room, tab):
     details = {"src": "bob", "dst": "ada", "values": ["retreat", "commander"]}
-    room.hear(tab.guest, {"do": "move", "action": "send", "target": 1, "details": details})
+    room.handle_message(
+        tab.guest, {"do": "move", "action": "send", "target": 1, "details": details}
+    )
 
 
 def test_only_the_chosen_guest_can_play_and_everyone_sees_the_move(lesson):
@@ -321,7 +325,7 @@ def test_the_teacher_picks_the_player_from_a_menu_until_the_next_game(lesson):
 def test_the_player_must_be_exactly_one_guest(lesson):
     _, room, tabs = lesson
     for tab in tabs:
-        room.hear(tab.guest, {"do": "name", "name": "Ada"})
+        room.handle_message(tab.guest, {"do": "name", "name": "Ada"})
     for who in (None, "Ada"):
         with pytest.raises(ScenarioError, match=r"one guest|Use a number"):
             room.let("play", who)

@@ -11,7 +11,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_21_bug_hunt import exercises
 from clusterlab.course.lab_21_bug_hunt.exercises import RUNS
 from clusterlab.views.chapters import find_chapters
-from clusterlab.views.finding import Finding
+from clusterlab.views.finding import ViolationDisplay
 from clusterlab.workspace import progress
 
 # --- what learners write: one that is too weak for each hunt, and one that accuses ---------------
@@ -127,7 +127,7 @@ def test_a_property_that_prints_does_not_fill_the_screen(capsys):
 
 
 def test_a_run_of_the_quiz_is_shown_without_the_story_that_names_its_bug():
-    assert Finding.of(RUNS["B"].trace) is None
+    assert ViolationDisplay.of(RUNS["B"].trace) is None
 
 
 def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):

@@ -15,7 +15,7 @@ from clusterlab.exercises.wants import has
 from clusterlab.experiments.paxos.models import duel, wishes
 from clusterlab.protocols.records import Record
 from clusterlab.replay.story import Sentence, Story
-from clusterlab.views.finding import Finding
+from clusterlab.views.finding import ViolationDisplay
 
 
 @pytest.fixture
@@ -53,7 +53,7 @@ def test_a_notebook_shows_the_message_and_then_the_counterexample(failing, displ
 
 
 def test_the_view_reuses_the_explanation_from_the_examiner(failing):
-    assert Finding.of(failing).story.sentences[0].text == "a1 accepts <red>."
+    assert ViolationDisplay.of(failing).story.sentences[0].text == "a1 accepts <red>."
     show(failing).close()
 
 

@@ -44,4 +44,4 @@ def test_a_column_can_be_selected_by_key_or_by_label():
     for name in ("column key", "Column"):
         assert table.column(name) == [7]
         assert charts.bars(table, [name]).layout.xaxis.title.text == "Column"
-        assert charts.places(table, name, name, "kind").data[0].name == "Value"
+        assert charts.scatter(table, name, name, "kind").data[0].name == "Value"

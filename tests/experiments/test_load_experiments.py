@@ -12,7 +12,7 @@ def test_the_runs_of_a_series_can_be_drawn_side_by_side() -> None:
 
     outcome = Sinkhole().run(seed=1)
     chart = charts.goodput(outcome.traces)
-    assert "errors count as load" in chart.says
+    assert "errors count as load" in chart.summary
     assert outcome.table.column("requests")
 
 

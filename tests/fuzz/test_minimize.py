@@ -31,7 +31,7 @@ from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
 from clusterlab.protocols.raft import Entry, Raft
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import explain_run
-from clusterlab.views.cluster_svg import picture
+from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.page import save as save_page
 from clusterlab.views.state import State
 
@@ -87,7 +87,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     assert loaded.digest() == shortest.trace.digest() == played.trace.digest()
     assert not replay(loaded, shortest.nodes)
     assert str(explain_run(loaded, shortest.nodes)) == str(shortest.story())
-    assert picture(State.of(loaded)).startswith("<svg")
+    assert cluster_svg(State.of(loaded)).startswith("<svg")
     page = save_page(loaded, tmp_path / "shortest.html").read_text(encoding="utf-8")
     assert "RequestVote" in page
     mended = [

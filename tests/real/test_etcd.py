@@ -70,7 +70,7 @@ def test_a_leader_that_is_cut_off_acknowledges_nothing(etcd: EtcdCluster) -> Non
     etcd.add_client(EtcdClient("cut", at=old))
     etcd.put("x", "before", "cut")
     etcd.partition([old, "cut"], others(etcd, old))
-    assert f"the network is partitioned: {old}, cut |" in watch(etcd).sentence()
+    assert f"the network is partitioned: {old}, cut |" in watch(etcd).summary()
     with pytest.raises(OperationUnknown):
         etcd.invoke("cut", Put("x", "lost"), 500)
     etcd.run_until(lambda: etcd.leader() in others(etcd, old), what="a leader of the majority")

@@ -16,7 +16,7 @@ from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.figures import is_figure, plain
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from clusterlab.views.palette import CELL_LOOKS
+from clusterlab.views.palette import CELL_STYLES
 from tests.views import scenes
 
 
@@ -246,5 +246,5 @@ class Colors(Node):
 
 def test_a_value_that_names_a_color_is_drawn_in_that_color():
     values = Drawings(run(keeper=Colors).trace).latest()["n1"]
-    colors = [CELL_LOOKS[value["shade"]][0] for value in values]
+    colors = [CELL_STYLES[value["shade"]][0] for value in values]
     assert colors == ["#D55E00", "#009E73", "#0072B2"]

@@ -20,7 +20,7 @@ from clusterlab.protocols.paxos import Acceptor, Propose
 from clusterlab.protocols.raft import Raft, RequestVote
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
-from clusterlab.views.cluster_svg import picture
+from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.state import State
 from tests.check.toys import Reader, duel, relays
 
@@ -144,7 +144,7 @@ def test_model_checker_traces_agree() -> None:
         assert not found, str(found)
         steps = [e for e in report.trace if e.kind in ("start", "deliver", "fire")]
         assert sum(found.steps.values()) == len(steps) > len(nodes)
-        assert picture(State.of(report.trace)).startswith("<svg")
+        assert cluster_svg(State.of(report.trace)).startswith("<svg")
 
 
 def chosen(world: GlobalState) -> bool:

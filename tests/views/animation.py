@@ -6,7 +6,7 @@ from io import BytesIO
 from PIL import Image, ImageDraw, ImageFont
 
 from clusterlab import Client, Put, Raft
-from clusterlab.views.page import page, recorded
+from clusterlab.views.page import page, replay_message
 from tests.browser import browser
 from tests.views.pictures import FOLDER
 from tests.views.scenes import simulate, stop_at
@@ -60,7 +60,7 @@ def main():
     with browser() as chromium:
         viewport = {"width": 934, "height": 900}
         tab = chromium.new_page(viewport=viewport, reduced_motion="reduce", bypass_csp=True)
-        tab.set_content(page({**recorded(trace), "start": "end", "unfold": []}, "", ""))
+        tab.set_content(page({**replay_message(trace), "start": "end", "unfold": []}, "", ""))
         tab.locator(".cl-shape").first.wait_for(state="attached")
         for start_ms, end_ms, caption in phases:
             for at_ms in range(int(start_ms) + 1, int(end_ms), STEP_MS):

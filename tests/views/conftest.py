@@ -12,8 +12,8 @@ from clusterlab import Message, Node, Timer
 from clusterlab.core.faults import Fault
 from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.sim import Simulation
-from clusterlab.views.finding import Finding
-from clusterlab.views.page import RECORDED_LIMIT, recorded
+from clusterlab.views.finding import ViolationDisplay
+from clusterlab.views.page import RECORDED_LIMIT, replay_message
 from clusterlab.views.page import page as page_of
 from tests.browser import browser
 
@@ -231,7 +231,7 @@ def show_page(chromium: Any, tmp_path: Path) -> Iterator[Callable[..., Screen]]:
         start: str = "end",
         values: dict[str, Any] | None = None,
         run: str | None = None,
-        finding: Finding | None = None,
+        finding: ViolationDisplay | None = None,
         unfold: list[str] | None = None,
         paused: bool = True,
         limit: int = RECORDED_LIMIT,
@@ -239,7 +239,7 @@ def show_page(chromium: Any, tmp_path: Path) -> Iterator[Callable[..., Screen]]:
         **options: Any,
     ) -> Screen:
         chapters = None if "chapters" in trace.meta else ()  # no automatic chapters
-        shown = message or recorded(trace, limit, finding, chapters=chapters)
+        shown = message or replay_message(trace, limit, finding, chapters=chapters)
         data = {**shown, "start": start, "values": values, "run": run}
         data["unfold"] = ["diagram", "tools"] if unfold is None else unfold
         if live:

@@ -4,7 +4,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from clusterlab.views.page import page, recorded
+from clusterlab.views.page import page, replay_message
 from tests.browser import browser
 from tests.views import scenes
 
@@ -24,7 +24,7 @@ def main() -> None:
         for scene in [getattr(scenes, name) for name in options.names] or scenes.MANUAL:
             tab = chromium.new_page(viewport=viewport, color_scheme=options.theme, bypass_csp=True)
             tab.on("pageerror", lambda error: sys.stderr.write(f"{error.stack}\n"))
-            tab.set_content(page({**recorded(scene()), "start": "end", "unfold": []}, "", ""))
+            tab.set_content(page({**replay_message(scene()), "start": "end", "unfold": []}, "", ""))
             tab.locator(".cl-shape").first.wait_for(state="attached", timeout=10_000)
             tab.wait_for_function("document.getAnimations().length === 0")
             path = options.folder / f"{scene.__name__.replace('_', '-')}.png"

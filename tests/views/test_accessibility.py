@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from clusterlab.views.values import Values
+from clusterlab.views.values import FieldHistory
 from tests.views.conftest import a_run
 from tests.views.test_browser import a_real_run
 from tests.views.test_browser_dock import NOTEBOOK
@@ -44,7 +44,7 @@ def in_both_themes(page: Any, within: str | None = None) -> list[str]:
 @pytest.mark.thorough
 def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> None:
     trace = a_real_run()
-    values = Values(trace).saved(0)
+    values = FieldHistory(trace).saved(0)
     page = show_page(trace, values=values, paused=False, bypass_csp=True).page
     page.locator(".cl-state > summary").click()
     page.locator("[data-do=compare]").select_option("n1")

@@ -27,7 +27,7 @@ def names(count: int) -> list[str]:
 @pytest.mark.parametrize("count", [1, 2, 5, 12, 50])
 def test_every_node_finds_room_in_every_layout(layout: str, count: int) -> None:
     laid = lay_out(names(count), (), WIDTH, HEIGHT, arrange(layout, names(count)))
-    places = list(laid.places.values())
+    places = list(laid.positions.values())
     assert len(places) == count
     for i, (x, y) in enumerate(places):
         assert laid.radius < x < WIDTH - laid.radius
@@ -38,7 +38,7 @@ def test_every_node_finds_room_in_every_layout(layout: str, count: int) -> None:
 def test_the_nodes_of_a_region_stand_within_its_box() -> None:
     laid = lay_out(FIVE, (), WIDTH, HEIGHT, arrange(REGIONS, FIVE))
     for box, nodes in zip(laid.boxes, REGIONS.values(), strict=True):
-        for x, y in (laid.places[name] for name in nodes):
+        for x, y in (laid.positions[name] for name in nodes):
             assert box.x + laid.radius < x < box.x + box.width - laid.radius
             assert box.y + laid.radius < y < box.y + box.height - laid.radius
 
@@ -46,7 +46,7 @@ def test_the_nodes_of_a_region_stand_within_its_box() -> None:
 def test_a_tree_is_the_heap_of_its_nodes() -> None:
     laid = arrange("tree", names(7))
     assert laid is not None
-    heights = [laid.places[name][1] for name in names(7)]
+    heights = [laid.positions[name][1] for name in names(7)]
     assert heights[0] < heights[1] == heights[2] < heights[3] == heights[6]
 
 
@@ -66,7 +66,7 @@ def test_tiers_go_from_left_to_right_as_requests_do() -> None:
     shop.add_client(Users("users", to=("lb",)))
     laid = arrange("auto", shop.servers, shop.trace)
     assert laid is not None
-    assert laid.places["lb"][0] < min(laid.places[name][0] for name in ("n1", "n2", "n3"))
+    assert laid.positions["lb"][0] < min(laid.positions[name][0] for name in ("n1", "n2", "n3"))
     links = arrangements("auto", shop.servers, shop.trace)["links"]
     assert links == [["lb", "n1"], ["lb", "n2"], ["lb", "n3"], ["users", "lb"]]
     shards = Simulation(SlotServer.group(3))
@@ -81,8 +81,8 @@ def test_a_client_stands_in_the_region_that_it_talks_to() -> None:
     film.add_client(Client("critic", servers=FIVE))
     laid = arrange(REGIONS, FIVE, film.trace)
     assert laid is not None
-    assert laid.places["fans"][0] < 0.5
-    assert "critic" not in laid.places
+    assert laid.positions["fans"][0] < 0.5
+    assert "critic" not in laid.positions
 
 
 def test_who_talk_to_each_other_stand_near() -> None:
@@ -92,7 +92,7 @@ def test_who_talk_to_each_other_stand_near() -> None:
         story.send("n4", "n5", Hello())
     laid = arrange("force", FIVE, story.trace)
     assert laid is not None
-    at = laid.places
+    at = laid.positions
     far = [dist(at[a], at[b]) for a in ("n1", "n2") for b in ("n4", "n5")]
     assert max(dist(at["n1"], at["n2"]), dist(at["n4"], at["n5"])) < min(far)
 

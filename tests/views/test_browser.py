@@ -6,14 +6,14 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab import Link, Trace
-from clusterlab.views.palette import message_look
+from clusterlab.views.palette import message_style
 from clusterlab.views.records import record, records_json
 from clusterlab.views.state import State
 from tests.views.conftest import FIVE, Alarm, Hello, Screen, Story, a_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
-HELLO = bytes.fromhex(message_look("Hello").colour[1:])
+HELLO = bytes.fromhex(message_style("Hello").colour[1:])
 HOSTILE = "<img src=x onerror=alert(1)>"
 
 

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.views.page import page as page_of
-from clusterlab.views.page import recorded
+from clusterlab.views.page import replay_message
 from tests.views.conftest import a_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -175,7 +175,7 @@ def test_the_page_comes_back_to_a_new_picture_unless_the_learner_goes_on(
     chromium: Any, tmp_path: Path, goes_on: bool
 ) -> None:
     path = tmp_path / "book.html"
-    text = page_of({**recorded(a_run().trace), "fresh": True}, "A notebook", "")
+    text = page_of({**replay_message(a_run().trace), "fresh": True}, "A notebook", "")
     path.write_text(text.replace(PLACE, TALL), encoding="utf-8")
     context = chromium.new_context(reduced_motion="reduce", bypass_csp=True)
     tab = context.new_page()

@@ -4,9 +4,9 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.views import save_html
-from clusterlab.views.finding import Finding
+from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.game_feed import position_message
-from clusterlab.views.page import recorded
+from clusterlab.views.page import replay_message
 from tests.views.conftest import a_run
 from tests.views.test_accessibility import in_both_themes
 from tests.views.test_browser import HOSTILE
@@ -46,7 +46,7 @@ def test_a_replay_waits_at_its_first_chapter_and_advances_one_per_click(show_pag
 
 
 def test_a_counterexample_opens_at_the_violation_and_replays_step_by_step(show_page, report):
-    screen = show_page(report.trace, finding=Finding.of(report))
+    screen = show_page(report.trace, finding=ViolationDisplay.of(report))
     page, sentences = screen.page, report.story().sentences
     assert screen.js("view.cursor.seq") == len(report.trace) - 1
     for name, marked in (("n1", "true"), ("n2", "false"), ("n3", "true")):
@@ -82,7 +82,7 @@ def test_a_saved_counterexample_opens_at_the_violation_and_is_accessible(
 
 def test_text_in_a_counterexample_stays_text(show_page, report):
     state = {HOSTILE: {HOSTILE: HOSTILE}}
-    finding = Finding(HOSTILE, HOSTILE, 3, (HOSTILE,), report.story(), state)
+    finding = ViolationDisplay(HOSTILE, HOSTILE, 3, (HOSTILE,), report.story(), state)
     screen = show_page(report.trace, finding=finding)
     expect(screen.page.locator(".cl-storyhead")).to_have_text(f"Violated: {HOSTILE}")
     expect(screen.page.locator("img")).to_have_count(0)
@@ -138,7 +138,7 @@ def test_a_traitor_edits_a_message_by_keyboard_and_the_lie_stays_text(show_page)
 
 def test_a_run_with_automatic_chapters_plays_from_the_first_one(show_page):
     trace = a_run().trace
-    screen = show_page(trace, message=recorded(trace), start="play")
+    screen = show_page(trace, message=replay_message(trace), start="play")
     assert screen.js("view.clock.playing && view.clock.shown >= 20")
     screen.wait(5000)
     expect(screen.page.locator(CAPTION)).to_have_text("n4 crashes.")

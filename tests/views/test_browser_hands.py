@@ -183,11 +183,11 @@ def test_nodes_and_walls_stand_where_python_has_them_in_each_layout(show_page: A
         screen.page.clock.run_for(1000)  # they move there frame by frame
         width = screen.js("view.stage.width")
         laid = lay_out(FIVE, groups, width, 380, arrange(layout, FIVE, story.trace))
-        for name, place in laid.places.items():
+        for name, place in laid.positions.items():
             assert screen.js("view.stage.places.get(given)", name) == pytest.approx(place, abs=0.2)
         assert screen.js("view.stage.layout.radius") == pytest.approx(laid.radius, abs=0.1)
         walls = [point for wall in screen.js("view.stage.walls") for point in wall]
-        expected = [point for wall in laid.walls for point in wall]
+        expected = [point for wall in laid.partition_lines for point in wall]
         assert len(walls) == len(expected)
         for point, place in zip(walls, expected, strict=True):
             assert point == pytest.approx(place, abs=0.5)

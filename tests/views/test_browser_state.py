@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from clusterlab import Message, Node, Trace, durable, volatile
 from clusterlab.sim import Simulation
-from clusterlab.views.values import Values
+from clusterlab.views.values import FieldHistory
 from tests.views.conftest import Screen
 from tests.views.test_browser import HOSTILE
 
@@ -116,7 +116,7 @@ def moment(screen: Screen, trace: Trace, number: int) -> None:
 def test_the_table_has_every_field_follows_the_cursor_and_tells_whole_values(
     show_state: Open, run: Trace
 ) -> None:
-    screen = show_state(run, values=Values(run).saved(0))
+    screen = show_state(run, values=FieldHistory(run).saved(0))
     for node, field, text in (
         ("a", "name", "'a:2'"), ("a", "heard", "2"), ("b", "name", "'b:3'"), ("b", "heard", "gone"),
     ):  # fmt: skip
@@ -152,7 +152,7 @@ def test_the_table_has_every_field_follows_the_cursor_and_tells_whole_values(
 def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     show_state: Open, run: Trace
 ) -> None:
-    screen = show_state(run, values=Values(run).saved(0))
+    screen = show_state(run, values=FieldHistory(run).saved(0))
     assert entries(screen, "a") == ["1", "2"]
     assert entries(screen, "b") == ["1", "2", "3"]
     row = screen.page.locator('.cl-log tr[data-node="a"]')
@@ -185,7 +185,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     assert {"●", "≠"} <= set(signs), "those of a log stand at the edges of its cells"
 
     rest = max(event.seq for event in run.of("deliver")) + 1
-    later = show_state(run, values=Values(run).saved(rest))
+    later = show_state(run, values=FieldHistory(run).saved(rest))
     later.js("view.goTo(given)", rest)
     later.wait(300)
     assert entries(later, "a") == ["1", "2"]
@@ -195,7 +195,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
 def test_of_a_long_log_the_newest_entries_are_shown_and_values_stay_text(show_state: Open) -> None:
     lines = [Write(number % 9, f"{HOSTILE}{number}") for number in range(300)]
     trace = written(*lines)
-    screen = show_state(trace, values=Values(trace).saved(250))
+    screen = show_state(trace, values=FieldHistory(trace).saved(250))
     last = screen.page.locator(".cl-log td[data-index]").last
     expect(last).to_have_attribute("data-index", "300")
     expect(last).to_have_attribute("title", f"Line(epoch=2, text='{HOSTILE}299')")
@@ -210,7 +210,7 @@ def test_of_a_long_log_the_newest_entries_are_shown_and_values_stay_text(show_st
 # ---- where the values come from ------------------------------------------------------------------
 
 
-def answer(screen: Screen, values: Values) -> list[dict[str, Any]]:
+def answer(screen: Screen, values: FieldHistory) -> list[dict[str, Any]]:
     """Answer the page's requests for values, as the kernel does; returns the requests."""
     asked = [one for one in screen.sent if one["do"] == "values"]
     for one in asked:
@@ -221,7 +221,7 @@ def answer(screen: Screen, values: Values) -> list[dict[str, Any]]:
 
 def test_the_kernel_is_asked_once_the_panel_opens_and_then_on_and_on(show_state: Open) -> None:
     cluster = Simulation([Scribe("a"), Teller("t", to=("a",))], seed=1)
-    values = Values(cluster.trace)
+    values = FieldHistory(cluster.trace)
     screen = show_state(cluster.trace, live=True)
     expect(screen.page.locator(".cl-statenote")).to_have_text("Waiting for the kernel …")
     (asked,) = answer(screen, values)
@@ -240,7 +240,7 @@ def test_the_kernel_is_asked_once_the_panel_opens_and_then_on_and_on(show_state:
 def test_a_run_without_its_nodes_says_how_to_see_more(show_state: Open, run: Trace) -> None:
     bare = Trace(**run.meta)
     bare.events = run.events
-    screen = show_state(bare, values=Values(bare).saved(0))
+    screen = show_state(bare, values=FieldHistory(bare).saved(0))
     expect(cell(screen, "a", "name")).to_have_text("'a:2'")
     expect(cell(screen, "a", "heard")).to_have_count(0)
     expect(screen.page.locator(".cl-statenote")).to_contain_text("show(trace, nodes=...)")

@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab import Cluster, Raft, Trace, TraceError, show
 from clusterlab.views.chapters import AUTOMATIC_MAX, automatic_chapters, find_chapters
-from clusterlab.views.page import recorded
+from clusterlab.views.page import replay_message
 from tests.views.conftest import Hello, Story
 
 FAILOVER = [
@@ -72,7 +72,7 @@ def test_chapters_are_saved_with_a_trace_and_listed_in_the_static_fallback(tmp_p
     trace = failover()
     trace.meta["chapters"] = [("kill", "<b>{node}</b> crashes.")]
     trace = Trace.load(trace.save(tmp_path / "run.jsonl"))
-    assert recorded(trace)["start"] == "chapter"
+    assert replay_message(trace)["start"] == "chapter"
     show(trace)._ipython_display_()
     assert "<li>&lt;b&gt;n" in displayed[-1]["text/html"]
 

@@ -8,7 +8,7 @@ import pytest
 from clusterlab import WORLD, Get, Put, Trace, charts
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History
-from clusterlab.views.charts.chart import END, INKED, MIME, with_the_page
+from clusterlab.views.charts.chart import END, INKED, MIME, apply_page_theme
 from tests.replay.runs import failover
 
 
@@ -146,13 +146,13 @@ def test_a_notebook_gets_data_and_a_sentence_and_nothing_from_a_network(trace: T
     chart = charts.operations(trace)
     bundle, _ = DisplayFormatter().format(chart)
     assert set(bundle) == {MIME, "text/plain"}
-    assert bundle["text/plain"] == chart.says == repr(chart)
-    assert chart.says.startswith("Operations: ")
+    assert bundle["text/plain"] == chart.summary == repr(chart)
+    assert chart.summary.startswith("Operations: ")
     assert bundle[MIME]["data"]
 
     # Every text has the colour of the page.
     chart.add_heatmap(z=[[1]], colorbar={"title": "waiting"})
-    figure = with_the_page(json.loads(chart.to_json()))
+    figure = apply_page_theme(json.loads(chart.to_json()))
     layout, scale = figure["layout"], figure["data"][-1]["colorbar"]
     labels = layout["yaxis"]["ticktext"]
     assert {f"{INKED}0.05{END}", f"{INKED}2,000{END}"} <= set(labels)
@@ -170,7 +170,7 @@ def test_an_outage_is_a_gap_between_one_mark_per_acknowledged_operation(trace: T
     assert len(highlighted) == len(charts.gaps(trace, 100)) > 0
     assert not [x for x in marks.x for shape in highlighted if shape.x0 < x < shape.x1]
     longest = charts.gaps(trace)[0]
-    assert f"{longest.ms:,.0f} ms" in figure.says
+    assert f"{longest.ms:,.0f} ms" in figure.summary
     assert longest.ms > 150, "the leader's death is the outage"
     calm = charts.availability(written(asked(0), told(5)))
     assert "no outage longer than 150 ms" in calm.layout.title.subtitle.text
@@ -206,7 +206,7 @@ def test_an_outage_is_a_bar_as_long_as_it_lasted(trace: Trace) -> None:
     assert list(bars.text) == [f"{gap.ms:,.0f} ms" for gap in gaps]
     assert list(bars.x) == [pytest.approx(gap.ms / 1000, abs=1e-6) for gap in gaps]
     assert len(lost.x) == 0, "this cluster keeps what it acknowledges"
-    assert "writes lost: 0" in charts.outages(trace).says
+    assert "writes lost: 0" in charts.outages(trace).summary
 
 
 def put(at_ms: float, value: object) -> list[tuple[float, str, str, dict[str, object]]]:
@@ -219,9 +219,9 @@ def test_an_acknowledged_write_that_the_last_read_misses_is_lost() -> None:
     run = written(*put(0, 1), *put(10, 2), *put(20, 3), asked(30), (35, "c", "return", read))
     chart = charts.outages(run)
     assert list(chart.data[1].x) == [0.015, 0.025]
-    assert "writes lost: 2" in chart.says
+    assert "writes lost: 2" in chart.summary
     later = written(*put(0, 1), asked(10), (15, "c", "return", read), *put(20, 2))
-    assert "writes lost: 0 (1 more" in charts.outages(later).says
+    assert "writes lost: 0 (1 more" in charts.outages(later).summary
     known = charts.outages(later, lost=History.of(later).ok()[:1])
     assert list(known.data[1].x) == [0.005], "an experiment may know it better"
 
@@ -239,7 +239,7 @@ def test_a_queue_grows_with_each_send_and_shrinks_with_each_arrival() -> None:
         "b": [2, 3, 2, 2, 0, 0, 0],
     }
     assert chart.data[0].x[-2:] == (0.5, 0.51), "the last window is drawn, too"
-    assert "3 in flight to b" in chart.says
+    assert "3 in flight to b" in chart.summary
 
 
 def test_messages_are_counted_by_type_and_the_lost_apart(trace: Trace) -> None:
@@ -269,7 +269,7 @@ def test_roles_follow_each_other_without_holes(trace: Trace) -> None:
         (died.at_ms / 1000, back.at_ms / 1000), abs=1e-5
     )
     assert figure.layout.title.subtitle.text.startswith(f"leaders: {died.node}, ")
-    assert figure.says.endswith("; 1 leader change.")
+    assert figure.summary.endswith("; 1 leader change.")
 
 
 def test_an_alarm_has_a_row_and_in_it_the_time_for_which_it_rang() -> None:
@@ -288,7 +288,7 @@ def test_an_alarm_has_a_row_and_in_it_the_time_for_which_it_rang() -> None:
     assert max(line.y) == 20
     spans = {row.y[0]: [*zip(row.base, row.x, strict=True)][1:] for row in rows}
     assert spans == {"soon": [(1.0, 0.5), (2.5, 0.25)], "never": []}
-    assert figure.says == "Alerts: soon fired twice, never never fired."
+    assert figure.summary == "Alerts: soon fired twice, never never fired."
 
 
 def test_of_a_crowd_roles_are_counted() -> None:

@@ -45,7 +45,7 @@ def test_a_view_has_a_sentence_beside_the_widget_and_can_be_saved(
         bundle[0]["text/plain"] == "Five nodes at 0 ms: n2 is the leader in epoch 3." == repr(view)
     )
     story.add("n2", "kill", effects=None)
-    assert "n2 is down" in view.sentence(), "the picture is of now, not of when it was made"
+    assert "n2 is down" in view.summary(), "the picture is of now, not of when it was made"
     story.send("n1", "n2", Hello())
     assert "n1 to n2: Hello" in view.svg()
     assert view.save_html(tmp_path / "x.html").stat().st_size > 10_000
@@ -130,7 +130,7 @@ def test_what_stays_in_the_file_is_drawn_without_asking_the_cluster_for_more(
     monkeypatch.setattr(
         FakeCluster, "trace", property(lambda _: pytest.fail("asked")), raising=False
     )
-    assert "Five nodes at 0 ms" in view._still()
+    assert "Five nodes at 0 ms" in view._static_html()
     monkeypatch.undo()
 
 

@@ -16,7 +16,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.network import Network
 from clusterlab.sim import Simulation
-from clusterlab.views.commands import COMMANDS, Deeds
+from clusterlab.views.commands import COMMANDS, UndoStack
 from tests.sim.nodes import Peer
 
 NAMES = ("a", "b", "c")
@@ -71,7 +71,7 @@ def test_undo_makes_the_network_what_it_was(
         sim.link("a", "b", delay_ms=(1, 2))
         sim.isolate("c")
     before = network(sim)
-    deeds = Deeds(sim)
+    deeds = UndoStack(sim)
     deeds.plan(COMMANDS[command["do"]](command))()
     assert network(sim) != before or (command["do"] == "heal" and not cut_before)
     deeds.plan_undo()[1]()
@@ -79,7 +79,7 @@ def test_undo_makes_the_network_what_it_was(
 
 
 def test_undo_takes_back_one_after_the_other(sim: Simulation) -> None:
-    deeds = Deeds(sim)
+    deeds = UndoStack(sim)
     for command in (
         {"do": "kill", "node": "a"},
         {"do": "pause", "node": "b"},
@@ -100,7 +100,7 @@ def test_undo_takes_back_one_after_the_other(sim: Simulation) -> None:
 def test_a_message_that_was_held_by_hand_is_released_and_a_lost_one_stays_lost(
     sim: Simulation,
 ) -> None:
-    deeds, seq = Deeds(sim), sim.trace.of("send")[0].seq
+    deeds, seq = UndoStack(sim), sim.trace.of("send")[0].seq
     deeds.plan((HoldMessage(seq),))()
     assert deeds.plan_undo()[1]() == "hold message was undone"
     deeds.plan((DropMessage(seq),))()

@@ -15,7 +15,7 @@ from clusterlab.protocols.paxos import paxos_cluster
 from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.protocols.replication import Asynchronous
 from clusterlab.views.arrangements import LayoutName
-from clusterlab.views.page import recorded
+from clusterlab.views.page import replay_message
 
 pytestmark = pytest.mark.browser
 
@@ -68,7 +68,7 @@ def test_nothing_covers_a_word(show_page: Any) -> None:
     for name, trace, layout in pictures():
         screen = screen or show_page(trace)
         screen.page.evaluate(COVERED)
-        screen.tell({**recorded(trace, layout=layout), "start": "end", "to": None})
+        screen.tell({**replay_message(trace, layout=layout), "start": "end", "to": None})
         for width in WIDTHS:
             screen.page.set_viewport_size({"width": width, "height": 900})
             screen.wait(60)

@@ -89,7 +89,7 @@ def test_the_time_is_told_when_nothing_happens(fake: FakeCluster, feed: Feed, ea
 def test_the_feed_ends_with_the_last_picture_also_with_one_that_is_silent_and_begins_again(
     fake: FakeCluster, feed: Feed, ear: Ear, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(feed_module, "GONE_S", -1.0)
+    monkeypatch.setattr(feed_module, "VIEW_TIMEOUT_S", -1.0)
     feed.open("v1")
     background = feed._background
     assert background is not None

@@ -6,7 +6,7 @@ import pytest
 
 from clusterlab import Node, Raft, draw
 from clusterlab.sim import Simulation
-from clusterlab.views.cluster_svg import picture
+from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.feed import Feed
 from clusterlab.views.state import State
 from tests.views import scenes
@@ -21,7 +21,7 @@ class Hostile(Node):
 
 
 def static(trace):
-    return ET.fromstring(picture(State.of(trace), trace=trace))
+    return ET.fromstring(cluster_svg(State.of(trace), trace=trace))
 
 
 def static_texts(trace):

@@ -8,7 +8,7 @@ from clusterlab import Trace, explore, show
 from clusterlab.check.invariants import raft
 from clusterlab.check.search.report import Report
 from clusterlab.core.errors import TraceError
-from clusterlab.views.finding import Finding, Found
+from clusterlab.views.finding import HasViolation, ViolationDisplay
 from tests.replay.test_story import TWO_LEADERS, ForgetsItsVote, play_scenario
 from tests.views.conftest import Story
 
@@ -25,8 +25,8 @@ def two_leaders() -> Report:
 
 def test_a_report_is_opened_at_its_end_and_names_who_contradicts_whom() -> None:
     report = two_leaders()
-    assert isinstance(report, Found)
-    finding = Finding.of(report)
+    assert isinstance(report, HasViolation)
+    finding = ViolationDisplay.of(report)
     assert finding is not None
     assert report.trace is not None
     assert (finding.property, finding.nodes) == ("ElectionSafety", ("n1", "n3"))
@@ -40,9 +40,9 @@ def test_a_trace_that_was_saved_with_its_violation_has_it_still(tmp_path: Path) 
     report = two_leaders()
     assert report.trace is not None
     trace = Trace.load(report.trace.save(tmp_path / "found.jsonl"))
-    assert Finding.of(trace) is None
+    assert ViolationDisplay.of(trace) is None
     trace.meta |= {"property": report.property, "explanation": report.explanation}
-    finding = Finding.of(trace)
+    finding = ViolationDisplay.of(trace)
     assert finding is not None
     assert finding.nodes == ("n1", "n3")
     assert finding.story.sentences
@@ -51,7 +51,7 @@ def test_a_trace_that_was_saved_with_its_violation_has_it_still(tmp_path: Path) 
 def test_where_no_node_is_named_it_is_that_of_the_last_event(story: Story) -> None:
     story.at(5).shows("n4", "leader", 1)
     story.trace.meta |= {"property": "P", "explanation": "n20 is not so"}
-    finding = Finding.of(story.trace)
+    finding = ViolationDisplay.of(story.trace)
     assert finding is not None
     assert finding.nodes == ("n4",)
 
@@ -63,6 +63,6 @@ def test_where_nothing_was_found_there_is_nothing_to_show() -> None:
 
 
 def test_a_finding_has_the_state_that_violates_the_invariant() -> None:
-    state = Finding.of(two_leaders()).state
+    state = ViolationDisplay.of(two_leaders()).state
     assert list(state) == ["n1", "n3"]
     assert state["n1"] == state["n3"] == {"current_term": "1", "role": "'leader'"}

@@ -77,7 +77,7 @@ def test_what_fits_nowhere_is_marked_and_the_order_is_numbered(history: History)
     assert {"partition n1 n2 | n3", "n1 is down", "n3's clock is skewed", "faults"} <= {*words}
     chart = chart_of(verdict)
     assert chart is not None
-    assert [(s.words, s.start_ms, s.end_ms) for s in chart.faults] == [
+    assert [(s.label, s.start_ms, s.end_ms) for s in chart.faults] == [
         ("partition n1 n2 | n3", 18, 78), ("n3's clock is skewed", 30, None),
         ("n1 is down", 44, 62),
     ]  # fmt: skip

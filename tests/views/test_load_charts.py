@@ -9,7 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.load_balancing.server import FailsFast
 from clusterlab.sim import Simulation
-from clusterlab.views.cluster_svg import picture
+from clusterlab.views.cluster_svg import cluster_svg
 from clusterlab.views.records import record
 from clusterlab.views.state import State
 
@@ -29,14 +29,14 @@ def runs() -> dict[str, Trace]:
 def test_two_runs_are_on_the_same_axes(runs: dict[str, Trace]) -> None:
     goodput = charts.goodput(runs, within_ms=200)
     assert len(goodput.data) == 6
-    first, second = (int(part.split("%")[0].split()[-1]) for part in goodput.says.split(";"))
+    first, second = (int(part.split("%")[0].split()[-1]) for part in goodput.summary.split(";"))
     assert first < 80
     assert second > 85
     latency = charts.latency(runs)
     assert {line.name for line in latency.data} == {
         f"{run}: {what}" for run in runs for what in ("median", "p95", "p99")
     }
-    said = charts.latency_distribution(runs, than_ms=1).says
+    said = charts.latency_distribution(runs, threshold_ms=1).summary
     assert said.count("100% took longer than 1 ms") == 2
     turns, least = charts.latency_distribution(runs).data
     assert max(turns.x) > 3 * max(least.x)
@@ -59,7 +59,7 @@ def test_a_run_without_answers_is_said_in_words(runs: dict[str, Trace]) -> None:
         sim.add_client(Users("users", to=("s",), per_s=90))
         sim.run(500)
         for chart in (charts.latency, charts.latency_distribution):
-            assert "no responses" in chart(sim.trace).says
+            assert "no responses" in chart(sim.trace).summary
     both = {"fails": sim.trace, **runs}
     colours = {line.name: line.line.color for line in charts.latency(both).data}
     for line in charts.latency_distribution(both).data:
@@ -73,7 +73,7 @@ def test_shares_and_queues_are_told_by_server(runs: dict[str, Trace]) -> None:
     queues = charts.backlog(runs["round robin"])
     longest = dict(zip(queues.data[0].y, map(max, queues.data[0].z), strict=True))
     assert longest["n1"] > 20 > longest["n2"]
-    assert f"{longest['n1']} at n1" in queues.says
+    assert f"{longest['n1']} at n1" in queues.summary
     beside = charts.backlog(runs)
     assert max(beside.data[0].y) == longest["n1"]
     assert [line.name for line in beside.data] == list(runs)
@@ -86,7 +86,7 @@ def test_a_picture_shows_how_many_wait(runs: dict[str, Trace]) -> None:
     assert shown is not None
     assert shown["data"]["waiting"] == last.data["waiting"]
     assert shown["data"]["label"] == f"1 busy, {last.data['waiting']} waiting"
-    assert 'class="queue"' in picture(State.of(trace))
+    assert 'class="queue"' in cluster_svg(State.of(trace))
     json.dumps(shown)
 
 

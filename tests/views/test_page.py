@@ -8,8 +8,8 @@ import clusterlab.views
 from clusterlab.core.errors import TraceError
 from clusterlab.core.trace import Trace
 from clusterlab.views import save_html
-from clusterlab.views.page import page, recorded, script, style
-from clusterlab.views.state import State, sentence
+from clusterlab.views.page import page, replay_message, script, style
+from clusterlab.views.state import State, describe_state
 from tests.views import bundle
 from tests.views.conftest import FIVE, Alarm, Hello, Story
 
@@ -37,8 +37,8 @@ def test_the_page_is_one_file_that_holds_the_run_and_fetches_nothing(
     assert (data["live"], data["servers"]) == (False, list(FIVE))
     assert len(json.loads(str(data["records"]))) == len(story.events)
     assert "</script><b>" not in text
-    assert sentence(State.of(story.trace)) in text
-    assert "<title>&lt;b&gt;</title>" in page(recorded(story.trace), "<b>", "")
+    assert describe_state(State.of(story.trace)) in text
+    assert "<title>&lt;b&gt;</title>" in page(replay_message(story.trace), "<b>", "")
 
 
 def test_of_a_long_run_the_page_holds_the_newest_part_and_the_state_before(story: Story) -> None:
@@ -47,7 +47,7 @@ def test_of_a_long_run_the_page_holds_the_newest_part_and_the_state_before(story
     story.add("n5", "kill", effects=None)
     for time in range(100):
         story.deliver(story.at(time).send("n1", "n2", Hello()))
-    data = recorded(story.trace, limit=20)
+    data = replay_message(story.trace, limit=20)
     assert data["left_out"] == len(story.events) - 20
     assert len(json.loads(data["records"])) == 20
     kinds = [r["kind"] for r in json.loads(data["base"])]
@@ -59,7 +59,7 @@ def test_a_trace_by_hand_needs_no_list_of_servers() -> None:
     trace = Trace()
     first = trace.append(0, "a", "send", {"dst": "b", "msg": "hello", "delay_ms": 3})
     trace.append(3, "b", "deliver", {"src": "a", "msg": "hello"}, cause=first)
-    data = recorded(trace)
+    data = replay_message(trace)
     assert data["servers"] == ["a", "b"]
 
 

@@ -1,9 +1,9 @@
 import xml.etree.ElementTree as ET
 
 from clusterlab import Link, Trace
-from clusterlab.views.cluster_svg import HEIGHT, WIDTH, picture
+from clusterlab.views.cluster_svg import HEIGHT, WIDTH, cluster_svg
 from clusterlab.views.layout import lay_out
-from clusterlab.views.palette import message_look, role_look
+from clusterlab.views.palette import message_style, role_style
 from clusterlab.views.state import State
 from tests.views.conftest import FIVE, Alarm, Hello, Story
 
@@ -12,7 +12,7 @@ HOSTILE = "<img src=x onerror=alert(1)>\"'&]]>"
 
 
 def drawn(trace: Trace) -> ET.Element:
-    return ET.fromstring(picture(State.of(trace)))
+    return ET.fromstring(cluster_svg(State.of(trace)))
 
 
 def texts(svg: ET.Element) -> list[str]:
@@ -60,7 +60,7 @@ def test_faults_are_drawn(story: Story) -> None:
     story.add("n4", "duplicate", cause=held, dst="n5", msg=Hello(), delay_ms=9.0)
     story.add(None, "hold_message", message=held)
     regions = {"eu": FIVE[:2], "us <img>": FIVE[2:]}
-    svg = ET.fromstring(picture(State.of(story.trace), regions))
+    svg = ET.fromstring(cluster_svg(State.of(story.trace), regions))
     words = {
         "blocked",
         "crashed",
@@ -79,9 +79,9 @@ def test_faults_are_drawn(story: Story) -> None:
 
 def test_a_wall_stands_between_the_sides_of_a_partition() -> None:
     cut = lay_out(FIVE, (("n1", "n2"), ("n3", "n4", "n5")), WIDTH, HEIGHT)
-    x = {name: cut.places[name][0] for name in FIVE}
+    x = {name: cut.positions[name][0] for name in FIVE}
     left, right = max(x["n1"], x["n2"]), min(x["n3"], x["n4"], x["n5"])
-    assert all(left < x < right for wall in cut.walls for x, _ in wall)
+    assert all(left < x < right for wall in cut.partition_lines for x, _ in wall)
 
 
 ROLES_TOGETHER = """leader follower candidate pre-candidate
@@ -102,8 +102,8 @@ Replicate ReplicateAck Vouch Vouched Claim Granted Deposed Request Reply"""
 def test_what_stands_in_one_picture_is_told_apart() -> None:
     """Roles and types of messages of one cluster each, as the labs show them."""
     for line in ROLES_TOGETHER.splitlines():
-        looks = [role_look(role) for role in line.split()]
+        looks = [role_style(role) for role in line.split()]
         assert len({look.colour for look in looks}) == len(looks), line
         assert len({look[2:4] for look in looks}) == len(looks), line
     for line in TYPES_TOGETHER.splitlines():
-        assert len({message_look(name) for name in line.split()}) == len(line.split()), line
+        assert len({message_style(name) for name in line.split()}) == len(line.split()), line

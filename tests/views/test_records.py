@@ -3,7 +3,7 @@ import json
 from clusterlab import WORLD, Invoke, Put
 from clusterlab.core.values import Splice
 from clusterlab.protocols.paxos import ZERO, Accept, Ballot, Proposal
-from clusterlab.views.records import TEXT_LIMIT, brief, call, record, records_json
+from clusterlab.views.records import TEXT_LIMIT, brief, format_call, record, records_json
 from tests.views.conftest import Alarm, Hello, Story
 
 
@@ -60,5 +60,5 @@ def test_texts() -> None:
     assert brief(Proposal(Ballot(2, "p1"), "x")) == "Proposal(ballot=2.p1, value='x')"
     assert brief(Accept(Ballot(2, "p1"), "x" * 99)).startswith("Accept(ballot=2.p1, value='xxx")
     assert len(brief(Proposal(Proposal(Proposal(ZERO, 1), 2), "x" * 99))) == 48
-    assert call(Put("x", 1)) == "Put('x', 1)"
-    assert call("a text") == "a text"
+    assert format_call(Put("x", 1)) == "Put('x', 1)"
+    assert format_call("a text") == "a text"

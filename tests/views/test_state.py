@@ -5,7 +5,7 @@ import pytest
 from clusterlab import WORLD, Link, Trace
 from clusterlab.core.values import Splice
 from clusterlab.views import state as state_module
-from clusterlab.views.state import State, sentence
+from clusterlab.views.state import State, describe_state
 from tests.views.conftest import FIVE, Alarm, Hello, Story
 
 
@@ -134,7 +134,7 @@ def picture_of(state: State) -> Any:
         (n.name, n.health, n.role, n.isolated, n.longest_timer(), n.operation)
         for n in state.nodes.values()
     ]
-    return nodes, state.flights, state.links, state.groups, sentence(state)
+    return nodes, state.flights, state.links, state.groups, describe_state(state)
 
 
 @pytest.mark.parametrize(
@@ -149,19 +149,22 @@ def picture_of(state: State) -> Any:
 def test_the_sentence_says_who_leads(story: Story, roles: str, words: str) -> None:
     for shown in roles.split():
         story.shows(*shown.split(":"), epoch=3)
-    assert sentence(of(story)) == f"Five nodes at 0 ms{words}"
-    assert sentence(of(Story(("a",)))) == "One node at 0 ms."
+    assert describe_state(of(story)) == f"Five nodes at 0 ms{words}"
+    assert describe_state(of(Story(("a",)))) == "One node at 0 ms."
 
 
 def test_the_sentence_says_what_is_broken(story: Story) -> None:
     story.shows("n2", "leader", 3)
     story.at(1200).add("n4", "kill", effects=None)
-    assert sentence(of(story)) == "Five nodes at 1,200 ms: n2 is the leader in epoch 3; n4 is down."
+    assert (
+        describe_state(of(story))
+        == "Five nodes at 1,200 ms: n2 is the leader in epoch 3; n4 is down."
+    )
     story.add("n5", "kill", effects=None)
     story.add("n1", "pause")
     story.add("n3", "isolate")
     story.add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
-    assert sentence(of(story)) == (
+    assert describe_state(of(story)) == (
         "Five nodes at 1,200 ms: n2 is the leader in epoch 3; n4 and n5 are down; n1 is paused; "
         "n3 is isolated; the network is partitioned: n1, n2 | n3, n4, n5."
     )

@@ -11,7 +11,7 @@ from clusterlab.check.properties import always
 from clusterlab.check.search.report import Report
 from clusterlab.check.search.state_graph import GraphEdge, GraphState, StateGraph
 from clusterlab.core.errors import ScenarioError
-from clusterlab.views.state_space import LINES_MAX, layers, state_graph, state_space
+from clusterlab.views.state_space import LINES_MAX, _as_networkx, layers, state_space
 
 EVIL = "<img src=x onerror=alert(1)>"
 
@@ -65,7 +65,7 @@ def test_all_states_are_drawn_and_the_path_ends_at_the_violation() -> None:
     (path,) = [line for line in chart.data if line.name == "path"]
     (end,) = [line for line in states if line.name == "violation"]
     assert (path.x[-2], path.y[-2]) == (end.x[0], end.y[0])
-    assert "no such colour is violated after 1 step" in chart.says
+    assert "no such colour is violated after 1 step" in chart.summary
 
 
 def test_a_state_is_told_by_what_is_not_as_in_the_beginning() -> None:
@@ -101,9 +101,9 @@ def test_a_search_without_its_graph_says_how_to_keep_it() -> None:
 
 def test_the_states_are_a_graph_for_networkx_too() -> None:
     found = lamps("red", "green", forbidden="green")
-    graph = state_graph(found)
     kept = found.graph
     assert kept is not None
+    graph = _as_networkx(kept)
     assert graph.number_of_nodes() == len(kept.states)
     # Breadth-first: the path is a shortest one, and a state's depth says how far it is.
     far = nx.single_source_shortest_path_length(graph, 0)

@@ -56,7 +56,7 @@ STORES = Table(
 
 
 def test_rows_stand_where_their_figures_say_and_neighbours_share_a_label():
-    chart = charts.places(STORES, "write, ms", "served, %", "is")
+    chart = charts.scatter(STORES, "write, ms", "served, %", "is")
     points = {
         name: (x, y)
         for one in chart.data
@@ -64,12 +64,12 @@ def test_rows_stand_where_their_figures_say_and_neighbours_share_a_label():
     }
     assert points == {"etcd": (20, 0), "raft": (21, 2), "crdt": (10, 100)}
     assert {one.text for one in chart.layout.annotations} == {"○ crdt", "○ raft<br>■ etcd"}
-    assert "crdt at (10, 100)" in chart.says
+    assert "crdt at (10, 100)" in chart.summary
 
 
 def test_one_that_is_far_away_does_not_push_the_others_together():
     rows = {name: {"x": x, "y": 90} for name, x in (("a", 10), ("b", 20), ("far", 900))}
-    chart = charts.places(Table(rows), "x", "y")
+    chart = charts.scatter(Table(rows), "x", "y")
     assert chart.layout.xaxis.type == "log"
     assert [one.x for one in chart.layout.annotations] == pytest.approx([1.301, 2.954], abs=0.01)
     begin, end = chart.layout.xaxis.range
@@ -79,4 +79,4 @@ def test_one_that_is_far_away_does_not_push_the_others_together():
 
 def test_a_map_of_nothing_is_a_sentence():
     with pytest.raises(ScenarioError, match="numeric columns"):
-        charts.places(Table({"a": {"x": None, "y": 1}}), "x", "y")
+        charts.scatter(Table({"a": {"x": None, "y": 1}}), "x", "y")

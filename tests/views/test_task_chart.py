@@ -11,7 +11,7 @@ from clusterlab.protocols.computing.all_reduce import Ring
 from clusterlab.protocols.computing.policies import Job, Submitter, batch_cluster
 from clusterlab.sim import Simulation
 from clusterlab.views.charts.chart import MIME
-from clusterlab.views.charts.jobs import CUT, OPEN, UNUSED, USED, tasks_of
+from clusterlab.views.charts.jobs import INTERRUPTED, OPEN, UNUSED, USED, tasks_of
 
 
 def run(
@@ -33,43 +33,43 @@ def run(
 
 def test_every_piece_of_an_answer_is_there_once() -> None:
     done = tasks_of(run())
-    assert [task.became for task in done] == [USED] * 9
-    assert charts.tasks(run()).says.startswith(
+    assert [task.outcome for task in done] == [USED] * 9
+    assert charts.tasks(run()).summary.startswith(
         "Tasks by worker: 9 tasks completed by 3 workers; the last"
     )
-    assert "1 task completed by 1 worker;" in charts.tasks(run(pieces=1)).says
+    assert "1 task completed by 1 worker;" in charts.tasks(run(pieces=1)).summary
 
 
 def test_a_death_leaves_what_was_finished_for_nothing_and_what_was_begun() -> None:
     trace = run("n2")
-    became = Counter((task.worker == "n2", task.became) for task in tasks_of(trace))
-    assert became == {(True, UNUSED): 2, (True, CUT): 1, (False, USED): 9}
+    became = Counter((task.worker == "n2", task.outcome) for task in tasks_of(trace))
+    assert became == {(True, UNUSED): 2, (True, INTERRUPTED): 1, (False, USED): 9}
     chart = charts.tasks(trace)
-    assert {bars.name for bars in chart.data} == {USED, UNUSED, CUT}
-    assert "3 executions were wasted" in chart.says
+    assert {bars.name for bars in chart.data} == {USED, UNUSED, INTERRUPTED}
+    assert "3 executions were wasted" in chart.summary
 
 
 def test_what_nobody_has_fetched_yet_is_not_taken_for_lost() -> None:
     trace = run(repeat=True, ms=650)
-    became = Counter(task.became for task in tasks_of(trace))
+    became = Counter(task.outcome for task in tasks_of(trace))
     assert set(became) == {USED, OPEN}
     assert became[USED] % 9 == 0
-    assert "nothing" not in charts.tasks(trace).says
+    assert "nothing" not in charts.tasks(trace).summary
 
 
 def test_of_many_jobs_the_one_with_a_death_can_be_shown_alone() -> None:
     trace = run("n2", repeat=True, before_ms=1_150, ms=9_000)
     assert len(trace.of("return")) > 5
     chart = charts.tasks(trace, with_crash=True)
-    assert ": 9 tasks completed by 2 workers" in chart.says
-    assert {bars.name for bars in chart.data} == {USED, UNUSED, CUT}
-    assert ": 9 tasks completed by 3 workers" in charts.tasks(run(), with_crash=True).says
+    assert ": 9 tasks completed by 2 workers" in chart.summary
+    assert {bars.name for bars in chart.data} == {USED, UNUSED, INTERRUPTED}
+    assert ": 9 tasks completed by 3 workers" in charts.tasks(run(), with_crash=True).summary
 
 
 def test_a_run_without_an_answer_says_so() -> None:
-    assert "no result" in charts.tasks(run("leader")).says
+    assert "no result" in charts.tasks(run("leader")).summary
     nothing = charts.tasks(Trace())
-    assert "no task has started" in nothing.says
+    assert "no task has started" in nothing.summary
     assert not nothing.layout.xaxis.visible
 
 
@@ -77,7 +77,7 @@ def test_what_several_do_together_is_one_piece() -> None:
     cluster = Simulation(batch_cluster(4))
     cluster.add_client(Submitter("users", jobs=((0, Job(1, 4, 200)), (0, Job(2, 3, 300)))))
     cluster.run(1_000)
-    says = charts.tasks(cluster.trace).says
+    says = charts.tasks(cluster.trace).summary
     assert (
         "2 tasks completed by 4 workers together; the last to finish was task 2, which took" in says
     )

@@ -8,7 +8,7 @@ import pytest
 from clusterlab import Client, Message, Node, Trace, counting_writes, durable, volatile
 from clusterlab.protocols.primary_backup import PrimaryBackup
 from clusterlab.sim import Simulation
-from clusterlab.views.values import CELLS_MAX, Values, as_log, shown
+from clusterlab.views.values import CELLS_MAX, FieldHistory, as_log, format_value
 from tests.replay.runs import failover
 
 
@@ -81,17 +81,17 @@ def test_a_log_is_known_by_its_shape() -> None:
 
 
 def test_a_long_value_is_shown_short_and_whole() -> None:
-    assert shown(7) == "7"
-    short, whole = shown("word " * 20)
+    assert format_value(7) == "7"
+    short, whole = format_value("word " * 20)
     assert short.endswith("…")
     assert "word " * 20 in whole
-    assert len(shown(list(range(10_000)))[1]) <= 600
+    assert len(format_value(list(range(10_000)))[1]) <= 600
 
 
 def test_a_log_that_grows_is_told_by_what_is_new() -> None:
     trace = book((Item(1),), (Item(1), Item(2)), (Item(1), Item(3), Item(3)))
     trace.append(0, "b", "note", {"name": "of what stays the same", "data": None})
-    changes = Values(trace).window(0, 99)["changes"]
+    changes = FieldHistory(trace).window(0, 99)["changes"]
     told = [change.fields["pages"] for change in changes[1:]]
     news = [(one["keep"], [cell[0] for cell in one["cells"]]) for one in told]
     assert news == [(0, [1]), (1, [2]), (1, [3, 3])]
@@ -103,9 +103,9 @@ def test_a_log_that_grows_is_told_by_what_is_new() -> None:
 
 def test_any_window_comes_to_the_same_values(run: Trace) -> None:
     end = len(run)
-    whole = Values(run).window(0, end, None)
+    whole = FieldHistory(run).window(0, end, None)
     for start in range(0, end, end // 7):
-        part = Values(run).window(start, end, None)
+        part = FieldHistory(run).window(start, end, None)
         assert folded(part, end) == folded(whole, end)
         before = {**part, "changes": []}
         assert folded(before, end) == folded(whole, start)
@@ -113,18 +113,20 @@ def test_any_window_comes_to_the_same_values(run: Trace) -> None:
 
 def test_the_dead_have_no_memory(run: Trace) -> None:
     (death,) = run.of("kill")
-    (change,) = [c for c in Values(run).window(0, len(run), None)["changes"] if c.state == "dead"]
+    (change,) = [
+        c for c in FieldHistory(run).window(0, len(run), None)["changes"] if c.state == "dead"
+    ]
     assert (change.seq, change.node) == (death.seq, death.node)
     gone = {name for name, value in change.fields.items() if value is None}
     assert "commit_index" in gone
     assert "log" not in gone
-    kinds = Values(run).window(0, 1)["kinds"]
+    kinds = FieldHistory(run).window(0, 1)["kinds"]
     assert (kinds["log"], kinds["commit_index"]) == ("disk", "memory")
 
 
 def test_a_long_log_begins_with_its_newest_cells() -> None:
     pages = tuple(Item(i) for i in range(CELLS_MAX + 50))
-    (change,) = Values(book(pages)).window(2, 3)["base"]
+    (change,) = FieldHistory(book(pages)).window(2, 3)["base"]
     log = change.fields["pages"]
     assert (log["hidden"], len(log["cells"])) == (50, CELLS_MAX)
     assert log["cells"][-1][0] == CELLS_MAX + 49
@@ -134,12 +136,12 @@ def test_a_long_run_is_followed_in_several_answers(
     run: Trace, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("clusterlab.views.values.CHUNK", 20)
-    values, end, answers = Values(run), len(run), list[dict[str, Any]]()
+    values, end, answers = FieldHistory(run), len(run), list[dict[str, Any]]()
     while not answers or answers[-1]["reached"] < end:
         answers.append(values.window(end - 10, end, 0.0))
     assert len(answers) > 1
     assert answers[0]["changes"] == answers[0]["base"] == []
-    assert folded(answers[-1], end) == folded(Values(run).window(0, end, None), end)
+    assert folded(answers[-1], end) == folded(FieldHistory(run).window(0, end, None), end)
 
 
 def test_a_server_pair_marks_what_is_committed() -> None:
@@ -147,5 +149,7 @@ def test_a_server_pair_marks_what_is_committed() -> None:
     client = Client("c1", servers=cluster.servers, workload=counting_writes(), every_ms=20)
     cluster.add_client(client)
     cluster.run(1000)
-    marks = [c.marks for c in Values(cluster.trace).window(0, 9**9, None)["changes"] if c.marks]
+    marks = [
+        c.marks for c in FieldHistory(cluster.trace).window(0, 9**9, None)["changes"] if c.marks
+    ]
     assert marks[-1]["log"]["committed"] > 3

@@ -14,7 +14,7 @@ from clusterlab.core.files.content import ContentError
 from clusterlab.notebook.games import Game
 from clusterlab.notebook.questions import find_question, option_order
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
-from clusterlab.views.feed import Feed, let_time_pass
+from clusterlab.views.feed import Feed, start_background_run
 from clusterlab.views.game_feed import GameFeed, make_move
 
 Right = Literal["look", "vote", "act", "play"]
@@ -125,7 +125,7 @@ class Room:
             feed = Feed(
                 cluster,
                 self._send_to_views,
-                let_time_pass(cluster, speed),
+                start_background_run(cluster, speed),
                 layout,
                 period_s=FRAME_S,
                 past_limit=PAST_LIMIT,
@@ -314,7 +314,7 @@ class Room:
             if guest.send is send:
                 guest.send = None
 
-    def hear(self, guest: Guest, content: Mapping[str, Any]) -> None:
+    def handle_message(self, guest: Guest, content: Mapping[str, Any]) -> None:
         """Handle a request from a guest's page, if the guest has permission."""
         match content:
             case {"do": "name", "name": str(name)}:
@@ -332,7 +332,7 @@ class Room:
                 "until": int(),
             } if self._feed is not None:
                 self._views[view] = guest
-                self._feed.hear(content)
+                self._feed.handle_message(content)
             case {"do": str(action)} if self._feed is not None:
                 self._act(guest, action, content)
 

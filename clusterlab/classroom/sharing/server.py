@@ -169,7 +169,7 @@ class Line(WebSocketHandler):
 
     def _hear(self, content: dict[str, Any]) -> None:
         if self._guest is not None:
-            self._room.hear(self._guest, content)
+            self._room.handle_message(self._guest, content)
         elif content.get("do") == "hello":
             self._guest = self._room.enter(str(content.get("browser"))[:64], self.take)
             if self._guest is None:

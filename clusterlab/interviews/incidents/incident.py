@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
-from clusterlab.core.files.text import read_text
 from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
@@ -65,11 +64,6 @@ class RequestCounts(NamedTuple):
 
 def _no_incorrect_results(_: Scene) -> Collection[Operation]:
     return ()
-
-
-def text_beside(file: str) -> str:
-    """Read the `.txt` file next to a module, for `Incident.from_text`."""
-    return read_text(Path(file).with_suffix(".txt"))
 
 
 def _choices(says: Sequence[str], does: Sequence[Action | None]) -> list[Choice]:

@@ -34,7 +34,7 @@ The following charts take an experiment's table of results.
 | Function | Shows |
 |---|---|
 | `bars` | A bar chart of selected columns |
-| `places` | A scatter plot of one column against another |
+| `scatter` | A scatter plot of one column against another |
 """
 
 from clusterlab.views.charts.alerting import alarms
@@ -44,7 +44,7 @@ from clusterlab.views.charts.jobs import tasks
 from clusterlab.views.charts.nodes import DEAD, messages, queues, roles
 from clusterlab.views.charts.parts import Band, Gap, bands, gaps
 from clusterlab.views.charts.service import backlog, goodput, latency, latency_distribution, shares
-from clusterlab.views.charts.table import bars, places
+from clusterlab.views.charts.table import bars, scatter
 
 __all__ = [
     "DEAD",
@@ -63,9 +63,9 @@ __all__ = [
     "messages",
     "operations",
     "outages",
-    "places",
     "queues",
     "roles",
+    "scatter",
     "shares",
     "tasks",
 ]

@@ -3,8 +3,8 @@
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.views.charts.parts import Chart, check_positive, figure_of, plain
-from clusterlab.views.charts.table import COLOURS
+from clusterlab.views.charts.parts import Chart, check_positive, escape_text, figure_of
+from clusterlab.views.charts.table import COLORS
 
 HOUR = 60
 
@@ -39,7 +39,7 @@ def alarms(trace: Trace, hours: float = 8) -> Chart:
         x=[minute / HOUR for minute, _, _ in samples],
         y=[100 * errors / max(1, requests) for _, requests, errors in samples],
         mode="lines",
-        line={"color": COLOURS[4], "width": 1.5},
+        line={"color": COLORS[4], "width": 1.5},
         hovertemplate="%{y:.0f}%<extra></extra>",
     )
     for name, spans in periods.items():
@@ -47,13 +47,13 @@ def alarms(trace: Trace, hours: float = 8) -> Chart:
             orientation="h",
             yaxis="y2",
             # Plotly omits empty rows, so each row starts with a bar of length 0.
-            y=[plain(name)] * (len(spans) + 1),
+            y=[escape_text(name)] * (len(spans) + 1),
             base=[0, *(since / HOUR for since, _ in spans)],
             x=[0, *((until - since) / HOUR for since, until in spans)],
             marker={
-                "color": COLOURS[0],
+                "color": COLORS[0],
                 # The outline keeps a one-minute bar visible on an eight-hour axis.
-                "line": {"color": COLOURS[0], "width": [0, *[1.5] * len(spans)]},
+                "line": {"color": COLORS[0], "width": [0, *[1.5] * len(spans)]},
             },
             hovertemplate="%{y} fired for %{x:.2f} h<extra></extra>",
         )

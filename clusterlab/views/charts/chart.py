@@ -14,15 +14,18 @@ from typing import Any
 
 from plotly.graph_objects import Figure
 
+from clusterlab.core.naming.aliases import aliases
+
 MIME = "application/vnd.plotly.v1+json"
-GREY = "#7A7A7A"
+GRAY = "#7A7A7A"
 """The fallback text color, which is readable on both white and black."""
-CLEAR = "rgba(0, 0, 0, 0)"
+TRANSPARENT = "rgba(0, 0, 0, 0)"
 GRID = "rgba(128, 128, 128, 0.25)"
-INK = f"var(--jp-content-font-color1, var(--vscode-editor-foreground, {GREY}))"
+INK = f"var(--jp-content-font-color1, var(--vscode-editor-foreground, {GRAY}))"
 INKED, END = f'<span style="fill: {INK}">', "</span>"
 
 
+@aliases(says="summary")
 class Chart(Figure):  # type: ignore[misc]  # plotly ships no types
     """A Plotly figure with a summary in plain text."""
 
@@ -30,26 +33,26 @@ class Chart(Figure):  # type: ignore[misc]  # plotly ships no types
     _repr_html_ = None
 
     @property
-    def says(self) -> str:
+    def summary(self) -> str:
         """A one-sentence summary of the chart."""
         return str((self.layout.meta or {}).get("says", ""))
 
     def _repr_mimebundle_(self, *_: Any, **__: Any) -> dict[str, Any]:
         download = {"format": "svg", "filename": str(self.layout.title.text or "chart")}
         config = {"displaylogo": False, "toImageButtonOptions": download}
-        figure = {**with_the_page(json.loads(self.to_json())), "config": config}
-        return {MIME: figure, "text/plain": self.says}
+        figure = {**apply_page_theme(json.loads(self.to_json())), "config": config}
+        return {MIME: figure, "text/plain": self.summary}
 
     def __repr__(self) -> str:
-        return self.says
+        return self.summary
 
 
-def with_the_page(figure: dict[str, Any]) -> dict[str, Any]:
+def apply_page_theme(figure: dict[str, Any]) -> dict[str, Any]:
     """Restyle a figure's JSON in place to use the page's theme colors, and return the JSON."""
     layout = figure["layout"]
-    layout |= {"paper_bgcolor": CLEAR, "plot_bgcolor": CLEAR}
-    layout["font"] = {**layout.get("font", {}), "color": GREY}
-    layout["modebar"] = {"bgcolor": CLEAR, "color": GREY, "activecolor": GREY}
+    layout |= {"paper_bgcolor": TRANSPARENT, "plot_bgcolor": TRANSPARENT}
+    layout["font"] = {**layout.get("font", {}), "color": GRAY}
+    layout["modebar"] = {"bgcolor": TRANSPARENT, "color": GRAY, "activecolor": GRAY}
     title = layout.get("title", {})
     texts = [title, title.get("subtitle", {})]
     for name in {"xaxis", "yaxis", *(key for key in layout if key[1:5] == "axis")}:

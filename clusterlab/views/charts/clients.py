@@ -16,15 +16,15 @@ from clusterlab.views.charts.parts import (
     Chart,
     Gap,
     check_positive,
-    eventful,
+    escape_text,
     figure_of,
     gaps,
     history_of,
-    plain,
+    initial_range,
     seconds,
 )
-from clusterlab.views.page import so_far
-from clusterlab.views.records import call
+from clusterlab.views.page import trace_snapshot
+from clusterlab.views.records import format_call
 
 SUCCESS = "#009E73"
 LABELED_MAX = 6
@@ -43,7 +43,7 @@ def operations(trace: Trace) -> Chart:
     Raises:
         ScenarioError: The trace has no client operations.
     """
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     history = history_of(trace)
     ended = [op for op in history if op.returned_ms is not None]
     counts = Counter(op.outcome for op in ended)
@@ -106,7 +106,7 @@ def availability(
         ScenarioError: The trace has no client operations.
     """
     check_positive("every_ms", every_ms)
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     history = history_of(trace)
     end_ms = min(until_ms, trace.events[-1].at_ms)
     long = [gap for gap in gaps(trace, gap_ms) if gap.until_ms > since_ms and gap.since_ms < end_ms]
@@ -122,7 +122,9 @@ def availability(
         )
     figure = figure_of("Availability", summary, "", trace)
     acknowledged = [op for op in history.ok() if since_ms <= (op.returned_ms or 0.0) <= end_ms]
-    labels = [plain(op.client if by_client else type(op.call).__name__) for op in acknowledged]
+    labels = [
+        escape_text(op.client if by_client else type(op.call).__name__) for op in acknowledged
+    ]
     figure.add_scatter(
         x=[seconds(op.returned_ms or 0.0) for op in acknowledged],
         y=labels,
@@ -137,7 +139,7 @@ def availability(
     figure.update_yaxes(type="category", range=[-0.5, rows - 0.1], showgrid=False)
     figure.layout.height += 50 * rows - 170
     if (since_ms, until_ms) == (0.0, math.inf):
-        since_ms, end_ms = eventful(trace)
+        since_ms, end_ms = initial_range(trace)
     figure.update_xaxes(range=[seconds(since_ms), seconds(end_ms)], showgrid=False, zeroline=False)
     _mark_gaps(figure, long, since_ms, end_ms)
     return figure
@@ -191,7 +193,7 @@ def outages(trace: Trace, gap_ms: float = 150.0, lost: Iterable[Operation] | Non
     Raises:
         ScenarioError: The trace has no client operations.
     """
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     history = history_of(trace)
     missing = missing_writes(history) if lost is None else MissingWrites(tuple(lost), 0)
     long = gaps(trace, gap_ms)
@@ -232,4 +234,4 @@ def outages(trace: Trace, gap_ms: float = 150.0, lost: Iterable[Operation] | Non
 def _tooltip(operation: Operation) -> str:
     is_read = isinstance(operation.call, Get) and operation.outcome == "ok"
     value = f" → {operation.value!r}" if is_read or operation.value is not None else ""
-    return plain(f"{operation.client}: {call(operation.call)}{value}")
+    return escape_text(f"{operation.client}: {format_call(operation.call)}{value}")

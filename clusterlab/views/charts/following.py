@@ -10,9 +10,9 @@ from html import escape
 from typing import Any
 
 from clusterlab.core.trace import Trace
-from clusterlab.views.charts.parts import Chart, plain
+from clusterlab.views.charts.parts import Chart, escape_text
 
-BETWEEN_S = 0.25
+REDRAW_INTERVAL_S = 0.25
 """The minimum interval between redraws, in seconds, so that the browser can keep up."""
 ROW = "position: relative; height: 2.4em; margin: 0 0 0.4em 4em"
 NAME = "position: absolute; right: 100%; padding: 0.6em"
@@ -42,11 +42,11 @@ def following(draw: Callable[[Trace], Chart]) -> Callable[[Trace], None]:
         from IPython import display, get_ipython  # noqa: PLC0415 - only notebooks need it
 
         is_running = "now_ms" in trace.meta
-        is_soon = is_running and time.monotonic() < last_s[0] + BETWEEN_S
+        is_soon = is_running and time.monotonic() < last_s[0] + REDRAW_INTERVAL_S
         if get_ipython() is None or is_soon:
             return
         chart = draw(trace)
-        html = {"text/html": "".join(_bars(chart)), "text/plain": chart.says}
+        html = {"text/html": "".join(_bars(chart)), "text/plain": chart.summary}
         bundle = html if is_running else chart._repr_mimebundle_()
         publish: Callable[..., Any] = display.display
         if shown:
@@ -61,17 +61,17 @@ def following(draw: Callable[[Trace], Chart]) -> Callable[[Trace], None]:
 def _bars(chart: Chart) -> Iterator[str]:
     """Yield HTML for a chart's horizontal bars, at the same height as the final chart."""
     height = chart.layout.height
-    yield f'<div role="img" aria-label="{escape(chart.says)}" style="min-height: {height}px">'
-    yield f"<p>{escape(chart.says)}</p>"
+    yield f'<div role="img" aria-label="{escape(chart.summary)}" style="min-height: {height}px">'
+    yield f"<p>{escape(chart.summary)}</p>"
     since, until = chart.layout.xaxis.range or (0, 1)
     share = 100 / (until - since or 1)
-    for name in map(plain, reversed(chart.layout.yaxis.categoryarray or ())):
+    for name in map(escape_text, reversed(chart.layout.yaxis.categoryarray or ())):
         yield f'<div style="{ROW}"><span style="{NAME}">{name}</span>'
         for bars in chart.data:
             for row, start, length, text in zip(bars.y, bars.base, bars.x, bars.text, strict=True):
                 if row == name:
-                    place = f"left: {share * (start - since):.2f}%; width: {share * length:.2f}%"
+                    position = f"left: {share * (start - since):.2f}%; width: {share * length:.2f}%"
                     color = f"background: {bars.marker.color}"
-                    yield f'<span style="{BAR}; {place}; {color}">{text}</span>'
+                    yield f'<span style="{BAR}; {position}; {color}">{text}</span>'
         yield "</div>"
     yield "</div>"

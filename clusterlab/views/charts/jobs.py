@@ -17,27 +17,28 @@ from clusterlab.views.charts.parts import (
     AROUND_MS,
     DOWN,
     Chart,
+    escape_text,
     figure_of,
-    plain,
     seconds,
 )
-from clusterlab.views.page import so_far
+from clusterlab.views.page import trace_snapshot
 
 BEGINS, ENDS, COUNTS = "task begins", "task ends", "task counts"
 NUMBERS_MAX = 80
 """With more bars than this, the task numbers would be unreadable and are omitted."""
 # Outcomes differ in fill pattern as well as color.
-LOOKS = {
+TASK_STYLES = {
     "result used": ("#0072B2", ""),
     "finished, but result not used": ("#E69F00", "/"),
     "started, but not finished": (DOWN, "x"),
     "job still in progress": ("#56B4E9", "."),
 }
-USED, UNUSED, CUT, OPEN = LOOKS
+USED, UNUSED, INTERRUPTED, OPEN = TASK_STYLES
 ANSWER = "#009E73"
 HALO = "0 0 2px white, 0 0 3px white, 0 0 4px white"
 
 
+@aliases(became="outcome")
 class Task(NamedTuple):
     """One execution of a task on one worker."""
 
@@ -45,7 +46,7 @@ class Task(NamedTuple):
     number: int
     since_ms: float
     until_ms: float
-    became: str
+    outcome: str
 
 
 @aliases(with_death="with_crash")
@@ -59,7 +60,7 @@ def tasks(trace: Trace, *, with_crash: bool = False) -> Chart:
         with_crash: Show only the job that was running during the last crash. If no client received
             a result, show a few seconds before and after the crash.
     """
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     since_ms, until_ms = _job_with_crash(trace) if with_crash else (-math.inf, math.inf)
     done = [task for task in tasks_of(trace) if since_ms <= task.since_ms < until_ms]
     figure = figure_of("Tasks by worker", _summary(done), "", trace, faults=bool(done))
@@ -70,12 +71,12 @@ def tasks(trace: Trace, *, with_crash: bool = False) -> Chart:
         return figure
     workers = list(dict.fromkeys(task.worker for task in done))
     order = [name for name in trace.meta.get("servers", ()) if name in workers] or workers
-    for became, (color, pattern) in LOOKS.items():
-        matching = [task for task in done if task.became == became]
+    for became, (color, pattern) in TASK_STYLES.items():
+        matching = [task for task in done if task.outcome == became]
         if matching:
             figure.add_bar(
                 orientation="h",
-                y=[plain(task.worker) for task in matching],
+                y=[escape_text(task.worker) for task in matching],
                 x=[seconds(task.until_ms - task.since_ms) for task in matching],
                 base=[seconds(task.since_ms) for task in matching],
                 name=became,
@@ -153,21 +154,21 @@ def tasks_of(trace: Trace) -> list[Task]:
             number, worker = event.data["data"]
             counted.add(number)
             index = max(i for i, task in enumerate(done) if task[:2] == (worker, number))
-            done[index] = done[index]._replace(became=USED)
+            done[index] = done[index]._replace(outcome=USED)
         elif event.kind in ("kill", "error"):
-            close(event.node, event.at_ms, CUT)
+            close(event.node, event.at_ms, INTERRUPTED)
             crash_ms[event.node] = event.at_ms
     now_ms = max([trace.meta.get("now_ms", 0.0), *(event.at_ms for event in trace.events[-1:])])
     for worker in list(open_):
-        close(worker, now_ms, CUT)
+        close(worker, now_ms, INTERRUPTED)
     for index, task in enumerate(done):
         if task.number not in counted and task.until_ms > crash_ms.get(task.worker, -1.0):
-            done[index] = task._replace(became=OPEN)
+            done[index] = task._replace(outcome=OPEN)
     return sorted(done, key=lambda task: (task.since_ms, task.worker))
 
 
 def _summary(done: list[Task]) -> str:
-    used = [task for task in done if task.became == USED]
+    used = [task for task in done if task.outcome == USED]
     if not done:
         return "no task has started, so there is no result"
     if not used:
@@ -183,10 +184,10 @@ def _summary(done: list[Task]) -> str:
         f"the last to finish was task {last.number}{where}, which took "
         f"{seconds(last.until_ms - last.since_ms):.2g} s"
     )
-    unfinished = {task.number for task in done if task.became == OPEN}
+    unfinished = {task.number for task in done if task.outcome == OPEN}
     if unfinished:
         summary += f"; {pluralize(len(unfinished), 'task')} still without a result"
-    wasted = [task.number for task in done if task.became in (UNUSED, CUT)]
+    wasted = [task.number for task in done if task.outcome in (UNUSED, INTERRUPTED)]
     count = len({*wasted}) if together else len(wasted)
     executions = pluralize(count, "execution")
     return summary + (f"; {executions} {'was' if count == 1 else 'were'} wasted" if wasted else "")

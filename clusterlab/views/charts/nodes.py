@@ -14,16 +14,16 @@ from clusterlab.views.charts.parts import (
     Chart,
     add_line,
     check_positive,
-    counted,
-    eventful,
+    count_per_window,
+    escape_text,
     figure_of,
-    highest,
-    line_of,
-    plain,
+    initial_range,
+    line_style,
+    peak_per_window,
     seconds,
 )
-from clusterlab.views.page import so_far
-from clusterlab.views.palette import LEADS, SHAPES, message_look, role_look
+from clusterlab.views.page import trace_snapshot
+from clusterlab.views.palette import LEADER_ROLES, SHAPES, message_style, role_style
 from clusterlab.views.records import type_of
 
 DEAD = "crashed"
@@ -51,31 +51,31 @@ def roles(trace: Trace) -> Chart:
     Raises:
         ScenarioError: No node in the trace reports a role.
     """
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     spans = _role_spans(trace)
     if not spans:
         raise ScenarioError("No node in this trace reports a role. Add a status() method.")
     known = list(dict.fromkeys(span.role for span in spans if span.role != DEAD))
     if len({span.node for span in spans}) > ROWS_MAX:
-        return _headcount(spans, known, trace)
+        return _role_counts(spans, known, trace)
     figure = figure_of("Roles", _roles_summary(spans), "", trace, faults=False)
     shown: set[str] = set()
     for span in spans:
         dead = span.role == DEAD
         figure.add_bar(
             orientation="h",
-            y=[plain(span.node)],
+            y=[escape_text(span.node)],
             x=[seconds(span.until_ms - span.since_ms)],
             base=[seconds(span.since_ms)],
-            name=plain(span.role),
-            legendgroup=plain(span.role),
+            name=escape_text(span.role),
+            legendgroup=escape_text(span.role),
             showlegend=span.role not in shown,
             marker={
-                "color": DOWN if dead else role_look(span.role).colour,
+                "color": DOWN if dead else role_style(span.role).colour,
                 "pattern": {"shape": "x" if dead else ""},
                 "line": {"color": "white", "width": 1},
             },
-            text=[plain(f"{span.role} {span.epoch}".strip())],
+            text=[escape_text(f"{span.role} {span.epoch}".strip())],
             textposition="inside",
             insidetextanchor="middle",
             hovertemplate=f"%{{y}}: %{{text}}<br>{span.until_ms - span.since_ms:,.0f} ms"
@@ -83,7 +83,7 @@ def roles(trace: Trace) -> Chart:
         )
         shown.add(span.role)
     figure.update_layout(barmode="overlay", bargap=0.25)
-    order = sorted({plain(span.node) for span in spans}, reverse=True)
+    order = sorted({escape_text(span.node) for span in spans}, reverse=True)
     figure.update_yaxes(categoryorder="array", categoryarray=order, showgrid=False)
     return figure
 
@@ -94,7 +94,7 @@ def _roles_summary(spans: list[_Span]) -> str:
     If the run has no leaders, name the most common role instead.
     """
     in_order = sorted(spans, key=lambda span: span.since_ms)
-    leaders = [span.node for span in in_order if span.role in LEADS]
+    leaders = [span.node for span in in_order if span.role in LEADER_ROLES]
     if leaders:
         changes = sum(before != after for before, after in pairwise(leaders))
         return (
@@ -129,7 +129,7 @@ def _role_spans(trace: Trace) -> list[_Span]:
     return spans
 
 
-def _headcount(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
+def _role_counts(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     """Plot the number of nodes in each role over time."""
     changes: dict[float, Counter[str]] = {}
     for span in spans:
@@ -146,17 +146,17 @@ def _headcount(spans: list[_Span], known: list[str], trace: Trace) -> Chart:
     final = ", ".join(f"{row[-1]} {role}" for role, row in counts.items() if row[-1])
     figure = figure_of("Roles", f"at the end of the run: {final}", "Nodes", trace)
     for role, row in counts.items():
-        color = DOWN if role == DEAD else role_look(role).colour
+        color = DOWN if role == DEAD else role_style(role).colour
         figure.add_scatter(
             x=[seconds(at_ms) for at_ms in (*moments, end_ms)],
             y=[*row, row[-1]],
-            name=plain(role),
+            name=escape_text(role),
             mode="lines",
             stackgroup="all",
             line={"shape": "hv", "width": 1, "color": color},
             hovertemplate="%{y}<extra>%{fullData.name}</extra>",
         )
-    figure.update_xaxes(range=[seconds(at_ms) for at_ms in eventful(trace)])
+    figure.update_xaxes(range=[seconds(at_ms) for at_ms in initial_range(trace)])
     return figure
 
 
@@ -177,7 +177,7 @@ def messages(trace: Trace, every_ms: float = 100.0) -> Chart:
         every_ms: The width of each bar's time window.
     """
     check_positive("every_ms", every_ms)
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     arrived: dict[str, list[float]] = {}
     lost: list[float] = []
     for event in trace:
@@ -195,7 +195,7 @@ def messages(trace: Trace, every_ms: float = 100.0) -> Chart:
         f"Messages per {every_ms:.0f} ms",
         trace,
     )
-    looks = {name: message_look(name) for name in arrived}
+    looks = {name: message_style(name) for name in arrived}
     rows = [
         (name, at, looks[name].colour, PATTERNS[SHAPES.index(looks[name].corners)])
         for name, at in arrived.items()
@@ -203,11 +203,11 @@ def messages(trace: Trace, every_ms: float = 100.0) -> Chart:
     if lost:
         rows.append(("lost", lost, DOWN, "x"))
     for name, at, color, pattern in rows:
-        times, counts = counted(at, trace, every_ms)
+        times, counts = count_per_window(at, trace, every_ms)
         figure.add_bar(
             x=times,
             y=counts,
-            name=plain(name),
+            name=escape_text(name),
             width=every_ms / 1000,
             offset=0,
             marker={"color": color, "pattern": {"shape": pattern}},
@@ -228,7 +228,7 @@ def queues(trace: Trace, every_ms: float = 100.0) -> Chart:
         every_ms: The window size. The chart shows the peak in each window.
     """
     check_positive("every_ms", every_ms)
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     end = trace.events[-1].at_ms if trace.events else 0.0
     windows = int(end // every_ms) + 1
     updates: dict[NodeId, list[tuple[int, int]]] = {
@@ -247,7 +247,7 @@ def queues(trace: Trace, every_ms: float = 100.0) -> Chart:
             count(event.data["dst"], 1, event.at_ms)
         elif event.kind in ("deliver", "drop") and event.cause in in_flight:
             count(in_flight.pop(event.cause), -1, event.at_ms)
-    most = {node: highest(changes, windows) for node, changes in updates.items()}
+    most = {node: peak_per_window(changes, windows) for node, changes in updates.items()}
     peak = max(most, key=lambda node: max(most[node]), default=None)
     summary = "no messages were in flight"
     if peak and any(most[peak]):
@@ -255,5 +255,5 @@ def queues(trace: Trace, every_ms: float = 100.0) -> Chart:
     figure = figure_of("Queues", summary, "Messages in flight", trace)
     for number, (node, row) in enumerate(most.items()):
         times = (*(seconds(window * every_ms) for window in range(windows)), seconds(end))
-        add_line(figure, node, times, (*row, row[-1]), **line_of(number, shape="hv"))
+        add_line(figure, node, times, (*row, row[-1]), **line_style(number, shape="hv"))
     return figure

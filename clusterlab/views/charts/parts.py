@@ -1,6 +1,6 @@
 """Building blocks for charts: an empty figure with a summary, fault bands and outage detection.
 
-Plotly interprets some HTML in labels, so any text from a trace must be escaped with `plain`.
+Plotly interprets some HTML in labels, so any text from a trace must be escaped with `escape_text`.
 """
 
 from collections import Counter
@@ -13,8 +13,8 @@ from clusterlab.core.history import History
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.views.intervals import strips
-from clusterlab.views.page import run_of
+from clusterlab.views.intervals import fault_periods
+from clusterlab.views.page import run_id
 
 if TYPE_CHECKING:
     from clusterlab.views.charts import chart
@@ -25,7 +25,7 @@ BAND = "rgba(110, 120, 130, 0.16)"
 GAP = "#D55E00"
 GAP_FILL = "rgba(213, 94, 0, 0.3)"
 # Okabe and Ito's colors (2008). Adjacent lines and bars also differ in dash or fill pattern.
-COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
+COLORS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
 DASHES = ("solid", "dash", "dot", "dashdot", "longdash")
 DOWN = "#6B757F"
 """A gray that is visible on both white and black."""
@@ -36,7 +36,7 @@ LEGEND = {"orientation": "h", "yref": "container", "y": 0, "yanchor": "bottom"}
 AROUND_MS = 2000.0
 LABELS_MAX = 8
 """With more faults than this, the labels would overlap and are omitted."""
-LINE = 72
+SUBTITLE_WIDTH = 72
 """The maximum number of characters in a line of the subtitle."""
 
 
@@ -68,7 +68,7 @@ def bands(trace: Trace) -> list[Band]:
     """
     found: list[Band] = []
     network_faults: list[Band] = []
-    for label, since_ms, until_ms, of_network in strips(trace, _end_ms(trace)):
+    for label, since_ms, until_ms, of_network in fault_periods(trace, _end_ms(trace)):
         if until_ms is None:
             continue  # an instantaneous fault
         if not of_network:
@@ -86,7 +86,7 @@ def _end_ms(trace: Trace) -> float:
     return trace.events[-1].at_ms if trace.events else 0.0
 
 
-def eventful(trace: Trace) -> tuple[float, float]:
+def initial_range(trace: Trace) -> tuple[float, float]:
     """Return the time range (ms) to show initially.
 
     This is either the whole run or the part of the run in which the faults occur.
@@ -145,12 +145,14 @@ def check_positive(name: str, ms: float) -> None:
         raise ScenarioError(f"{name} must be a number above 0, but it is {ms!r}.")
 
 
-def plain(text: str) -> str:
+def escape_text(text: str) -> str:
     """Escape a string so that Plotly doesn't interpret it as HTML."""
     return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
-def counted(at: Iterable[float], trace: Trace, every_ms: float) -> tuple[list[float], list[int]]:
+def count_per_window(
+    at: Iterable[float], trace: Trace, every_ms: float
+) -> tuple[list[float], list[int]]:
     """Count timestamps in windows of `every_ms`. Return the window starts (s) and the counts."""
     counts = Counter(int(ms // every_ms) for ms in at)
     last = _end_ms(trace)
@@ -161,7 +163,7 @@ def counted(at: Iterable[float], trace: Trace, every_ms: float) -> tuple[list[fl
 
 
 @aliases(told="updates")
-def highest(updates: Sequence[tuple[int, int]], windows: int) -> list[int]:
+def peak_per_window(updates: Sequence[tuple[int, int]], windows: int) -> list[int]:
     """Return the peak of a changing value in each window, given its (window, value) updates."""
     row, last, at = [0] * windows, 0, 0
     for window, waiting in updates:
@@ -220,35 +222,36 @@ def shade(figure: Chart, faults: list[Band]) -> None:
                 "yshift": 12 * (number % 3),
                 "xanchor": "left",
                 "showarrow": False,
-                "text": plain(band.what),
+                "text": escape_text(band.what),
                 "font": {"size": 10},
             }
             for number, band in enumerate(faults)
         )
 
 
+@aliases(said="summary", what="y_title")
 def figure_of(
-    title: str, said: str, what: str, trace: Trace | None = None, *, faults: bool = True
+    title: str, summary: str, y_title: str, trace: Trace | None = None, *, faults: bool = True
 ) -> Chart:
-    """Create an empty chart with the summary `said` and the y-axis title `what`.
+    """Create an empty chart with the summary `summary` and the y-axis title `y_title`.
 
     If a trace is given, the chart records the run's ID, so that views of the same run can show
     their time cursor in the chart. The trace's faults are shaded unless `faults` is false.
     """
     from clusterlab.views.charts.chart import Chart  # noqa: PLC0415 - Plotly is slow to import
 
-    figure, lines = Chart(), wrap(plain(said), LINE) or [""]
+    figure, lines = Chart(), wrap(escape_text(summary), SUBTITLE_WIDTH) or [""]
     more = 16 * (len(lines) - 1)
     subtitle = "<br>".join(lines)
     figure.update_layout(
         template="plotly_white",
         title={"text": title, "subtitle": {"text": subtitle}, "x": 0.01, "xanchor": "left"},
         xaxis={"title": "Cluster time (s)"},
-        yaxis={"title": what},
+        yaxis={"title": y_title},
         legend=LEGEND,
         margin={"l": 70, "r": 20, "t": 110 + more, "b": 60},
         height=420 + more,
-        meta={"says": f"{title}: {said}.", "run": None if trace is None else run_of(trace)},
+        meta={"says": f"{title}: {summary}.", "run": None if trace is None else run_id(trace)},
     )
     if trace is not None and faults:
         shade(figure, bands(trace))
@@ -259,13 +262,13 @@ def add_line(
     figure: Chart, name: str, x: Iterable[float], y: Iterable[float | None], **line: object
 ) -> None:
     """Add a line to a chart. The keyword arguments are Plotly line properties."""
-    figure.add_scatter(x=list(x), y=list(y), mode="lines", name=plain(name), line=line)
+    figure.add_scatter(x=list(x), y=list(y), mode="lines", name=escape_text(name), line=line)
 
 
-def line_of(number: int, **more: object) -> dict[str, object]:
+def line_style(number: int, **more: object) -> dict[str, object]:
     """Return the style of the nth line, which has its own color and dash pattern."""
     dash = DASHES[number % len(DASHES)]
-    return {"color": COLOURS[number % len(COLOURS)], "dash": dash, **more}
+    return {"color": COLORS[number % len(COLORS)], "dash": dash, **more}
 
 
 def seconds(ms: float) -> float:

@@ -12,11 +12,12 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.histories.load import ServiceStats, percentile
 from clusterlab.views.charts.parts import (
-    COLOURS,
+    COLORS,
     DASHES,
     DECADES,
     DOWN,
@@ -28,17 +29,17 @@ from clusterlab.views.charts.parts import (
     add_line,
     bands,
     check_positive,
-    eventful,
+    escape_text,
     figure_of,
-    highest,
     history_of,
-    line_of,
-    plain,
+    initial_range,
+    line_style,
+    peak_per_window,
     seconds,
     shade,
     steps,
 )
-from clusterlab.views.page import so_far
+from clusterlab.views.page import trace_snapshot
 
 Runs: TypeAlias = "Trace | Mapping[str, Trace]"
 
@@ -75,7 +76,7 @@ class _Run(NamedTuple):
             if until_ms > self.begin_ms
         ]
 
-    def of(self, what: str) -> str:
+    def labeled(self, what: str) -> str:
         """Prefix a label with the run's name, if it has one."""
         return f"{self.name}: {what}" if self.name else what
 
@@ -90,12 +91,12 @@ def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
         raise ScenarioError("There is no run to plot. Pass a trace, or a dict of named traces.")
     found = []
     for number, (name, growing) in enumerate(named.items()):
-        trace = so_far(growing)
+        trace = trace_snapshot(growing)
         operations = history_of(trace).operations
         if eventful_only and len(named) == 1:
-            since_ms, _ = eventful(trace)
+            since_ms, _ = initial_range(trace)
             operations = [op for op in operations if op.invoked_ms >= since_ms] or operations
-        color = COLOURS[number % len(COLOURS)]
+        color = COLORS[number % len(COLORS)]
         found.append(_Run(name, trace, operations, operations[0].invoked_ms, color))
     return found
 
@@ -129,7 +130,7 @@ def goodput(runs: Runs, within_ms: float = math.inf, every_ms: float = 500.0) ->
     for run in drawn:
         total = ServiceStats.of(run.operations, within_ms=within_ms)
         answered = "answered" if within_ms == math.inf else f"answered within {within_ms:,.0f} ms"
-        summaries.append(run.of(f"{total.share:.0%} of {total.offered:,} requests {answered}"))
+        summaries.append(run.labeled(f"{total.share:.0%} of {total.offered:,} requests {answered}"))
     figure = _figure("Goodput", summaries, "Requests per second", drawn)
     for index, run in enumerate(drawn):
         _add_rates(figure, run, index, within_ms, every_ms)
@@ -159,7 +160,7 @@ def _add_rates(figure: Chart, run: _Run, panel: int, within_ms: float, every_ms:
     has_deadline = within_ms != math.inf
     good, offered = [window.good for window in served], [window.offered for window in served]
     blue = {"fill": "tozeroy", "fillcolor": "rgba(0, 114, 178, 0.15)"}
-    add("on time" if has_deadline else "answered", good, "solid", COLOURS[0], **blue)
+    add("on time" if has_deadline else "answered", good, "solid", COLORS[0], **blue)
     add("offered", offered, "dot", GAP, fill="tonexty", fillcolor=GAP_FILL)
     if has_deadline:
         add("answered", [window.answered for window in served], "dash", DOWN)
@@ -183,7 +184,8 @@ def _stack_panels(figure: Chart, runs: Sequence[_Run]) -> None:
         distinct = dict.fromkeys(band.what for band in faults)
         names = ", ".join(distinct) if len(distinct) <= 2 else "faults"
         figure.add_annotation(
-            text=f"<b>{plain(run.name)}</b>" + (f" (gray: {plain(names)})" if names else ""),
+            text=f"<b>{escape_text(run.name)}</b>"
+            + (f" (gray: {escape_text(names)})" if names else ""),
             x=0,
             xref="paper",
             xanchor="left",
@@ -215,7 +217,7 @@ def latency(runs: Runs, every_ms: float = 500.0) -> Chart:
         total = ServiceStats.of(run.operations)
         summary = f"median {total.median_ms:,.0f} ms, p95 {total.p95_ms:,.0f} ms"
         summary += f", p99 {total.p99_ms:,.0f} ms"
-        summaries.append(run.of(summary if total.answered else "no responses"))
+        summaries.append(run.labeled(summary if total.answered else "no responses"))
     figure = _figure("Latency", summaries, "Latency (ms)", drawn)
     for run in drawn:
         windows = [ServiceStats.of(window).latencies_ms for window in run.windows(every_ms)]
@@ -225,7 +227,7 @@ def latency(runs: Runs, every_ms: float = 500.0) -> Chart:
                 x=[seconds((number + 0.5) * every_ms) for number in range(len(windows))],
                 y=[percentile(window, share) if window else None for window in windows],
                 mode="lines+markers",
-                name=plain(run.of(name)),
+                name=escape_text(run.labeled(name)),
                 marker={"size": 4},
                 line={"dash": dash, "color": run.color},
             )
@@ -235,15 +237,17 @@ def latency(runs: Runs, every_ms: float = 500.0) -> Chart:
     return figure
 
 
-def latency_distribution(runs: Runs, than_ms: float | None = None) -> Chart:
+@aliases(than_ms="threshold_ms")
+def latency_distribution(runs: Runs, threshold_ms: float | None = None) -> Chart:
     """Plot the fraction of responses that were slower than each latency.
 
     Both axes are logarithmic, which makes the tail latency easy to see.
 
     Args:
         runs: A trace, or a dict of traces by name.
-        than_ms: A latency to mark on the chart. If this is given, the subtitle reports the fraction
-            of responses that were slower. By default, the subtitle reports the p99 latency.
+        threshold_ms: A latency to mark on the chart. If this is given, the subtitle reports the
+            fraction of responses that were slower. By default, the subtitle reports the p99
+            latency.
 
     Raises:
         ScenarioError: A trace has no client operations.
@@ -253,27 +257,27 @@ def latency_distribution(runs: Runs, than_ms: float | None = None) -> Chart:
     for run in drawn:
         ordered = sorted(ServiceStats.of(run.operations).latencies_ms)
         if not ordered:
-            summaries.append(run.of("no responses"))
+            summaries.append(run.labeled("no responses"))
             continue
         count = len(ordered)
         # Space the ranks logarithmically, so that the tail gets enough points.
         ranks = sorted({int(count * (1 - count ** (-n / STEPS))) for n in range(STEPS + 1)})
         ranks = [rank for rank in ranks if rank < count]
         lines.append((run, [ordered[rank] for rank in ranks], [1 - rank / count for rank in ranks]))
-        if than_ms is None:
+        if threshold_ms is None:
             p99 = percentile(ordered, 0.99)
-            summaries.append(run.of(f"p99 {p99:,.0f} ms"))
+            summaries.append(run.labeled(f"p99 {p99:,.0f} ms"))
         else:
-            share = sum(ms > than_ms for ms in ordered) / count
-            summaries.append(run.of(f"{share:.0%} took longer than {than_ms:,.0f} ms"))
+            share = sum(ms > threshold_ms for ms in ordered) / count
+            summaries.append(run.labeled(f"{share:.0%} took longer than {threshold_ms:,.0f} ms"))
     figure = figure_of("Latency distribution", "; ".join(summaries), "Responses slower than this")
     for number, (run, x, y) in enumerate(lines):
-        add_line(figure, run.name or "latency", x, y, **line_of(number, color=run.color))
+        add_line(figure, run.name or "latency", x, y, **line_style(number, color=run.color))
     figure.update_xaxes(title="Latency (ms)", type="log", tickvals=DECADES)
     marked = [ms for _, x, _ in lines for ms in x if ms > 0]
-    if than_ms is not None and than_ms > 0:
-        figure.add_vline(x=than_ms, line={"color": DOWN, "width": 1.5, "dash": "dot"})
-        marked.append(than_ms)
+    if threshold_ms is not None and threshold_ms > 0:
+        figure.add_vline(x=threshold_ms, line={"color": DOWN, "width": 1.5, "dash": "dot"})
+        marked.append(threshold_ms)
     if marked:  # leave a margin, or the final drop of the slowest run would lie on the edge
         figure.update_xaxes(range=[math.log10(min(marked)), math.log10(1.3 * max(marked))])
     figure.update_yaxes(
@@ -303,14 +307,14 @@ def shares(runs: Runs) -> Chart:
     summaries = []
     for run, count in counts:
         (most, many), few = max(count.items(), key=lambda item: item[1]), min(count.values())
-        summaries.append(run.of(f"{few:,} to {many:,} each, with the most at {most}"))
+        summaries.append(run.labeled(f"{few:,} to {many:,} each, with the most at {most}"))
     figure = figure_of("Requests per server", "; ".join(summaries), "Requests answered")
-    values = sorted({value for _, count in counts for value in count}, key=_natural)
+    values = sorted({value for _, count in counts for value in count}, key=_natural_sort_key)
     for run, count in counts:
         figure.add_bar(
-            x=[plain(str(value)) for value in values],
+            x=[escape_text(str(value)) for value in values],
             y=[count[value] for value in values],
-            name=plain(run.name or "requests"),
+            name=escape_text(run.name or "requests"),
             marker={"color": run.color},
         )
     figure.update_xaxes(title="Server", type="category")
@@ -334,21 +338,21 @@ def backlog(trace: Runs, every_ms: float = 100.0) -> Chart:
     check_positive("every_ms", every_ms)
     if not isinstance(trace, Trace):
         return _longest_queues(trace, every_ms)
-    trace = so_far(trace)
+    trace = trace_snapshot(trace)
     rows = _queues(trace, every_ms)
     worst = max(rows, key=lambda node: max(rows[node]))
     summary = f"the peak was {max(rows[worst]):,} at {worst}"
     times = _middles(rows[worst], every_ms)
     if len(rows) == 1:
         figure = figure_of("Queue length", summary, WAITING, trace, faults=False)
-        line = {"shape": "hv", "color": COLOURS[0]}
+        line = {"shape": "hv", "color": COLORS[0]}
         figure.add_scatter(x=times, y=rows[worst], mode="lines", fill="tozeroy", line=line)
         figure.update_yaxes(range=[0, max(QUEUE_SHOWN, *rows[worst])])
         return figure
     figure = figure_of("Queue lengths", summary, "", trace, faults=False)
     figure.add_heatmap(
         x=times,
-        y=[plain(node) for node in rows],
+        y=[escape_text(node) for node in rows],
         z=list(rows.values()),
         colorscale="YlOrRd",
         zmin=0,
@@ -370,7 +374,7 @@ def _longest_queues(runs: Mapping[str, Trace], every_ms: float) -> Chart:
     summary = "; ".join(f"{name}: peak {max(row):,}" for name, row in rows.items())
     figure = figure_of("Longest queue", summary, WAITING)
     for number, (name, row) in enumerate(rows.items()):
-        add_line(figure, name, _middles(row, every_ms), row, **line_of(number))
+        add_line(figure, name, _middles(row, every_ms), row, **line_style(number))
     figure.update_yaxes(range=[0, max(QUEUE_SHOWN, *map(max, rows.values()))])
     return figure
 
@@ -390,7 +394,8 @@ def _queues(trace: Trace, every_ms: float) -> dict[NodeId, list[int]]:
             "`waiting` in the nodes' gauges()."
         )
     return {
-        node: highest(updates, windows) for node, updates in sorted(changes.items(), key=_by_name)
+        node: peak_per_window(updates, windows)
+        for node, updates in sorted(changes.items(), key=_by_name)
     }
 
 
@@ -398,7 +403,7 @@ def _middles(row: Sequence[int], every_ms: float) -> list[float]:
     return [seconds((window + 0.5) * every_ms) for window in range(len(row))]
 
 
-def _natural(value: object) -> tuple[str, int, str]:
+def _natural_sort_key(value: object) -> tuple[str, int, str]:
     """Return a sort key that puts `n2` before `n10`."""
     text = str(value)
     letters = text.rstrip("0123456789")
@@ -406,4 +411,4 @@ def _natural(value: object) -> tuple[str, int, str]:
 
 
 def _by_name(item: tuple[NodeId, object]) -> tuple[str, int, str]:
-    return _natural(item[0])
+    return _natural_sort_key(item[0])

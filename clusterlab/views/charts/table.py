@@ -8,17 +8,17 @@ from typing import NamedTuple
 from clusterlab.core.display.tables import Table, format_cell
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.views.charts.parts import DECADES, Chart, figure_of, plain
+from clusterlab.views.charts.parts import DECADES, Chart, escape_text, figure_of
 
 # Okabe and Ito's colors (2008). Bars in one panel also differ in fill pattern.
-COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#D55E00", "#56B4E9")
+COLORS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#D55E00", "#56B4E9")
 PATTERNS = ("", "/", "x", ".", "-", "+")
 SPACE = 0.06
 SYMBOLS = {"square": "■", "circle-open": "○", "diamond": "◆", "x": "✕", "triangle-up": "▲"}
 """Plotly's marker names, and the matching characters that prefix the labels."""
 NEAR = (0.2, 0.1)
 """Points closer than these fractions of the width and height share one label."""
-FAR = 3
+LOG_SCALE_RATIO = 3
 """The x axis is logarithmic if the ratio of the largest x to the smallest x exceeds this value."""
 
 
@@ -41,7 +41,7 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
     shown = list(panels) or [(name,) for name in table.columns if _is_number(table, name)]
     if not shown or not table.rows:
         raise ScenarioError("This table has no numbers to plot. Run the experiment first.")
-    figure, rows = Chart(), [plain(name) for name in table.rows]
+    figure, rows = Chart(), [escape_text(name) for name in table.rows]
     bars_max = max(map(len, shown))
     axes: dict[str, dict[str, object]] = {}
     width = (1 - SPACE * (len(shown) - 1)) / len(shown)
@@ -51,12 +51,12 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
             check_name(column, table.columns, "column")
         head, names = _titles(columns)
         for number, (column, name) in enumerate(zip(columns, names, strict=True)):
-            look = number % len(COLOURS)
+            style = number % len(COLORS)
             figure.add_bar(
                 orientation="h",
                 x=table.column(column),
                 y=rows,
-                name=plain(name),
+                name=escape_text(name),
                 showlegend=len(columns) > 1,
                 legend=f"legend{suffix}",
                 offsetgroup=str(number),
@@ -69,19 +69,19 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
                 constraintext="none",
                 cliponaxis=False,
                 marker={
-                    "color": COLOURS[look],
-                    "pattern": {"shape": PATTERNS[look], "fgcolor": "#ffffff"},
+                    "color": COLORS[style],
+                    "pattern": {"shape": PATTERNS[style], "fgcolor": "#ffffff"},
                 },
                 xaxis=f"x{suffix}",
                 yaxis=f"y{suffix}",
-                hovertemplate=f"%{{y}}, {plain(column)}: %{{x:.3g}}<extra></extra>",
+                hovertemplate=f"%{{y}}, {escape_text(column)}: %{{x:.3g}}<extra></extra>",
             )
         begin = panel * (width + SPACE)
         axes[f"legend{suffix}"] = {
             "x": begin, "xanchor": "left", "y": 1, "yanchor": "bottom", "font": {"size": 11},
         }  # fmt: skip
         axes[f"xaxis{suffix}"] = {
-            "domain": (begin, begin + width), "title": plain(head or "Count"),
+            "domain": (begin, begin + width), "title": escape_text(head or "Count"),
             "rangemode": "tozero", "anchor": f"y{suffix}",
         }  # fmt: skip
         axes[f"yaxis{suffix}"] = {
@@ -90,7 +90,7 @@ def bars(table: Table, *panels: Sequence[str], title: str = "Comparison") -> Cha
     figure.update_layout(
         template="plotly_white",
         title={
-            "text": plain(title),
+            "text": escape_text(title),
             "x": 0.01,
             "xanchor": "left",
             "y": 1,
@@ -159,7 +159,7 @@ class _Point(NamedTuple):
     mark: str
 
 
-def places(
+def scatter(
     table: Table, x: str, y: str, kind: str | None = None, title: str = "Comparison"
 ) -> Chart:
     """Plot one column of a table against another, with a labeled point for each row.
@@ -193,40 +193,42 @@ def places(
             f"No row has numbers for both {x!r} and {y!r}. Choose two numeric columns."
         )
     entries = (f"{p.name} at ({format_cell(p.x)}, {format_cell(p.y)})" for p in all_points)
-    figure = figure_of(title, "", plain(y))
+    figure = figure_of(title, "", escape_text(y))
     figure.update_layout(meta={"says": f"{title} (x: {x}; y: {y}): {'; '.join(entries)}."})
     for number, (word, series) in enumerate(points.items()):
         figure.add_scatter(
             x=[p.x for p in series],
             y=[p.y for p in series],
             mode="markers",
-            name=plain(word),
+            name=escape_text(word),
             marker={
                 "size": 13,
                 "symbol": [*SYMBOLS][number % len(SYMBOLS)],
-                "color": COLOURS[number % len(COLOURS)],
+                "color": COLORS[number % len(COLORS)],
                 "line": {"width": 2},
             },
-            text=[plain(p.name) for p in series],
+            text=[escape_text(p.name) for p in series],
             hovertemplate="%{text}: %{x:.3g}, %{y:.3g}<extra></extra>",
         )
     # On a linear axis, one outlier would squeeze all other points together.
     least, most = min(p.x for p in all_points), max(p.x for p in all_points)
-    far = least > 0 and most > FAR * least
+    far = least > 0 and most > LOG_SCALE_RATIO * least
     across_at = log10 if far else float
     begin, end = (log10(least * 0.7), log10(most * 2)) if far else (0.0, most * 1.35 or 1.0)
     height = max(p.y for p in all_points) * 1.15 or 1.0
-    for group in _near([p._replace(x=across_at(p.x)) for p in all_points], end - begin, height):
+    for group in _overlapping_groups(
+        [p._replace(x=across_at(p.x)) for p in all_points], end - begin, height
+    ):
         figure.add_annotation(
             x=max(p.x for p in group),
             y=sum(p.y for p in group) / len(group),
-            text="<br>".join(f"{p.mark} {plain(p.name)}".strip() for p in group),
+            text="<br>".join(f"{p.mark} {escape_text(p.name)}".strip() for p in group),
             showarrow=False,
             xanchor="left",
             align="left",
             xshift=11,
         )
-    figure.update_xaxes(title=plain(x), range=[begin, end], type="log" if far else "linear")
+    figure.update_xaxes(title=escape_text(x), range=[begin, end], type="log" if far else "linear")
     if far:
         figure.update_xaxes(tickvals=DECADES)
     figure.update_yaxes(range=[-0.12 * height, height])
@@ -234,7 +236,7 @@ def places(
     return figure
 
 
-def _near(points: list[_Point], width: float, height: float) -> list[list[_Point]]:
+def _overlapping_groups(points: list[_Point], width: float, height: float) -> list[list[_Point]]:
     """Group the points whose labels would overlap."""
     groups: list[list[_Point]] = []
     for point in sorted(points, key=lambda p: (p.x, -p.y)):

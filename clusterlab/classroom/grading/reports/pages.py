@@ -9,8 +9,8 @@ from clusterlab.classroom.grading.grades import Grade
 from clusterlab.classroom.grading.reports.tables import grade_rows
 from clusterlab.core.files.text import save_text
 from clusterlab.exercises.feedback import Feedback
-from clusterlab.views.finding import Finding
-from clusterlab.views.page import played
+from clusterlab.views.finding import ViolationDisplay
+from clusterlab.views.page import replay_page
 
 _STYLE = """
 body { max-width: 62em; margin: 2em auto; padding: 0 1em; font: 15px/1.5 system-ui, sans-serif;
@@ -85,7 +85,7 @@ def _counterexample(feedback: Feedback) -> str:
         return ""
     title = f"Counterexample for {feedback.exercise}"
     try:
-        text = escape(played(feedback.trace, title, finding=Finding.of(feedback)))
+        text = escape(replay_page(feedback.trace, title, finding=ViolationDisplay.of(feedback)))
     except Exception as error:  # noqa: BLE001 - one unusual trace must not stop the grading
         return f"<p>The counterexample can't be drawn ({escape(str(error))}).</p>"
     return f'<iframe sandbox="allow-scripts" title="{escape(title)}" srcdoc="{text}"></iframe>'
