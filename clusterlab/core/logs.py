@@ -28,9 +28,10 @@ from typing import Any
 from clusterlab.core.display.tables import Table
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, local_time
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.faults import Skew
 from clusterlab.core.node import Deliver, Env, Message, Node, NodeId, run_in_place
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, fault_of
 
 LINES_MAX = 30
 """The maximum number of lines to display."""
@@ -138,7 +139,7 @@ def _written(trace: Trace) -> Iterator[Line]:
     servers = frozenset(trace.meta.get("servers", ()))
     for event in trace:
         if event.kind == "skew":
-            clocks[event.node] = Clock(**event.data, since_ms=event.at_ms)
+            clocks[event.node] = fault_of(event, Skew).clock(event.at_ms)
         if event.node not in servers or event.node is None:
             continue
         text = _line_text(event, known)
@@ -147,23 +148,23 @@ def _written(trace: Trace) -> Iterator[Line]:
         clock_ms = local_time(event.at_ms, clocks.get(event.node, ACCURATE_CLOCK))
         numbers[event.node] += 1
         sent = event.seq if event.kind == "send" else None
-        received = _sending(trace, event) if event.data.get("src") in servers else None
+        is_from_server = event.kind == "deliver" and event.data["src"] in servers
+        received = _sending(trace, event) if is_from_server else None
         yield Line(event.node, numbers[event.node], clock_ms, text, sent, received)
 
 
 def _line_text(event: AnyEvent, known: dict[NodeId, str]) -> str:
     """Return the log line for an event, or "" if the event isn't logged."""
-    data = event.data
     if event.kind == "start":
         return "starts"
     if event.kind == "send":
-        return f"sends {_short(data['msg'])} to {data['dst']}"
+        return f"sends {_short(event.data['msg'])} to {event.data['dst']}"
     if event.kind == "deliver":
-        return f"gets {_short(data['msg'])} from {data['src']}"
+        return f"gets {_short(event.data['msg'])} from {event.data['src']}"
     if event.kind == "error":
-        return f"fails: {data['error']}"
+        return f"fails: {event.data['error']}"
     if event.kind == "state" and event.node is not None:
-        now = " ".join(str(data[name]) for name in ("role", "label") if data.get(name))
+        now = " ".join(map(str, filter(None, (event.data.get("role"), event.data.get("label")))))
         before = known.get(event.node, now)
         known[event.node] = now
         return "" if now == before else f"is now {now}"

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from clusterlab.core.effects import Clock
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import Message, Node, NodeId, Timer
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, StateData
 
 
 class InFlight(NamedTuple):
@@ -46,7 +46,7 @@ class ClusterSnapshot:
     timers: Sequence[PendingTimer]
     faults: Sequence[Fault]
     """The active network faults, in the order in which they were injected."""
-    shown: Mapping[NodeId, Mapping[str, Any]]
+    shown: Mapping[NodeId, StateData]
     """Each node's latest status."""
     flights: Sequence[InFlight] = ()
     clocks: Mapping[NodeId, Clock] = field(default_factory=dict)

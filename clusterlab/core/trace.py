@@ -50,6 +50,7 @@ from clusterlab.core.trace_events import (
     SendEvent,
     SetTimerEvent,
     StartEvent,
+    StateData,
     StateEvent,
     TraceEvent,
 )
@@ -367,7 +368,7 @@ def status_reader(kind: type[Node], *, record: bool) -> Callable[[Any], Any] | N
     return kind.status if has_status else None
 
 
-def epoch_of(shown: Mapping[str, Any]) -> Any:
+def epoch_of(shown: StateData) -> Any:
     """Return the epoch from a node's status, or None if the status has no epoch.
 
     >>> epoch_of({"role": "replica", "epoch": 0}) is None

@@ -28,7 +28,7 @@ from typing import (
 )
 
 from clusterlab.core.errors import TraceError
-from clusterlab.core.faults import FAULT_CLASSES, Fault, FaultData, FaultKind
+from clusterlab.core.faults import FAULT_CLASSES, Fault, FaultData, FaultKind, Link
 from clusterlab.core.message import WORLD, NodeId
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.values import encode
@@ -86,8 +86,12 @@ class SendData(TypedDict):
 
     dst: NodeId
     msg: Any
-    delay_ms: float | None
-    """How long the message will be in flight. None if it is lost at once, or sent to WORLD."""
+    delay_ms: NotRequired[float | None]
+    """How long the message will be in flight.
+
+    This is None if the message is lost at once or is sent to WORLD. The Maelstrom runner leaves the
+    key out instead.
+    """
     reordered: NotRequired[bool]
     """Present, and true, if later messages on the same link may overtake this one."""
 
@@ -210,7 +214,13 @@ class TraceEvent(NamedTuple, Generic[KindT, DataT]):
         fault_class = FAULT_CLASSES.get(self.kind)
         if fault_class is None:
             return None
-        return fault_class(**({} if self.node is None else {"node": self.node}), **self.data)
+        try:
+            return fault_class(**({} if self.node is None else {"node": self.node}), **self.data)
+        except TypeError as error:
+            raise TraceError(
+                f"Event {self.seq} is not a valid {self.kind} event ({error}). The trace is "
+                "damaged, so record the run again."
+            ) from error
 
     def to_json(self, origins: Origins | None = None) -> dict[str, Any]:
         """Convert the event to JSON data, encoding each value with `values.encode`."""
@@ -263,11 +273,14 @@ def fault_of(event: AnyEvent, fault_class: type[FaultT]) -> FaultT:
 
 
 def endpoints(event: AnyEvent) -> tuple[NodeId | None, NodeId | None]:
-    """Return the sender and the receiver of an event's message. Otherwise, both are its node."""
+    """Return the sender and the receiver of a message or link. Otherwise, both are the node."""
     if event.kind in ("send", "duplicate"):
         return event.node, event.data["dst"]
     if event.kind in ("deliver", "drop"):
         return event.data["src"], event.node
+    if event.kind == "link":
+        link = fault_of(event, Link)
+        return link.src, link.dst
     return event.node, event.node
 
 

@@ -164,8 +164,8 @@ def duel() -> NetworkGame:
         rejecting: dict[Ballot, set[NodeId | None]] = {}
         for event in sim.trace.of("send"):
             if isinstance(nack := event.data["msg"], Nack) and event.cause is not None:
-                request = sim.trace[event.cause].data["msg"]
-                if isinstance(request, Accept):
+                request = sim.trace[event.cause]
+                if request.kind == "deliver" and isinstance(request.data["msg"], Accept):
                     rejecting.setdefault(nack.ballot, set()).add(event.node)
         return len({ballot.proposer for ballot, who in rejecting.items() if len(who) >= 2}) == 2
 

@@ -9,9 +9,9 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace, epoch_of
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.node import NodeId
+from clusterlab.core.trace import FAULT_KINDS, Trace, epoch_of
+from clusterlab.core.trace_events import AnyEvent, DeliverEvent, SendEvent, is_external
 
 STEPS, ROLE, HEALTH, OPERATIONS = range(1, 5)
 _ROWS = {STEPS: "steps", ROLE: "role", HEALTH: "down or paused", OPERATIONS: "operations"}
@@ -41,33 +41,34 @@ class _Writer:
 
     def add(self, event: AnyEvent) -> None:
         """Add one event of the trace to the timeline."""
-        kind, data = event.kind, event.data
-        if WORLD in (data.get("src"), data.get("dst")):
+        if is_external(event):
             return
         if event.node is None:
             self._put(event, _NETWORK, STEPS, ph="i", s="g", name=event.describe())
             return
         pid = self._processes.setdefault(event.node, _NETWORK + 1 + len(self._processes))
-        if kind in ("start", "deliver", "fire"):
+        if event.kind in ("start", "deliver", "fire"):
             self._put(event, pid, STEPS, ph="X", dur=1, name=_what(event))
-            if kind == "deliver" and event.cause is not None:
+            if event.kind == "deliver" and event.cause is not None:
                 self._flow(event, pid, "f", event.cause)
-        elif kind in ("send", "duplicate"):
+        elif event.kind in ("send", "duplicate"):
             self._flow(event, pid, "s", event.seq)
-        elif kind == "state":
-            self._begin(event, pid, ROLE, f"{data.get('role')} {epoch_of(data) or ''}".strip())
-        elif kind in ("note", "skew", "isolate", "drop"):
-            self._put(event, pid, STEPS, ph="i", s="p", name=_what(event))
-        elif kind in _BEGINS:
+        elif event.kind == "state":
+            self._begin(
+                event, pid, ROLE, f"{event.data.get('role')} {epoch_of(event.data) or ''}".strip()
+            )
+        elif event.kind in _BEGINS:
             self._finish(pid, ROLE, event.at_ms)
-            self._begin(event, pid, HEALTH, _BEGINS[kind])
-        elif kind in ("restart", "resume"):
+            self._begin(event, pid, HEALTH, _BEGINS[event.kind])
+        elif event.kind in ("restart", "resume"):
             self._finish(pid, HEALTH, event.at_ms)
-        elif kind == "invoke":
-            self._begin(event, pid, OPERATIONS, repr(data["operation"]))
-        elif kind == "return":
-            details = {"outcome": data["outcome"], "value": repr(data.get("value"))}
+        elif event.kind == "invoke":
+            self._begin(event, pid, OPERATIONS, repr(event.data["operation"]))
+        elif event.kind == "return":
+            details = {"outcome": event.data["outcome"], "value": repr(event.data["value"])}
             self._finish(pid, OPERATIONS, event.at_ms, **details)
+        elif event.kind in ("note", "drop") or event.kind in FAULT_KINDS:
+            self._put(event, pid, STEPS, ph="i", s="p", name=_what(event))
 
     def end(self, at_ms: float) -> list[dict[str, Any]]:
         """Close the bars that are still open at the end of the trace, and return their events."""
@@ -92,7 +93,7 @@ class _Writer:
         args = {"event": event.seq, "what": event.describe()}
         self.events.append({"pid": pid, "tid": row, "ts": _us(event.at_ms), "args": args, **more})
 
-    def _flow(self, event: AnyEvent, pid: int, phase: str, message: int) -> None:
+    def _flow(self, event: SendEvent | DeliverEvent, pid: int, phase: str, message: int) -> None:
         more = {"bp": "e"} if phase == "f" else {}
         name = type(event.data["msg"]).__name__
         self._put(event, pid, STEPS, ph=phase, cat="message", id=message, name=name, **more)
@@ -121,17 +122,20 @@ class _Writer:
 
 
 def _what(event: AnyEvent) -> str:
-    data = event.data
     match event.kind:
         case "deliver":
-            return f"{type(data['msg']).__name__} from {data['src']}"
+            return f"{type(event.data['msg']).__name__} from {event.data['src']}"
         case "drop":
-            return f"{type(data['msg']).__name__} from {data['src']}: {data['why']}"
+            return (
+                f"{type(event.data['msg']).__name__} from {event.data['src']}: {event.data['why']}"
+            )
         case "fire":
-            return f"{data['timer']!r}"
+            return f"{event.data['timer']!r}"
         case "note":
-            details = data.get("data")
-            return str(data["name"]) if details is None else f"{data['name']} {details!r}"
+            details = event.data["data"]
+            return (
+                str(event.data["name"]) if details is None else f"{event.data['name']} {details!r}"
+            )
     return event.describe()
 
 

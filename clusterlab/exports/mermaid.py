@@ -5,8 +5,8 @@ import sys
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import WORLD, NodeId
-from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace_events import AnyEvent, endpoints
 
 ARROWS_MAX = 200
 """The default limit on the number of arrows. Longer diagrams are too hard to follow."""
@@ -62,7 +62,7 @@ def _names(trace: Trace) -> dict[NodeId, str]:
     """Give each node a short name that has no special meaning in Mermaid."""
     names: dict[NodeId, str] = {}
     for event in trace:
-        for node in (event.node, event.data.get("src"), event.data.get("dst")):
+        for node in (event.node, *endpoints(event)):
             if node is not None and node != WORLD and node not in names:
                 plain = re.fullmatch(r"[a-zA-Z]+[0-9]+|[a-z]", node)
                 names[node] = node if plain else f"node_{len(names) + 1}"
@@ -70,24 +70,24 @@ def _names(trace: Trace) -> dict[NodeId, str]:
 
 
 def _lines(event: AnyEvent, names: dict[NodeId, str]) -> list[str]:
-    data = event.data
     if event.kind in ("deliver", "drop"):
-        if data["src"] == WORLD or event.node is None:
+        if event.data["src"] == WORLD or event.node is None:
             return []
         arrow = "->>" if event.kind == "deliver" else "-x"
-        lost = f" ({data['why']})" if event.kind == "drop" else ""
-        return [f"{names[data['src']]}{arrow}{names[event.node]}: {_text(repr(data['msg']))}{lost}"]
+        lost = f" ({event.data['why']})" if event.kind == "drop" else ""
+        sender, text = names[event.data["src"]], _text(repr(event.data["msg"]))
+        return [f"{sender}{arrow}{names[event.node]}: {text}{lost}"]
     if event.node is None:  # a network fault
         shorts = list(names.values())
         return [f"Note over {shorts[0]},{shorts[-1]}: {_text(event.describe())}"] if shorts else []
-    if event.kind in ("kill", "restart", "pause", "resume", "skew", "isolate", "error"):
+    if event.kind == "error" or event.kind in FAULT_KINDS:
         return [f"Note over {names[event.node]}: {_text(event.describe())}"]
     if event.kind == "note":
-        details = "" if data.get("data") is None else f" {data['data']!r}"
-        return [f"Note over {names[event.node]}: {_text(data['name'] + details)}"]
+        details = "" if event.data["data"] is None else f" {event.data['data']!r}"
+        return [f"Note over {names[event.node]}: {_text(event.data['name'] + details)}"]
     if event.kind in ("invoke", "return"):
-        what = data["operation"] if event.kind == "invoke" else data.get("value")
-        how = "invoke" if event.kind == "invoke" else data["outcome"]
+        what = event.data["operation"] if event.kind == "invoke" else event.data["value"]
+        how = "invoke" if event.kind == "invoke" else event.data["outcome"]
         return [f"Note over {names[event.node]}: {_text(f'{how} {what!r}')}"]
     return []
 

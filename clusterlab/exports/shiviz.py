@@ -13,9 +13,9 @@ the sender's and the receiver's clocks.
 import json
 import re
 
-from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, is_external
 
 SKIPPED = frozenset(("save", "set_timer", "cancel_timer", "duplicate", "drop"))
 """The kinds of events that are omitted, because they are internal or belong to no host."""
@@ -46,7 +46,7 @@ def shiviz(trace: Trace) -> str:
             if event.cause in known:
                 known[event.seq] = known[event.cause]
             continue
-        if event.kind in SKIPPED or WORLD in (event.data.get("dst"), event.data.get("src")):
+        if event.kind in SKIPPED or is_external(event):
             continue
         host = _host(event.node)
         clock = clocks.setdefault(host, {host: 0})

@@ -19,13 +19,13 @@ from typing import Any, Literal, TypeAlias
 
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import Fault, Heal, LinkFault
+from clusterlab.core.faults import Fault, Heal, LinkFault, Skew
 from clusterlab.core.naming.aliases import as_current
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId, Timer
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, fault_of, is_external
 from clusterlab.replay.agreement import STEPS
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
@@ -96,9 +96,13 @@ def _step_of(trace: Trace, event: AnyEvent) -> int | None:
     if event.kind in STEPS or event.cause is None:
         return None
     cause = trace[event.cause]
-    if event.kind == "drop" and cause.data.get("delay_ms") is not None:
+    if event.kind == "drop" and _was_in_flight(cause):
         return None  # it was dropped by the receiver
     return cause.seq if cause.kind in STEPS else _step_of(trace, cause)
+
+
+def _was_in_flight(cause: AnyEvent) -> bool:
+    return cause.kind in ("send", "duplicate") and cause.data.get("delay_ms") is not None
 
 
 def _situation(
@@ -161,32 +165,33 @@ class _Reader:
             self._read(event, event.node or "")
 
     def _read(self, event: AnyEvent, node: NodeId) -> None:
-        kind, data = event.kind, event.data
-        if kind in ("send", "duplicate") and data["dst"] != WORLD:
-            if data["delay_ms"] is not None:
-                due = event.at_ms + data["delay_ms"]
-                in_order = not data.get("reordered", False)
-                flight = InFlight(node, data["dst"], data["msg"], due, event.seq, in_order)
+        if event.kind in ("send", "duplicate") and event.data["dst"] != WORLD:
+            if (delay_ms := event.data.get("delay_ms")) is not None:
+                due = event.at_ms + delay_ms
+                in_order = not event.data.get("reordered", False)
+                flight = InFlight(
+                    node, event.data["dst"], event.data["msg"], due, event.seq, in_order
+                )
                 self.flights[event.seq] = flight
-        elif kind in ("deliver", "drop"):
+        elif event.kind in ("deliver", "drop"):
             self.flights.pop(event.cause if event.cause is not None else -1, None)
-        elif kind == "set_timer":
-            due = event.at_ms + data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
-            self.lengths[event.seq] = data["after_ms"]
-            timer = as_current(data["timer"])
+        elif event.kind == "set_timer":
+            due = event.at_ms + event.data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
+            self.lengths[event.seq] = event.data["after_ms"]
+            timer = as_current(event.data["timer"])
             self.timers[node, timer] = PendingTimer(node, timer, due, event.seq)
-        elif kind == "state":
-            self.shown[node] = dict(data)
-        elif kind in ("kill", "error"):
+        elif event.kind == "state":
+            self.shown[node] = dict(event.data)
+        elif event.kind in ("kill", "error"):
             self.dead.add(node)
             self.paused.discard(node)
-        elif kind == "restart":
+        elif event.kind == "restart":
             self.dead.discard(node)
-        elif kind == "pause":
+        elif event.kind == "pause":
             self.paused.add(node)
-        elif kind == "resume":
+        elif event.kind == "resume":
             self.paused.discard(node)
-        elif kind == "skew":
+        elif event.kind == "skew":
             self._skew(event, node)
         elif isinstance(event.fault, LinkFault | Heal):
             self.faults.append(event.fault)
@@ -194,8 +199,8 @@ class _Reader:
     def _skew(self, event: AnyEvent, node: NodeId) -> None:
         """Change a clock's rate, and reschedule the node's timers to match."""
         old = self.clocks.get(node, ACCURATE_CLOCK).rate
-        new = event.data["rate"]
-        self.clocks[node] = Clock(**event.data, since_ms=event.at_ms)
+        self.clocks[node] = fault_of(event, Skew).clock(event.at_ms)
+        new = self.clocks[node].rate
         for key, timer in self.timers.items():
             if timer.node == node and timer.due_ms > event.at_ms:
                 left = (timer.due_ms - event.at_ms) * old / new
@@ -205,7 +210,7 @@ class _Reader:
 def _redirect(sim: Simulation, event: AnyEvent, deliver: bool) -> None:
     """Deliver a message that was dropped, or drop a message that was delivered."""
     wanted = "drop" if deliver else "deliver"
-    if event.kind != wanted or event.data["src"] == WORLD:
+    if event.kind not in ("drop", "deliver") or event.kind != wanted or is_external(event):
         raise ScenarioError(
             f"Event {event.seq} ({event.describe()}) is not the {'loss' if deliver else 'arrival'} "
             f"of a message. Choose an event such as trace.of({wanted!r})[0]."

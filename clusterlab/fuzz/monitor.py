@@ -406,14 +406,14 @@ _HEARD = frozenset(("note", "invoke", "return"))
 
 
 def _note(event: AnyEvent) -> tuple[str, Any]:
-    """Convert a trace event to the (name, data) pair that a ghost variable receives."""
-    data = event.data
+    """Convert a trace event to the (name, event.data) pair that a ghost variable receives."""
     if event.kind == "note":
-        return data["name"], data["data"]
+        return event.data["name"], event.data["data"]
     if event.kind == "invoke":
-        return "invoke", data["operation"]
-    which = (data["operation"],) if "operation" in data else ()
-    return "return", (data["outcome"], data["value"], *which)
+        return "invoke", event.data["operation"]
+    assert event.kind == "return"
+    which = (event.data["operation"],) if "operation" in event.data else ()
+    return "return", (event.data["outcome"], event.data["value"], *which)
 
 
 class MonitoredSimulation(Simulation):

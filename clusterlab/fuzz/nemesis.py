@@ -8,15 +8,15 @@ nothing else.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.faults import (
     CorruptDisk,
     Fault,
+    FaultData,
     Heal,
     Isolate,
     Kill,
@@ -334,10 +334,10 @@ def draw_half_cuts(random: Random, servers: Sequence[NodeId], *, until_ms: float
     return schedule
 
 
-def fault_name(kind: str, data: Mapping[str, Any]) -> str | None:
+def fault_name(kind: str, data: FaultData) -> str | None:
     """Return a fault's name for pairwise coverage, or None if the event ends a fault."""
     if kind == "restart":
-        return "disk lost" if data["disk"] == "lose" else None
+        return "disk lost" if data == Restart("", "lose").data() else None
     return None if kind in ("heal", "resume", "release_message") else kind
 
 

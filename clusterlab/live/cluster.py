@@ -29,7 +29,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from clusterlab._runtime import temporary
 from clusterlab._runtime.starting import shown_as_starting
@@ -59,6 +59,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId, restart
 from clusterlab.core.snapshot import ClusterSnapshot, PendingTimer
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import StateData
 from clusterlab.live import records as r
 from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
@@ -471,7 +472,7 @@ class LiveCluster(BaseCluster):
             paused=frozenset(name for name in names if self._health[name] == "paused"),
             timers=sorted(timers, key=lambda timer: timer.due_ms),
             faults=tuple(self._faults),
-            shown={name: self.status(name) for name in names},
+            shown={name: cast("StateData", self.status(name)) for name in names},
             past=list(self.trace.events),
         )
 

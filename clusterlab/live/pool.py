@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import NoteData
 from clusterlab.live.machine import available_mib
 from clusterlab.live.ray_start import load_ray
 from clusterlab.live.replies import Reply, pending, reply_to, result_of
@@ -206,7 +207,7 @@ def _read(log: Any, trace: Trace, watch: Callable[[Trace], None], seen: dict[Any
             continue
         trace.append(at_s * 1000, name, "note", {"name": f"task {what}", "data": piece})
         if what == "ends":
-            counts = {"name": "task counts", "data": (piece, name)}
+            counts: NoteData = {"name": "task counts", "data": (piece, name)}
             trace.append(at_s * 1000, name, "note", counts)
     trace.meta["now_ms"] = now_s * 1000
     watch(trace)

@@ -1,11 +1,12 @@
 """The lines of an explanation, and the recorded messages and faults that they describe."""
 
 import json
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from clusterlab.core.faults import Link, Partition
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, DeliverEvent, DropEvent, endpoints
 from clusterlab.maelstrom.wire import printable, to_json
 
 _DROPPED = {
@@ -41,7 +42,7 @@ class RecordedRun:
         """Return the body of that message."""
         return json.loads(self.line(event))["body"]
 
-    def between_servers(self, start: int, end: int) -> Iterator[AnyEvent]:
+    def between_servers(self, start: int, end: int) -> Iterator[DeliverEvent | DropEvent]:
         """Yield the deliveries and drops of messages among nodes and services."""
         return (
             event
@@ -53,25 +54,24 @@ class RecordedRun:
 
     def message(self, event: AnyEvent) -> Evidence:
         """Describe a message, and why it was dropped if it was."""
-        src, dest = event.data.get("src", event.node), event.data.get("dst", event.node)
+        src, dest = endpoints(event)
         text = f"{src} -> {dest} {printable(to_json(self.body(event)), 110)}"
         suffix = f", {_DROPPED[event.data['why']]}" if event.kind == "drop" else ""
         return Evidence(event.seq, text + suffix)
 
-    def drops(self, events: list[AnyEvent]) -> Iterator[Evidence]:
+    def drops(self, events: Sequence[DropEvent]) -> Iterator[Evidence]:
         """Describe dropped messages, and the partition that dropped the first one."""
         first = events[0]
-        why, link = first.data["why"], {"src": first.data["src"], "dst": first.node}
-        for fault in reversed(self.events[: first.seq]):
-            if why == fault.kind == "partition":
-                sides = " | ".join(" ".join(group) for group in fault.data["groups"])
-                yield Evidence(fault.seq, f"the network was partitioned: {printable(sides, 110)}")
-                break
-            if why == "blocked" and fault.kind == "link" and link.items() <= fault.data.items():
-                yield Evidence(
-                    fault.seq, "a partition blocked the link from {src} to {dst}".format(**link)
-                )
-                break
+        why, src, dst = first.data["why"], first.data["src"], first.node
+        for event in reversed(self.events[: first.seq]):
+            match event.fault:
+                case Partition(groups=groups) if why == "partition":
+                    sides = printable(" | ".join(" ".join(group) for group in groups), 110)
+                    yield Evidence(event.seq, f"the network was partitioned: {sides}")
+                    break
+                case Link() as link if why == "blocked" and (link.src, link.dst) == (src, dst):
+                    yield Evidence(event.seq, f"a partition blocked the link from {src} to {dst}")
+                    break
         yield from map(self.message, events)
 
     def crashes(self, start: int, end: int, nodes: Collection[str]) -> list[Evidence]:

@@ -6,7 +6,7 @@ which link it uses, even if another node forwarded it. Everything here runs on o
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
@@ -25,6 +25,7 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import DeliverData, DropData, EventData, EventKind, SendData
 from clusterlab.maelstrom.measurements import Traffic
 from clusterlab.maelstrom.process import MB
 from clusterlab.maelstrom.services import start_services
@@ -119,7 +120,7 @@ class Router:
         return (self._loop.time() - self._start_s) * 1000
 
     def record(
-        self, node: str | None, kind: str, data: Mapping[str, Any], cause: int | None = None
+        self, node: str | None, kind: EventKind, data: EventData, cause: int | None = None
     ) -> int:
         """Add an event to the trace, and return its sequence number."""
         return self.trace.append(self.now_ms, node, kind, data, cause)
@@ -201,7 +202,7 @@ class Router:
         flights = self._flights_for(packet, has_client=has_client)
         if self._can_record():
             packet.record = self.records.of(packet.body, len(packet.line))
-            data = {"dst": packet.dest, "msg": packet.record}
+            data: SendData = {"dst": packet.dest, "msg": packet.record}
             if not isinstance(flights, str):
                 data["delay_ms"] = flights[0].delay_ms
             packet.seq = self.record(packet.sender, "send", data)
@@ -233,7 +234,7 @@ class Router:
         self.traffic.duplicated += 1
         copy = Packet(packet.sender, packet.src, packet.dest, packet.body, packet.line)
         if packet.seq is not None:
-            data = {"dst": packet.dest, "msg": packet.record, "delay_ms": delay_ms}
+            data: SendData = {"dst": packet.dest, "msg": packet.record, "delay_ms": delay_ms}
             copy.record = packet.record
             copy.seq = self.record(packet.sender, "duplicate", data, packet.seq)
             self.lines[copy.seq] = packet.line
@@ -298,7 +299,7 @@ class Router:
     def deliver(self, packet: Packet) -> bytes:
         """Record that a packet has reached its receiver, and return the line to give to a node."""
         if packet.seq is not None:
-            data = {"src": packet.sender, "msg": packet.record}
+            data: DeliverData = {"src": packet.sender, "msg": packet.record}
             self.record(packet.dest, "deliver", data, packet.seq)
         if "deliver" in self.watchers:
             self.watchers["deliver"](f"delivered {printable(packet.line, 2000)}")
@@ -308,7 +309,7 @@ class Router:
         """Record that a packet will never arrive."""
         self.traffic.dropped += 1
         if packet.seq is not None:
-            data = {"src": packet.sender, "msg": packet.record, "why": why}
+            data: DropData = {"src": packet.sender, "msg": packet.record, "why": why}
             self.record(packet.dest, "drop", data, packet.seq)
 
     # --- faults ---

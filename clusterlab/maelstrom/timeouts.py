@@ -4,7 +4,9 @@ import math
 from collections import Counter
 from collections.abc import Sequence
 
+from clusterlab.core.faults import Link
 from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace_events import fault_of
 from clusterlab.maelstrom.history import Op
 
 TIMEOUT = "net-timeout"
@@ -31,7 +33,8 @@ class Outages:
         for event in events:
             if event.kind not in FAULT_KINDS:
                 continue
-            if event.kind in ("partition", "isolate") or event.data.get("block"):
+            is_blocked = event.kind == "link" and fault_of(event, Link).block
+            if event.kind in ("partition", "isolate") or is_blocked:
                 self._ended_ms[None] = math.inf
             elif event.kind in ("kill", "pause"):
                 self._ended_ms[event.node] = math.inf

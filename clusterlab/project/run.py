@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from random import Random
-from typing import Any
+from typing import Any, Literal, overload
 
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.core.effects import RawEffect, Save
@@ -12,7 +12,7 @@ from clusterlab.core.history import Call
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.replica import ReplicaState
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, EventKind, NoteEvent, SendEvent
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
 from clusterlab.histories.verdict import pluralize
 from clusterlab.project.sizes import size_of
@@ -291,7 +291,13 @@ class Run:
         """Return the current position in the trace, for `events_since` and `traffic_since`."""
         return len(self.sim.trace)
 
-    def events_since(self, mark: int, kind: str) -> list[AnyEvent]:
+    @overload
+    def events_since(self, mark: int, kind: Literal["send"]) -> Sequence[SendEvent]: ...
+    @overload
+    def events_since(self, mark: int, kind: Literal["note"]) -> Sequence[NoteEvent]: ...
+    @overload
+    def events_since(self, mark: int, kind: EventKind) -> Sequence[AnyEvent]: ...
+    def events_since(self, mark: int, kind: EventKind) -> Sequence[AnyEvent]:
         """Return the events of one kind that followed a mark."""
         return [event for event in self.sim.trace.events[mark:] if event.kind == kind]
 

@@ -11,6 +11,7 @@ from clusterlab.core.cluster import Health
 from clusterlab.core.delays import Delay, draw_ms
 from clusterlab.core.history import Outcome, Returned
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.trace_events import EventData, EventKind
 
 Workload: TypeAlias = Callable[[int], Message] | tuple[Message, ...]
 """A tuple of operations, or a function that maps a sequence number (1, 2, ...) to an operation."""
@@ -86,7 +87,7 @@ class Session(ABC):
             connection.close()
 
 
-RecordEvent: TypeAlias = Callable[[NodeId, str, dict[str, Any]], None]
+RecordEvent: TypeAlias = Callable[[NodeId, EventKind, EventData], None]
 """Records a client event in the trace, given the client's name, the event kind and the data."""
 
 

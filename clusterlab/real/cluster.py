@@ -16,7 +16,7 @@ import threading
 import time
 import weakref
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -30,6 +30,7 @@ from clusterlab.core.faults import (
     Link,
     LinkFault,
     Pause,
+    ProcessFault,
     Restart,
     Resume,
     has_effect,
@@ -39,6 +40,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.trace_events import EventData, EventKind, StateData
 from clusterlab.real.clients import AdminConnection, Caller, ClientRunner, Session
 from clusterlab.real.members import Members
 from clusterlab.real.tcp_proxies import TcpProxies
@@ -252,7 +254,7 @@ class ServerCluster(BaseCluster):
         """Return each member's memory use in MiB."""
         return self.members.memory_mib()
 
-    def _record(self, node: NodeId | None, kind: str, data: Mapping[str, Any]) -> None:
+    def _record(self, node: NodeId | None, kind: EventKind, data: EventData) -> None:
         with self._lock:
             self.trace.append(self.now_ms, node, kind, data)
 
@@ -261,7 +263,11 @@ class ServerCluster(BaseCluster):
         with self._lock:
             before = self._statuses.get(name, {})
             self._statuses[name] = seen
-            shown = {key: seen.get(key) for key in ("role", "epoch", "label")}
+            shown: StateData = {
+                "role": seen.get("role"),
+                "epoch": seen.get("epoch"),
+                "label": seen.get("label"),
+            }
             if any(before.get(key) != value for key, value in shown.items()):
                 self._record(name, "state", shown)
 
@@ -342,7 +348,7 @@ class ServerCluster(BaseCluster):
                 "Real servers use TCP, which never exposes lost, duplicated or reordered data to "
                 "them. Use block or delay_ms instead."
             )
-        known = (LinkFault, Heal, Kill, Restart, Pause, Resume)
+        known = (LinkFault, Heal, ProcessFault)
         if not isinstance(fault, known) or (isinstance(fault, Kill) and fault.effects is not None):
             raise BadFault(
                 f"The fault {fault.kind} with {fault.data()} can't be injected into a real "
@@ -389,7 +395,7 @@ class ServerCluster(BaseCluster):
 
 def _weak_callbacks(
     cluster: ServerCluster, node: Caller
-) -> tuple[Callable[[], Session], Callable[[NodeId, str, dict[str, Any]], None]]:
+) -> tuple[Callable[[], Session], Callable[[NodeId, EventKind, EventData], None]]:
     """Return the callbacks for a client's thread. They hold only a weak reference to `cluster`."""
     reference = weakref.ref(cluster)
 
@@ -398,7 +404,7 @@ def _weak_callbacks(
         assert owner is not None
         return owner._session(node)
 
-    def record(name: NodeId, kind: str, data: dict[str, Any]) -> None:
+    def record(name: NodeId, kind: EventKind, data: EventData) -> None:
         owner = reference()
         if owner is not None and not owner.stopped:
             owner._record(name, kind, data)

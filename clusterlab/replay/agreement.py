@@ -3,7 +3,7 @@
 import json
 from collections import defaultdict
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from clusterlab.core.delays import bounds_ms
 from clusterlab.core.faults import Kill
@@ -21,7 +21,7 @@ from clusterlab.core.node import (
     Timer,
 )
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent, fault_of
+from clusterlab.core.trace_events import AnyEvent, DeliverEvent, ReturnData, fault_of
 from clusterlab.core.values import Patch, Splice, apply_change, encode, equal
 
 STEPS: Final = ("start", "deliver", "fire")
@@ -53,7 +53,7 @@ class TraceIndex:
             if event.cause is not None and (event.kind in OUTPUTS or _is_mid_step_crash(event)):
                 self.outputs[event.cause].append(event)
 
-    def sent(self, event: AnyEvent) -> bool:
+    def sent(self, event: DeliverEvent) -> bool:
         """Whether a delivered message matches the send event that caused it."""
         msg, src = event.data["msg"], event.data["src"]
         if event.cause is None:
@@ -120,7 +120,7 @@ def track_timers(effect: Effect, pending: set[Timer]) -> bool:
     return True
 
 
-def _result(data: Mapping[str, Any]) -> dict[str, Any]:
+def _result(data: ReturnData) -> dict[str, Any]:
     """Return the data of a `return` event, omitting any failure message.
 
     Failure messages vary between versions.
@@ -164,7 +164,7 @@ def effect_matches(
             return event.kind == "invoke" and equal_as_recorded(operation, event.data["operation"])
         case Send(dst=dst, msg=Returned() as returned) if dst == WORLD:
             return event.kind == "return" and equal_as_recorded(
-                _result(event_data(returned)), _result(event.data)
+                _result(cast("ReturnData", event_data(returned))), _result(event.data)
             )
         case Send(dst=dst, msg=msg):
             return (

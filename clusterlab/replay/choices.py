@@ -11,7 +11,9 @@ T = TypeVar("T")
 
 def clock_at(event: AnyEvent, clock: Clock) -> int:
     """Return the time in ms on a node's clock when it handled this event."""
-    return int(event.data.get("now_ms", local_time(event.at_ms, clock)))
+    if event.kind in ("start", "deliver", "fire") and "now_ms" in event.data:
+        return int(event.data["now_ms"])
+    return local_time(event.at_ms, clock)
 
 
 class ScriptEnv(Env):

@@ -12,8 +12,10 @@ from enum import IntEnum
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import Restart
 from clusterlab.core.node import WORLD, Effect, Node, NodeId, Send
 from clusterlab.core.replica import EPOCH_FIELD_NAMES
+from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import copy_value, equal
 from clusterlab.replay.changes import abbreviate, fields_of, join_with_and
 from clusterlab.replay.replicas import epoch_text, fields_behind, replica_of
@@ -63,16 +65,16 @@ def is_less(one: Any, other: Any) -> bool:
 
 def general_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
     """Yield the clues that apply to any protocol."""
-    clients = {step.node for step in steps if step.outputs_of("invoke")}
+    clients = {step.node for step in steps if step.has_output("invoke")}
     received: dict[tuple[Any, ...], RecordedStep] = {}
     newest: dict[tuple[Any, ...], RecordedStep] = {}
     for at, step in enumerate(steps):
-        for error in step.outputs_of("error"):
+        for error in (event.data for event in step.outputs if event.kind == "error"):
             reason = (
                 error["error"].split(" while ")[0].removeprefix(f"{type(step.before).__name__} ")
             )
             yield Clue(Weight.WRONG, step, reason.rstrip("."), frozenset())
-        if step.event.kind == "restart" and step.event.data["disk"] == "keep":
+        if step.event.kind == "restart" and fault_of(step.event, Restart).disk == "keep":
             later = [other for other in steps[at + 1 :] if other.node == step.node]
             yield from _lost_fields(step, later[:LOOKAHEAD], clients)
         if step.origin is None or step.message is None:
@@ -151,8 +153,8 @@ def _lost_fields(
                 break
             if difference := _decides_differently(other, name, value, clients):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. With "
-                    f"that value, it would have {difference} in step {other.number}"
+                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. "
+                    f"With that value, it would have {difference} in step {other.number}"
                 )
                 weight = (
                     Weight.RELATED if isinstance(value, list | dict | set) else Weight.SUSPICIOUS
@@ -179,7 +181,8 @@ def _decides_differently(step: RecordedStep, name: str, value: Any, clients: set
                 if extra
                 else next(s for s in actual if s not in imagined[: len(actual) - 1])
             )
-            return f"{'sent' if extra else 'not sent'} {abbreviate(send.msg, exact=True)} to {send.dst}"
+            verb = "sent" if extra else "not sent"
+            return f"{verb} {abbreviate(send.msg, exact=True)} to {send.dst}"
     return ""
 
 
@@ -206,8 +209,8 @@ def _lost_before_reply(steps: Sequence[RecordedStep], reply: RecordedStep) -> It
         with suppress(NodeError):
             if _sends(reply.run(node).effects, set()) != _sends(reply.run().effects, set()):
                 reason = (
-                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. With "
-                    f"that value, it would have replied differently in step {reply.number}"
+                    f"{step.node} restarts and loses {name} = {abbreviate(value, exact=True)}. "
+                    f"With that value, it would have replied differently in step {reply.number}"
                 )
                 yield Clue(Weight.WRONG, step, reason, frozenset([name]), name)
 
@@ -215,12 +218,12 @@ def _lost_before_reply(steps: Sequence[RecordedStep], reply: RecordedStep) -> It
 def wrong_result_clues(steps: Sequence[RecordedStep], return_seq: int) -> Iterator[Clue]:
     """Yield the steps behind an operation's wrong result, given the seq of its `return` event."""
     last = next(s for s in steps if any(event.seq == return_seq for event in s.outputs))
-    value = abbreviate(last.outputs_of("return")[0]["value"])
+    value = abbreviate(next(e.data["value"] for e in last.outputs if e.kind == "return"))
     source = last.origin if last.message is not None else None
     if source is None:
         yield Clue(Weight.SUSPICIOUS, last, f"{last.node} returns the wrong result, {value}")
         return
-    own = [s for s in steps[: steps.index(last)] if s.node == last.node and s.outputs_of("invoke")]
+    own = [s for s in steps[: steps.index(last)] if s.node == last.node and s.has_output("invoke")]
     if own and source.number < own[-1].number:
         reason = (
             f"{last.node} accepts a reply that was sent in step {source.number}, before the "

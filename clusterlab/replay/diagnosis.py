@@ -12,8 +12,10 @@ from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError, is_user_code
+from clusterlab.core.faults import Kill
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import fault_of
 from clusterlab.replay.changes import abbreviate, describe_difference, join_with_and
 from clusterlab.replay.clues import (
     Clue,
@@ -191,7 +193,7 @@ def diagnose_stall(
 
 def _violation_clues(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
     last = steps[-1]
-    if last.input is not None and not last.outputs_of("error"):
+    if last.input is not None and not last.has_output("error"):
         yield Clue(Weight.SUSPICIOUS, last, f"The violation becomes visible at {last.node}")
     if last.origin is not None and last.message is not None:
         reason = f"{last.origin.node} sends the message that {last.node} handles in the last step"
@@ -304,11 +306,12 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
             by_place[_place(e for e in executed if name in e.changed)] += words
         yield from (f"{join_with_and(words)}{place}" for place, words in by_place.items() if words)
     receivers: dict[str, list[NodeId]] = defaultdict(list)
-    for sent in step.outputs_of("send"):
+    for sent in step.sends:
         if (step, sent["dst"], sent["msg"]) in delivered:
             receivers[type(sent["msg"]).__name__].append(sent["dst"])
     for kind, names in receivers.items():
-        yield f"sends {kind} to {join_with_and(names)}{_place(e for e in executed if kind in e.sent)}"
+        place = _place(e for e in executed if kind in e.sent)
+        yield f"sends {kind} to {join_with_and(names)}{place}"
     for event in step.outputs:
         match event.kind:
             case "invoke":
@@ -316,7 +319,7 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
             case "return":
                 yield f"returns {abbreviate(event.data['value'])} ({event.data['outcome']})"
             case "kill":
-                yield f"crashes after {event.data['effects']} of this step's effects"
+                yield f"crashes after {fault_of(event, Kill).effects} of this step's effects"
             case "error":
                 yield f"raises an exception{_place(e for e in executed if e.raised)}"
 

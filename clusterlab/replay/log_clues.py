@@ -4,8 +4,10 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from clusterlab.core.faults import Restart
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.quorum import majority
+from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate, describe_difference, fields_of, join_with_and
 from clusterlab.replay.clues import Clue, Weight, changed_fields, is_less
@@ -123,7 +125,8 @@ class _Group:
 
     def _restart(self) -> Iterator[Clue]:
         step, old, new = self.step, self.old, self.new
-        if new.role == "recovering" or step.event.data["disk"] != "keep" or step.origin is None:
+        has_lost_disk = fault_of(step.event, Restart).disk != "keep"
+        if new.role == "recovering" or has_lost_disk or step.origin is None:
             return
         lost = [i for i in old.log or () if i > new.snapshot_index and new.command(i) is None]
         losses: list[tuple[bool, str, Callable[[Replica], Any]]] = [

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import NodeError
+from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.node import (
     CancelTimer,
     Deliver,
@@ -30,7 +31,7 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SaveEvent
 from clusterlab.core.values import Splice
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
@@ -131,7 +132,7 @@ class Reconstruction:
             return self._step(event, life)
         if event.kind == "save":
             return self._save(event, life)
-        if event.kind != "error" and event.kind not in FAULT_KINDS:
+        if event.kind != "error" and event.kind not in FAULT_CLASSES:
             return False
         disk_before = dict(life.disk)
         life.apply(event)

@@ -24,7 +24,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, ScenarioError, TraceError
-from clusterlab.core.faults import Damaged, Kill
+from clusterlab.core.faults import FAULT_CLASSES, Damaged, Kill
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import (
     WORLD,
@@ -43,7 +43,7 @@ from clusterlab.core.node import (
     step,
 )
 from clusterlab.core.result import Result, Violation
-from clusterlab.core.trace import FAULT_KINDS, Trace, status_reader
+from clusterlab.core.trace import Trace, status_reader
 from clusterlab.core.trace_events import AnyEvent, fault_of
 from clusterlab.core.values import Patch, apply_change
 from clusterlab.replay.agreement import (
@@ -263,15 +263,15 @@ class _Replayed:
                 found = self._begin(event)
                 if found is not None:
                     return found
-            elif event.kind in FAULT_KINDS or (event.kind == "error" and event.cause is None):
+            elif event.kind in FAULT_CLASSES or (event.kind == "error" and event.cause is None):
                 self._apply_fault(event)
             elif event.kind in OUTPUTS and event.cause not in begun:
                 return Disagreement(
                     event,
                     event.describe(),
                     None,
-                    f"The trace contains {describe_event(event)}, but not the step of {self.id} that "
-                    "produced it. The trace is incomplete or comes from an older version, so "
+                    f"The trace contains {describe_event(event)}, but not the step of {self.id} "
+                    "that produced it. The trace is incomplete or comes from an older version, so "
                     "record the run again.",
                 )
         return None
@@ -442,11 +442,12 @@ class _Replayed:
         event, did = best.event, best.did
         if event is None:
             text = (
-                f"While replaying {describe_event(begin)}, {self.id} produced an effect that isn't in the "
-                f"trace: {did}"
+                f"While replaying {describe_event(begin)}, {self.id} produced an effect that "
+                f"isn't in the trace: {did}"
             )
         else:
-            text = f"While replaying {describe_event(begin)}, {self.id} should have produced {describe_event(event)}"
+            text = f"While replaying {describe_event(begin)}, {self.id} should have produced "
+            text += describe_event(event)
             text += f", but produced this instead: {did}" if did else ", but didn't"
         if self.chose > 1:
             text += (

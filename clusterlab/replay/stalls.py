@@ -34,7 +34,7 @@ class Stall:
         self.steps = steps
         self.window_ms = min(WINDOW_MS, end_ms)
         self.last = {step.node: step for step in steps}
-        self.clients = {step.node for step in steps if step.outputs_of("invoke")}
+        self.clients = {step.node for step in steps if step.has_output("invoke")}
         self.recent = [step for step in steps if step.event.at_ms >= end_ms - self.window_ms]
         groups: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
         for step in self.recent:
@@ -94,7 +94,7 @@ class Stall:
         """Describe each class of message that keeps being sent, with its latest example."""
         sends: dict[str, list[tuple[RecordedStep, Any]]] = defaultdict(list)
         for step in self.recent:
-            for data in step.outputs_of("send"):
+            for data in step.sends:
                 if data["dst"] in self.last:
                     sends[type(data["msg"]).__name__].append((step, data))
         for _, group in sorted(sends.items()):
@@ -120,7 +120,7 @@ class Stall:
         servers = {name for name, step in self.last.items() if not step.crashes} - self.clients
         found: dict[tuple[Any, ...], str] = {}
         for step in self.steps[: len(self.steps) - len(self.recent)]:
-            for data in step.outputs_of("send"):
+            for data in step.sends:
                 src, dst, message = step.node, data["dst"], data["msg"]
                 if (src, dst, message) in arrived or not {src, dst} <= servers:
                     continue
@@ -171,7 +171,7 @@ class Stall:
 
         A step is ordinary if servers reacted in the same way while operations were still finishing.
         """
-        end = max((at for at, s in enumerate(self.steps) if s.outputs_of("return")), default=0)
+        end = max((at for at, s in enumerate(self.steps) if s.has_output("return")), default=0)
         healthy = Counter(map(_behavior, self.steps[:end]))
         groups: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
         for step in chain(*self.repeating):
@@ -206,7 +206,7 @@ def _behavior(step: RecordedStep) -> tuple[Any, ...]:
     def kind(message: Any) -> tuple[Any, ...]:
         return type(message), *(v for v in fields_of(message).values() if isinstance(v, bool))
 
-    sent = frozenset(kind(data["msg"]) for data in step.outputs_of("send"))
+    sent = frozenset(kind(data["msg"]) for data in step.sends)
     changed = tuple(changed_fields(step.before, step.after))
     return step.event.kind, kind(step.message), sent, changed
 

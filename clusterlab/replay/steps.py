@@ -16,7 +16,7 @@ from typing import Any
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.node import Deliver, Event, Fire, Node, NodeId, Start, Step, restart, step
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, EventKind, SendData
 from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
@@ -78,9 +78,14 @@ class RecordedStep:
         """Whether the node is down after this step."""
         return any(event.kind in ("kill", "error") for event in (self.event, *self.outputs))
 
-    def outputs_of(self, kind: str) -> list[Mapping[str, Any]]:
-        """The data of each output of one kind, such as "send"."""
-        return [event.data for event in self.outputs if event.kind == kind]
+    @property
+    def sends(self) -> list[SendData]:
+        """The data of the messages that the step sends."""
+        return [event.data for event in self.outputs if event.kind == "send"]
+
+    def has_output(self, kind: EventKind) -> bool:
+        """Whether the step produces an event of this kind."""
+        return any(event.kind == kind for event in self.outputs)
 
     def run(self, node: Node | None = None) -> Step:
         """Run the handler again, on a copy of `before` or of another version of the node.

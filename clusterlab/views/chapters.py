@@ -18,9 +18,10 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import TraceError
+from clusterlab.core.faults import Fault, MessageFault, Partition
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, StateEvent, endpoints
 from clusterlab.views.records import type_of
 
 Anchor: TypeAlias = str | Callable[[AnyEvent], object]
@@ -34,17 +35,6 @@ AUTOMATIC_MAX = 50
 """A run with more faults and elections than this gets no automatic chapters."""
 
 _PLACEHOLDER = re.compile(r"\{(node|src|dst|time)\}")
-_CAPTIONS = {
-    "kill": "{node} crashes.",
-    "error": "{node} crashes because its code raised an exception.",
-    "restart": "{node} restarts.",
-    "pause": "{node} is paused.",
-    "resume": "{node} resumes.",
-    "isolate": "{node} is isolated from all other nodes.",
-    "heal": "The network heals.",
-    "link": "The link from {src} to {dst} changes.",
-    "skew": "{node}'s clock changes.",
-}
 
 
 class Chapter(NamedTuple):
@@ -94,26 +84,34 @@ def automatic_chapters(trace: Trace) -> tuple[Chapter, ...]:
     chapters: list[Chapter] = []
     roles: dict[str | None, object] = {}
     for event in trace:
-        kind, data = event.kind, event.data
-        if kind == "send" and not chapters and data["dst"] != WORLD:
-            text = f"{event.node} sends the first message, {type_of(data['msg'])}."
-        elif kind == "partition" and len(data["groups"]) > 1:
-            text = f"The network is partitioned: {' | '.join(map(', '.join, data['groups']))}."
-        elif kind == "state" and _takes_new_role(event, roles) and data.get("role") in LEADER_ROLES:
-            text = f"{event.node} becomes {data.get('title') or data['role']}."
-        elif kind in _CAPTIONS:
-            text = _fill_placeholders(_CAPTIONS[kind], event)
-            if kind in ("kill", "error"):
-                roles.pop(event.node, None)
+        if event.kind == "send" and not chapters and event.data["dst"] != WORLD:
+            text = f"{event.node} sends the first message, {type_of(event.data['msg'])}."
+        elif (
+            event.kind == "state"
+            and _takes_new_role(event, roles)
+            and event.data.get("role") in LEADER_ROLES
+        ):
+            text = f"{event.node} becomes {event.data.get('title') or event.data['role']}."
+        elif event.kind == "error":
+            text = f"{event.node} crashes because its code raised an exception."
+        elif (fault := event.fault) is not None and _deserves_chapter(fault):
+            text = f"{fault.describe()}."
         else:
             continue
+        if event.kind in ("kill", "error"):
+            roles.pop(event.node, None)
         chapters.append(Chapter(event.seq, text))
         if len(chapters) > AUTOMATIC_MAX:
             return ()
     return tuple(chapters) if len(chapters) > 1 else ()
 
 
-def _takes_new_role(event: AnyEvent, roles: dict[str | None, object]) -> bool:
+def _deserves_chapter(fault: Fault) -> bool:
+    ends_partition = isinstance(fault, Partition) and len(fault.groups) < 2
+    return not ends_partition and not isinstance(fault, MessageFault)
+
+
+def _takes_new_role(event: StateEvent, roles: dict[str | None, object]) -> bool:
     """Record the role in a `state` event, and return whether it differs from the previous one."""
     previous, roles[event.node] = roles.get(event.node), event.data.get("role")
     return previous != roles[event.node]
@@ -123,27 +121,25 @@ def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
     """Yield each event with the lowercase words that an anchor can use for it."""
     roles: dict[str | None, object] = {}
     for event in trace:
-        kind, data = event.kind, event.data
-        words = [kind, event.node]
-        if "msg" in data:
-            src, dst = _endpoints(event)
-            words += [type_of(data["msg"]), f"from:{src}", f"to:{dst}"]
-        elif kind == "fire":  # a timer's name matches when the timer fires, not when it is set
-            words.append(type_of(data["timer"]))
-        elif kind == "note":
-            words += str(data["name"]).split()
-        elif kind == "state" and _takes_new_role(event, roles):
-            words += f"{data.get('role') or ''} {data.get('title') or ''}".split()
-        elif kind in ("invoke", "return"):
-            operation = data.get("operation")
-            words += [data.get("outcome"), None if operation is None else type_of(operation)]
-        elif kind in ("kill", "error"):
+        words = [event.kind, event.node]
+        if event.kind in ("send", "duplicate", "deliver", "drop"):
+            src, dst = endpoints(event)
+            words += [type_of(event.data["msg"]), f"from:{src}", f"to:{dst}"]
+        elif (
+            event.kind == "fire"
+        ):  # a timer's name matches when the timer fires, not when it is set
+            words.append(type_of(event.data["timer"]))
+        elif event.kind == "note":
+            words += str(event.data["name"]).split()
+        elif event.kind == "state" and _takes_new_role(event, roles):
+            words += f"{event.data.get('role') or ''} {event.data.get('title') or ''}".split()
+        elif event.kind in ("invoke", "return"):
+            operation = event.data.get("operation")
+            outcome = event.data["outcome"] if event.kind == "return" else None
+            words += [outcome, None if operation is None else type_of(operation)]
+        elif event.kind in ("kill", "error"):
             roles.pop(event.node, None)
         yield event, {str(word).lower() for word in words if word}
-
-
-def _endpoints(event: AnyEvent) -> tuple[object, object]:
-    return event.data.get("src", event.node), event.data.get("dst", event.node)
 
 
 def _validate_entry(number: int, entry: object) -> tuple[Anchor, str]:
@@ -182,6 +178,6 @@ def _explain_no_match(number: int, anchor: Anchor, events: list[tuple[AnyEvent, 
 
 def _fill_placeholders(caption: str, event: AnyEvent) -> str:
     """Replace the placeholders in a caption. Any other braces are left as they are."""
-    src, dst = _endpoints(event)
+    src, dst = endpoints(event)
     values = {"node": event.node, "src": src, "dst": dst, "time": f"{event.at_ms:,.0f} ms"}
     return _PLACEHOLDER.sub(lambda found: str(values[found[1]] or "the network"), caption)

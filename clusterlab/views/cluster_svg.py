@@ -5,8 +5,10 @@ from collections.abc import Iterator, Mapping
 from itertools import combinations
 from xml.sax.saxutils import escape
 
+from clusterlab.core.faults import Link
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import fault_of
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.arrangements import AUTO, LayoutName, arrange, contacts
 from clusterlab.views.figures import figure_rows
@@ -160,8 +162,9 @@ def _bad_links(state: State, routes: Routes) -> Iterator[str]:
         route = routes.get(src, dst)
         if route is None:
             continue
-        blocked = bool(event.data.get("block"))
-        dash = "6 4" if blocked else "1.5 7" if event.data.get("loss") else "12 6"
+        link = fault_of(event, Link)
+        blocked = link.block
+        dash = "6 4" if blocked else "1.5 7" if link.loss else "12 6"
         color = BAD if blocked else UNCERTAIN
         (x1, y1), (x2, y2) = route.start, route.end
         sign = "M0 -9 L0 9 M-12 -5 L-6 0 L-12 5" if blocked else "M-4 -5 L4 0 L-4 5"
@@ -172,7 +175,7 @@ def _bad_links(state: State, routes: Routes) -> Iterator[str]:
             sign, color, 4 if blocked else 2, transform=_at(route.point(0.6), turn), **round_
         )
         x, y = route.point(0.4)
-        for i, words in enumerate(describe_link_faults(event.data)):
+        for i, words in enumerate(describe_link_faults(link)):
             yield text_at(x, y + 13 * i - 8, words, 11, INK, "middle")
 
 

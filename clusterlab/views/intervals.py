@@ -4,10 +4,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from clusterlab.core.faults import Link, Partition, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Get
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, fault_of
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.records import brief, describe_link_faults, format_call
 
@@ -255,14 +256,14 @@ def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPerio
             active[key] = (words, at_ms)
 
     for event in faults:
-        node, at_ms, data = event.node, event.at_ms, event.data
+        node, at_ms = event.node, event.at_ms
         match event.kind:
             case "kill" | "error":
                 end(("pause", node), at_ms)
                 begin(("kill", node), f"{node} is down", at_ms)
             case "restart":
                 end(("kill", node), at_ms)
-                if data.get("disk") == "lose":
+                if fault_of(event, Restart).disk == "lose":
                     found.append(FaultPeriod(f"{node} lost its disk", at_ms, None))
             case "pause":
                 begin(("pause", node), f"{node} is paused", at_ms)
@@ -271,12 +272,15 @@ def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPerio
             case "isolate":
                 begin(("net", node), f"{node} is isolated", at_ms)
             case "partition":
-                begin(("net", "cut"), f"partition {_sides(data['groups'])}", at_ms)
+                begin(
+                    ("net", "cut"), f"partition {_sides(fault_of(event, Partition).groups)}", at_ms
+                )
             case "link":
-                link, words = ("net", data["src"], data["dst"]), describe_link_faults(data)
+                fault = fault_of(event, Link)
+                link, words = ("net", fault.src, fault.dst), describe_link_faults(fault)
                 end(link, at_ms)
                 if words:
-                    begin(link, f"{data['src']} to {data['dst']}: {', '.join(words)}", at_ms)
+                    begin(link, f"{fault.src} to {fault.dst}: {', '.join(words)}", at_ms)
             case "heal":
                 for key in [key for key in active if key[0] == "net"]:
                     end(key, at_ms)

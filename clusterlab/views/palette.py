@@ -13,7 +13,8 @@ protocol-specific names.
 import math
 from typing import NamedTuple, TypeAlias, TypeVar
 
-from clusterlab.core.trace import FAULT_KINDS, KINDS
+from clusterlab.core.trace import FAULT_KINDS
+from clusterlab.core.trace_events import KINDS
 
 Point: TypeAlias = tuple[float, float]
 StyleT = TypeVar("StyleT")

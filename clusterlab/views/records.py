@@ -5,14 +5,14 @@ thousand entries is as cheap to send as an empty message.
 """
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from reprlib import Repr
 from typing import Any
 
-from clusterlab.core.node import WORLD
+from clusterlab.core.faults import Link
 from clusterlab.core.trace import FAULT_KINDS, epoch_of
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, SaveData, SendData, StateData, is_external
 from clusterlab.core.values import Patch, Splice
 
 TEXT_LIMIT = 160
@@ -75,18 +75,17 @@ def type_of(msg: Any) -> str:
     return truncate(msg)[:24] if isinstance(msg, str) else type(msg).__name__
 
 
-def describe_link_faults(data: Mapping[str, Any]) -> list[str]:
+def describe_link_faults(link: Link) -> list[str]:
     """List the faults of a link, such as `loses 50%`. The list is empty for a healthy link."""
-    words = ["blocked"] if data.get("block") else []
-    for name, verb in (("loss", "loses"), ("duplicate", "duplicates"), ("reorder", "reorders")):
-        if data.get(name) is not None:
-            words.append(f"{verb} {data[name]:.0%}")
-    if data.get("delay_ms"):
-        words.append("takes {:g} to {:g} ms".format(*data["delay_ms"]))
+    words = ["blocked"] if link.block else []
+    rates = {"loses": link.loss, "duplicates": link.duplicate, "reorders": link.reorder}
+    words += [f"{verb} {rate:.0%}" for verb, rate in rates.items() if rate is not None]
+    if link.delay_ms:
+        words.append("takes {:g} to {:g} ms".format(*link.delay_ms))
     return words
 
 
-def _sent(d: Mapping[str, Any]) -> dict[str, Any]:
+def _sent(d: SendData) -> dict[str, Any]:
     msg = d["msg"]
     delay_ms = d.get("delay_ms")
     slim = {
@@ -98,16 +97,16 @@ def _sent(d: Mapping[str, Any]) -> dict[str, Any]:
     return {**slim, "reordered": True} if d.get("reordered") else slim
 
 
-def label_of(shown: Mapping[str, Any]) -> str:
+def label_of(shown: StateData) -> str:
     """A node's label, followed by its load: `3 busy, 7 waiting`."""
     words = [str(shown["label"])] if shown.get("label") else []
-    for key, word in (("working", "busy"), ("waiting", "waiting")):
-        if shown.get(key):
-            words.append(f"{shown[key]:,} {word}")
+    for count, word in ((shown.get("working"), "busy"), (shown.get("waiting"), "waiting")):
+        if count:
+            words.append(f"{count:,} {word}")
     return ", ".join(words)
 
 
-def role_of(shown: Mapping[str, Any]) -> Any:
+def role_of(shown: StateData) -> Any:
     """Return the name that views show for a node's role.
 
     This is the node's `title` if it has one, and its `role` otherwise.
@@ -115,7 +114,7 @@ def role_of(shown: Mapping[str, Any]) -> Any:
     return shown.get("title") or shown.get("role")
 
 
-def _shown(d: Mapping[str, Any]) -> dict[str, Any]:
+def _shown(d: StateData) -> dict[str, Any]:
     role, epoch = role_of(d), epoch_of(d)
     return {
         "role": None if role is None else truncate(str(role)),
@@ -125,11 +124,7 @@ def _shown(d: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _timer(d: Mapping[str, Any]) -> dict[str, Any]:
-    return {"timer": brief(d["timer"]), "after_ms": d.get("after_ms")}
-
-
-def _saved(d: Mapping[str, Any]) -> dict[str, Any]:
+def _saved(d: SaveData) -> dict[str, Any]:
     return {
         "values": {truncate(str(name)): format_saved(value) for name, value in d["values"].items()}
     }
@@ -148,7 +143,7 @@ def format_saved(value: Any) -> Any:
     return brief(value)
 
 
-def _fault(d: Mapping[str, Any]) -> dict[str, Any]:
+def _fault(d: Mapping[str, object]) -> dict[str, Any]:
     """Convert the fields of a fault. Numbers are kept, and everything else becomes a string."""
     return {
         truncate(str(name)): value if isinstance(value, int | float) else brief(value)
@@ -157,46 +152,55 @@ def _fault(d: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-_DATA: dict[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
-    "send": _sent,
-    "duplicate": _sent,
-    "deliver": lambda d: {"src": d["src"]},
-    "drop": lambda d: {"src": d["src"], "why": d["why"]},
-    "state": _shown,
-    "save": _saved,
-    "set_timer": _timer,
-    "cancel_timer": _timer,
-    "fire": _timer,
-    "note": lambda d: {
-        "name": truncate(str(d["name"])),
-        "text": "" if d.get("data") is None else brief(d["data"]),
-    },
-    "invoke": lambda d: {"text": format_call(d["operation"])},
-    "return": lambda d: {
-        "outcome": d["outcome"],
-        "text": brief(d.get("value")),
-        **({"of": format_call(d["operation"])} if d.get("operation") is not None else {}),
-    },
-    "error": lambda d: {"error": truncate(str(d["error"]))},
-    "partition": dict,
-    "link": dict,
-}
+def _data(event: AnyEvent) -> dict[str, Any]:
+    """Return the part of an event's data that the browser needs."""
+    match event.kind:
+        case "send" | "duplicate":
+            return _sent(event.data)
+        case "deliver":
+            return {"src": event.data["src"]}
+        case "drop":
+            return {"src": event.data["src"], "why": event.data["why"]}
+        case "state":
+            return _shown(event.data)
+        case "save":
+            return _saved(event.data)
+        case "set_timer" | "cancel_timer" | "fire":
+            after_ms = event.data["after_ms"] if event.kind == "set_timer" else None
+            return {"timer": brief(event.data["timer"]), "after_ms": after_ms}
+        case "note":
+            noted = event.data.get("data")
+            return {
+                "name": truncate(str(event.data["name"])),
+                "text": "" if noted is None else brief(noted),
+            }
+        case "invoke":
+            return {"text": format_call(event.data["operation"])}
+        case "return":
+            result = {"outcome": event.data["outcome"], "text": brief(event.data.get("value"))}
+            operation = event.data.get("operation")
+            return result if operation is None else {**result, "of": format_call(operation)}
+        case "error":
+            return {"error": truncate(str(event.data["error"]))}
+        case "partition" | "link":
+            return dict(event.data)
+    return _fault(event.data) if event.kind in FAULT_KINDS else {}
 
 
 def record(event: AnyEvent) -> dict[str, Any] | None:
     """Convert an event to a dict for the browser, or return None if views don't show it."""
-    kind, data = event.kind, event.data
-    if data.get("dst") == WORLD or data.get("src") == WORLD:
+    if is_external(event):
         return None
-    slim = _DATA.get(kind, _fault if kind in FAULT_KINDS else None)
-    return {
+    slim = {
         "seq": event.seq,
         "at_ms": round(event.at_ms, 3),
         "node": event.node,
-        "kind": kind,
-        "data": slim(data) if slim else {},
+        "kind": event.kind,
+        "data": _data(event),
         "cause": event.cause,
     }
+    fault = event.fault
+    return slim if fault is None else {**slim, "description": fault.describe()}
 
 
 def records_json(events: Iterable[AnyEvent]) -> str:

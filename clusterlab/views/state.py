@@ -7,9 +7,18 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from clusterlab.core.faults import (
+    CorruptDisk,
+    DiskLies,
+    Link,
+    MessageFault,
+    Partition,
+    Restart,
+    Skew,
+)
 from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.trace import Trace, epoch_of
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, SendEvent, SetTimerEvent, StateEvent, fault_of
 from clusterlab.core.values import Splice
 from clusterlab.views.palette import LEADER_ROLES
 from clusterlab.views.records import describe_link_faults, label_of, role_of, type_of
@@ -34,14 +43,14 @@ class NodeState:
     started: AnyEvent | None = None
     paused: AnyEvent | None = None
     isolated: AnyEvent | None = None
-    shown: AnyEvent | None = None
+    shown: StateEvent | None = None
     skew: AnyEvent | None = None
     operation: AnyEvent | None = None
     disk: str = ""
     """The disk's state: `saved` once the node has written to it, or a fault from DISK_LOOKS."""
     disk_fault: AnyEvent | None = None
     """The event that caused the current disk fault."""
-    timers: dict[Any, AnyEvent] = field(default_factory=dict)
+    timers: dict[Any, SetTimerEvent] = field(default_factory=dict)
 
     @property
     def health(self) -> str:
@@ -71,7 +80,7 @@ class NodeState:
 
     def rate(self) -> float:
         """The rate of the node's clock. An accurate clock has the rate 1.0."""
-        return 1.0 if self.skew is None else float(self.skew.data["rate"])
+        return 1.0 if self.skew is None else float(fault_of(self.skew, Skew).rate)
 
     def longest_timer(self) -> tuple[float, float] | None:
         """When the longest pending timer was set and when it is due, in ms of cluster time."""
@@ -103,7 +112,7 @@ class State:
         self.nodes: dict[NodeId, NodeState] = {}
         self.roles: list[str] = []
         self.types: list[str] = []
-        self.flights: dict[int, AnyEvent] = {}
+        self.flights: dict[int, SendEvent] = {}
         self.held: dict[int, float] = {}
         """When each held message was stopped, in ms.
 
@@ -143,7 +152,7 @@ class State:
     @property
     def groups(self) -> tuple[tuple[NodeId, ...], ...]:
         """The sides of the current partition, or an empty tuple if there is none."""
-        return () if self.partition is None else self.partition.data["groups"]
+        return () if self.partition is None else fault_of(self.partition, Partition).groups
 
     def add_all(self, events: Iterable[AnyEvent]) -> State:
         """Apply these events, and return the state itself."""
@@ -155,25 +164,24 @@ class State:
         """Apply one event to the state."""
         self.count += 1
         self.at_ms = max(self.at_ms, event.at_ms)
-        kind, data = event.kind, event.data
-        if kind in ("send", "duplicate"):
+        if event.kind in ("send", "duplicate"):
             self._send(event)
-        elif kind in ("deliver", "drop"):
+        elif event.kind in ("deliver", "drop"):
             if event.cause is not None:
                 self.flights.pop(event.cause, None)
                 self.held.pop(event.cause, None)
-        elif kind == "hold_message":
-            self.held[data["message"]] = event.at_ms
-        elif kind == "release_message":
-            self.held.pop(data["message"], None)
-        elif kind == "partition":
+        elif event.kind == "hold_message":
+            self.held[fault_of(event, MessageFault).message] = event.at_ms
+        elif event.kind == "release_message":
+            self.held.pop(fault_of(event, MessageFault).message, None)
+        elif event.kind == "partition":
             self.partition = event
-        elif kind == "heal":
+        elif event.kind == "heal":
             self._heal()
-        elif kind == "link":
+        elif event.kind == "link":
             self._link(event)
         elif event.node is not None:
-            self._change_node(self._node(event.node), event, kind, data)
+            self._change_node(self._node(event.node), event)
 
     def base(self) -> list[AnyEvent]:
         """The smallest set of events from which this state can be rebuilt, in order."""
@@ -190,7 +198,7 @@ class State:
             node = self.nodes[name] = NodeState(name, client=self._servers_known)
         return node
 
-    def _send(self, event: AnyEvent) -> None:
+    def _send(self, event: SendEvent) -> None:
         if event.data["dst"] == WORLD:
             return
         for name in (event.node, event.data["dst"]):
@@ -211,8 +219,9 @@ class State:
             node.isolated = None
 
     def _link(self, event: AnyEvent) -> None:
-        between = (event.data["src"], event.data["dst"])
-        if describe_link_faults(event.data):
+        link = fault_of(event, Link)
+        between = (link.src, link.dst)
+        if describe_link_faults(link):
             self.links[between] = event
         else:
             self.links.pop(between, None)
@@ -223,41 +232,46 @@ class State:
         A disk fault persists unless the damaged data is overwritten.
         """
         if node.disk == "damaged" and node.disk_fault is not None:
-            value = values.get(node.disk_fault.data["field"])
+            value = values.get(fault_of(node.disk_fault, CorruptDisk).field)
             if value is None or (type(value) is Splice and value.keep):
                 return
         if node.disk != "lies":
             node.disk, node.disk_fault = "saved", None
 
-    def _change_node(self, node: NodeState, event: AnyEvent, kind: str, data: Any) -> None:
-        if kind in ("kill", "error", "restart", "start"):
+    def _change_node(self, node: NodeState, event: AnyEvent) -> None:
+        if event.kind in ("kill", "error", "restart", "start"):
             node.started = event
-            node.dead = kind in ("kill", "error")
-            if data.get("disk") == "lose":
+            node.dead = event.kind in ("kill", "error")
+            if event.kind == "restart" and fault_of(event, Restart).disk == "lose":
                 node.disk, node.disk_fault = "lost", None
             elif node.disk == "lies":
                 node.disk = "forgot"
             node.forget_memory()
-        elif kind == "state":
+        elif event.kind == "state":
             node.shown = event
-            role = role_of(data)
+            role = role_of(event.data)
             if role is not None and not node.client and str(role) not in self.roles:
                 self.roles.append(str(role))
-        elif kind == "save":
-            self._save(node, data["values"])
-        elif kind in ("disk_lies", "corrupt_disk"):
-            node.disk_fault = event if data.get("lies", True) else None
+        elif event.kind == "save":
+            self._save(node, event.data["values"])
+        elif event.kind in ("disk_lies", "corrupt_disk"):
+            is_over = event.kind == "disk_lies" and not fault_of(event, DiskLies).lies
+            node.disk_fault = None if is_over else event
             node.disk = (
-                "damaged" if kind == "corrupt_disk" else "lies" if node.disk_fault else "saved"
+                "damaged"
+                if event.kind == "corrupt_disk"
+                else "lies"
+                if node.disk_fault
+                else "saved"
             )
-        elif kind == "set_timer":
-            node.timers[data["timer"]] = event
-        elif kind in ("fire", "cancel_timer"):
-            node.timers.pop(data["timer"], None)
-        elif kind in _SETS_FIELD:
-            setattr(node, _SETS_FIELD[kind], event)
-        elif kind in _CLEARS_FIELD:
-            setattr(node, _CLEARS_FIELD[kind], None)
+        elif event.kind == "set_timer":
+            node.timers[event.data["timer"]] = event
+        elif event.kind in ("fire", "cancel_timer"):
+            node.timers.pop(event.data["timer"], None)
+        elif event.kind in _SETS_FIELD:
+            setattr(node, _SETS_FIELD[event.kind], event)
+        elif event.kind in _CLEARS_FIELD:
+            setattr(node, _CLEARS_FIELD[event.kind], None)
 
 
 def describe_state(state: State) -> str:
@@ -334,6 +348,6 @@ def node_headline(node: NodeState) -> str:
 
 def describe_skew(node: NodeState) -> str:
     """Describe a node's clock skew, such as `+500 ms ×1.5`. Return "" if the clock isn't skewed."""
-    offset_ms = 0 if node.skew is None else node.skew.data["offset_ms"]
+    offset_ms = 0 if node.skew is None else fault_of(node.skew, Skew).offset_ms
     offset = f"{'+' if offset_ms > 0 else '−'}{abs(offset_ms):,} ms" if offset_ms else ""
     return " ".join(filter(None, (offset, "" if node.rate() == 1 else f"×{node.rate():g}")))

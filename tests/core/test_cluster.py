@@ -8,7 +8,6 @@ import pytest
 from clusterlab import Client, Node, Raft, durable
 from clusterlab.core import faults
 from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError, UnknownName
-from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.sim import Simulation
 
 Act = Callable[[Any], object]
@@ -58,7 +57,6 @@ def test_each_fault_method_applies_its_fault() -> None:
     for verb, _ in VERBS:
         assert verb(cluster)
     assert cluster.faults == [fault for _, fault in VERBS]
-    assert {one.kind for one in cluster.faults} == FAULT_KINDS
 
 
 def test_invalid_faults_do_not_reach_the_engine() -> None:

@@ -30,6 +30,7 @@ from clusterlab.core.history import RETURNING_NOTE, History, Operation
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import ReturnData
 from clusterlab.core.values import freeze
 from clusterlab.histories.isolation.checker import check_isolation
 from clusterlab.histories.isolation.levels import level_name
@@ -55,7 +56,9 @@ def history(told: tuple[Any, ...]) -> History:
         if name == "invoke":
             trace.append(at_ms, client, name, {"operation": data})
         else:
-            ended = dict(zip(("outcome", "value", "operation"), data, strict=False))
+            ended: ReturnData = {"outcome": data[0], "value": data[1]}
+            if len(data) > 2:
+                ended["operation"] = data[2]
             trace.append(at_ms, client, name, ended)
     return History.of(trace)
 

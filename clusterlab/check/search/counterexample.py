@@ -6,17 +6,18 @@ possible.
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, cast
 
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import BoundedClock, CheckerEnv
 from clusterlab.core.errors import NodeError
-from clusterlab.core.faults import CorruptDisk, Kill, Restart
+from clusterlab.core.faults import CorruptDisk, Heal, Kill, Partition, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import EventData, EventKind, SendData, StartData
 from clusterlab.sim import Simulation
 from clusterlab.sim.host import Channel, Host
 from clusterlab.sim.recording import STEPS, RecordData
@@ -86,8 +87,8 @@ class ScriptedSimulation(Simulation):
             self._ticks += 1
         elif move.kind in ("partition", "heal"):
             self._partition_groups = move.groups
-            data = {"groups": move.groups} if move.groups else {}
-            self.trace.append(self._now, None, move.kind, data)
+            fault = Partition(move.groups) if move.kind == "partition" else Heal()
+            self.trace.append(self._now, None, fault.kind, fault.data())
         else:
             host = self._hosts[move.node]
             host.env = CheckerEnv(host.id, self._clock, self._clock_ms, move.choices)
@@ -117,7 +118,7 @@ class ScriptedSimulation(Simulation):
         pending_sends = self._sent.get(envelope)
         if pending_sends and not move.copy:
             return pending_sends.pop(0)
-        data = {"dst": envelope.dst, "msg": envelope.msg, "delay_ms": 0.0}
+        data: SendData = {"dst": envelope.dst, "msg": envelope.msg, "delay_ms": 0.0}
         return self._log(envelope.src, "duplicate", data, self._last_sent.get(envelope))
 
     @property
@@ -130,11 +131,12 @@ class ScriptedSimulation(Simulation):
         host.crash_after = self._effects  # restarting has reset this field
         super()._start(host, cause)
 
-    def _log(self, node: NodeId, kind: str, data: RecordData, cause: int | None) -> int:
+    def _log(self, node: NodeId, kind: EventKind, data: RecordData, cause: int | None) -> int:
         if kind in STEPS:
             self._step_seq = len(self.trace)
             if self._clock.ticks is not None and isinstance(data, Mapping):
-                data = {**data, "now_ms": self._clock_ms}
+                clock: StartData = {"now_ms": self._clock_ms}
+                data = cast("EventData", {**data, **clock})
         return super()._log(node, kind, data, cause)
 
     def _schedule(
@@ -145,7 +147,7 @@ class ScriptedSimulation(Simulation):
             return self._log(
                 host.id, "set_timer", {"timer": m, "after_ms": after_ms}, self._step_seq
             )
-        data = {"dst": host.id, "msg": m, "delay_ms": None}
+        data: SendData = {"dst": host.id, "msg": m, "delay_ms": None}
         seq = self._log(channel.src, "send", data, self._step_seq)
         envelope = Envelope(channel.src, host.id, m)
         self._sent.setdefault(envelope, []).append(seq)
@@ -165,11 +167,12 @@ class ScriptedSimulation(Simulation):
             if event.kind in ("deliver", "drop", "fire") and event.cause is not None
         }
         for seq, event in enumerate(events):
-            data = event.data
-            if event.kind == "send" and data["dst"] != WORLD:
-                arrives_ms = end_times_ms.get(seq, self._now + MOVE_MS)
-                data = {**data, "delay_ms": arrives_ms - event.at_ms}
+            completed = event
+            if event.kind == "send" and event.data["dst"] != WORLD:
+                delay_ms = end_times_ms.get(seq, self._now + MOVE_MS) - event.at_ms
+                completed = event._replace(data={**event.data, "delay_ms": delay_ms})
             elif event.kind == "set_timer" and seq in end_times_ms:
-                data = {**data, "after_ms": end_times_ms[seq] - event.at_ms}
-            trace.events.append(event._replace(data=data))
+                after_ms = end_times_ms[seq] - event.at_ms
+                completed = event._replace(data={**event.data, "after_ms": after_ms})
+            trace.events.append(completed)
         return trace

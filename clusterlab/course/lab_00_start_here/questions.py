@@ -10,8 +10,9 @@ from statistics import median
 from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.faults import Partition
 from clusterlab.core.message import Message
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, EventKind, fault_of
 from clusterlab.histories.durability import lost_writes
 
 WRITER_WAITS = 2.0
@@ -26,7 +27,7 @@ def _pause(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) ->
     return any(since_ms <= at <= until_ms and wait > WRITER_WAITS * usual for at, wait in waits)
 
 
-def _last(cluster: BaseCluster, kind: str) -> AnyEvent | None:
+def _last(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
     return next(reversed(cluster.trace.of(kind)), None)
 
 
@@ -53,7 +54,7 @@ def two_and_three(cluster: BaseCluster) -> str | None:
     done = [op.call for op in cluster.history.ok() if op.invoked_ms > partition.at_ms]
     if not done:
         return "neither-side"
-    few, many = sorted(partition.data["groups"], key=len)
+    few, many = sorted(fault_of(partition, Partition).groups, key=len)
     has = {node for node in cluster.servers if _wrote(cluster.state(node)["log"], done[-1])}
     if has >= {*few, *many}:
         return "both-sides"
@@ -116,7 +117,7 @@ def try_majority_leader(cluster: BaseCluster) -> str | None:
     if partition is None:
         return None
     leader = _leader_at(cluster, partition.at_ms)
-    sides = partition.data["groups"]
+    sides = fault_of(partition, Partition).groups
     larger = max(sides, key=lambda side: len(set(side) & set(cluster.servers)))
     if leader not in larger or any("writer" in side for side in sides if side is not larger):
         return None

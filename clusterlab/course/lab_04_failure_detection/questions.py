@@ -8,7 +8,9 @@ from collections.abc import Sequence
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.plot import Plot
+from clusterlab.core.faults import Link
 from clusterlab.core.node import NodeId
+from clusterlab.core.trace_events import fault_of
 from clusterlab.experiments.detection.detection_run import suspicion_events
 from clusterlab.experiments.detection.plots import wrongly_suspected
 from clusterlab.protocols.membership import Swim
@@ -37,10 +39,11 @@ def slow_or_dead(cluster: BaseCluster) -> str | None:
 
 def one_way(cluster: BaseCluster) -> str | None:
     """Report which node suspects the other after their link is blocked in one direction."""
-    blocked = [event.data for event in cluster.trace.of("link") if event.data["block"]]
+    links = (fault_of(event, Link) for event in cluster.trace.of("link"))
+    blocked = [link for link in links if link.block]
     if not blocked:
         return None
-    suspects, src, dst = _suspects(cluster), blocked[-1]["src"], blocked[-1]["dst"]
+    suspects, src, dst = _suspects(cluster), blocked[-1].src, blocked[-1].dst
     if src not in suspects or dst not in suspects:
         return None
     suspected = (dst in suspects[src], src in suspects[dst])

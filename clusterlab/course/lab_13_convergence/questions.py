@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric
+from clusterlab.core.faults import Restart
+from clusterlab.core.trace_events import fault_of
 
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
 
 def after_healing(cluster: BaseCluster) -> str | None:
     """Report what the servers show after the partition has healed."""
-    emptied = any(event.data["disk"] == "lose" for event in cluster.trace.of("restart"))
+    emptied = any(fault_of(event, Restart).disk == "lose" for event in cluster.trace.of("restart"))
     if emptied or not cluster.trace.of("heal"):
         return None
     acked = len(cluster.history.ok())  # read first, so a concurrent like doesn't seem lost

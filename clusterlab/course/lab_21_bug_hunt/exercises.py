@@ -49,7 +49,7 @@ class Run:
     @property
     def chapters(self) -> list[tuple[str, str]]:
         """One chapter for each step. The captions say what happens, but not what is wrong."""
-        chapters = []
+        chapters: list[tuple[str, str]] = []
         for event in self.trace:
             if event.kind == "fire":
                 text = f"{type(event.data['timer']).__name__} fires at {{node}}."

@@ -64,8 +64,8 @@ class AllReduceRun(CollectiveRun):
 
     def figures(self, cluster: BaseCluster) -> Metrics:
         numbers: Counter[str | None] = Counter()
-        for event in cluster.trace.of("send", "deliver"):
-            if isinstance(event.data["msg"], Part):
+        for event in cluster.trace:
+            if event.kind in ("send", "deliver") and isinstance(event.data["msg"], Part):
                 numbers[event.node] += len(event.data["msg"].numbers)
         return {
             "ms": round(self.took_ms, 1),

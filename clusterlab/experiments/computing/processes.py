@@ -16,6 +16,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import NoteData
 from clusterlab.experiments.base import Check, Experiment, Outcome, RunContext, Say
 from clusterlab.experiments.summary import summary
 from clusterlab.protocols.computing.example_jobs import MapFunction, heat, pi, points_inside, words
@@ -95,7 +96,7 @@ def _write(trace: Trace, events: Iterable[tuple[float, str, str, int]]) -> None:
             continue
         trace.append(1000 * at_s, process, "note", {"name": f"task {what}", "data": piece})
         if what == "ends":
-            data = {"name": "task counts", "data": (piece, process)}
+            data: NoteData = {"name": "task counts", "data": (piece, process)}
             trace.append(1000 * at_s, process, "note", data)
 
 

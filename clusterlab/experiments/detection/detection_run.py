@@ -1,7 +1,7 @@
 """Run a group of failure detectors, and measure their detection time and false positives."""
 
-from collections.abc import Callable, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
@@ -44,7 +44,8 @@ def suspicion_events(trace: Trace, what: str = SUSPECTS) -> list[SuspicionEvent]
             crashed_ms.pop(event.node, None)
             suspected.pop(event.node, None)
         elif event.kind == "state":
-            now = set(event.data.get(what, ()))
+            status: Mapping[str, Any] = event.data  # the detectors have keys of their own
+            now = set(status.get(what, ()))
             for node in sorted(now - suspected.get(event.node, set())):
                 since_ms = event.at_ms - crashed_ms[node] if node in crashed_ms else None
                 found.append(SuspicionEvent(event.at_ms, event.node, node, since_ms))

@@ -77,7 +77,9 @@ class ServiceRun(Experiment):
         cluster.run(self.rest_ms)
         self.history = cluster.history
         self.fault_ms = {
-            event.kind: event.at_ms - self.begin_ms for event in cluster.trace.of(*FAULT_KINDS)
+            event.kind: event.at_ms - self.begin_ms
+            for event in cluster.trace
+            if event.kind in FAULT_KINDS
         }
         """When each kind of fault last occurred. On a busy machine, faults can be delayed."""
         arrived = [event.node for event in cluster.trace.of("deliver") if event.cause is not None]

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.node import NodeId
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import StateEvent
 from clusterlab.sim import Simulation
 
 
@@ -67,28 +67,31 @@ class Observer:
         events, step = self._events[self._position :], None
         self._position += len(events)
         for event in events:
-            kind, data = event.kind, event.data
-            if kind in ("deliver", "fire", "start"):
+            if event.kind in ("deliver", "fire", "start"):
                 if step is not None:
                     yield self._complete(step)
-                cause = data.get("msg", data.get("timer"))
-                name = kind if cause is None else type(cause).__name__
-                step = Step(event.node or "", data.get("src"), name)
-            elif kind == "kill":
+                if event.kind == "deliver":
+                    name = type(event.data["msg"]).__name__
+                    step = Step(event.node or "", event.data["src"], name)
+                elif event.kind == "fire":
+                    step = Step(event.node or "", None, type(event.data["timer"]).__name__)
+                else:
+                    step = Step(event.node or "", None, "start")
+            elif event.kind == "kill":
                 self._steps_down(event.node)
             elif step is None:
                 continue
-            elif kind == "send":
-                name = type(data["msg"]).__name__
-                step.sent.append(Sent(event.seq, step.node, data["dst"], name))
-            elif kind == "save":
-                step.saved = tuple(data["values"])
-            elif kind == "state" and step.node in self._servers:
+            elif event.kind == "send":
+                name = type(event.data["msg"]).__name__
+                step.sent.append(Sent(event.seq, step.node, event.data["dst"], name))
+            elif event.kind == "save":
+                step.saved = tuple(event.data["values"])
+            elif event.kind == "state" and step.node in self._servers:
                 self._read_status(step, event)
         if step is not None:
             yield self._complete(step)
 
-    def _read_status(self, step: Step, event: AnyEvent) -> None:
+    def _read_status(self, step: Step, event: StateEvent) -> None:
         epoch = event.data.get("epoch", 0)
         if event.data.get("role") not in LEADER_ROLES:
             if self._has_roles:

@@ -27,12 +27,13 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED, BoundedClock
 from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
 from clusterlab.core.naming.aliases import as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.trace_events import AnyEvent, SendEvent, fault_of
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.replay.choices import clock_at
 from clusterlab.replay.replay import replay
@@ -126,12 +127,12 @@ class _Reader:
         return begin, [self.steps[number] for number in sorted(self.steps)]
 
     def _read_event(self, event: AnyEvent, begin: Beginning) -> None:
-        node, data, seq = event.node, event.data, event.seq
+        node, seq = event.node, event.seq
         if node is None:
             return
         match event.kind:
             case "skew":
-                self.clocks[node] = NodeClock(**data, since_ms=event.at_ms)
+                self.clocks[node] = fault_of(event, Skew).clock(event.at_ms)
             case "start" if event.cause is None:
                 self.source[seq] = node
                 begin.choices[node] = self.choices.get(seq, ())
@@ -147,20 +148,23 @@ class _Reader:
             case "duplicate":
                 self.letters[seq] = self.letters[event.cause or 0]
             case "fire":
-                self._step(event, Move("fire", node, msg=data["timer"]))
-            case "deliver" if data["src"] == WORLD:
-                self._step(event, Move("invoke", node, WORLD, data["msg"].operation))
+                self._step(event, Move("fire", node, msg=event.data["timer"]))
+            case "deliver" if event.data["src"] == WORLD:
+                self._step(event, Move("invoke", node, WORLD, event.data["msg"].operation))
             case "deliver":
                 letter = self.letters[event.cause or 0]
-                self._step(event, Move("deliver", node, data["src"], data["msg"]), letter)
+                self._step(
+                    event, Move("deliver", node, event.data["src"], event.data["msg"]), letter
+                )
             case "kill" if event.cause is not None and event.cause in self.source:
-                self._crashes_during(self.source[event.cause], data["effects"])
+                self._crashes_during(self.source[event.cause], fault_of(event, Kill).effects or 0)
             case "kill":
                 self._step(event, Move("kill", node))
             case "restart":
-                self._step(event, Move("restart", node, disk=data["disk"]))
+                self._step(event, Move("restart", node, disk=fault_of(event, Restart).disk))
             case "corrupt_disk":
-                self._step(event, Move("corrupt", node, bit=(data["field"], data["item"])))
+                corruption = fault_of(event, CorruptDisk)
+                self._step(event, Move("corrupt", node, bit=(corruption.field, corruption.item)))
 
     def _clock(self, event: AnyEvent) -> int:
         return clock_at(event, self.clocks.get(event.node or "", ACCURATE_CLOCK))
@@ -177,7 +181,7 @@ class _Reader:
         self.source[seq] = seq
         self.steps[seq] = Step(seq, move, letter, self._clock(event))
 
-    def _sent(self, event: AnyEvent) -> None:
+    def _sent(self, event: SendEvent) -> None:
         source = self.source[event.cause or 0]
         key = (source, event.data["dst"], type(as_current(event.data["msg"])).__name__)
         self.letters[event.seq] = Letter(*key, self.sent[key])

@@ -82,7 +82,9 @@ def messages(film: Trace) -> Table:
 
     sent: Counter[tuple[str, str]] = Counter()
     lost: Counter[tuple[str, str]] = Counter()
-    for event in film.of("send", "drop"):
+    for event in film:
+        if event.kind not in ("send", "drop"):
+            continue
         if event.kind == "drop":
             way = f"{name(event.data['src'])} to {name(event.node)}"
         else:

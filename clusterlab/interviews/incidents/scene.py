@@ -12,6 +12,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace_events import EventData
 from clusterlab.sim.resume import resume_simulation
 from clusterlab.sim.simulation import Simulation
 
@@ -148,7 +149,9 @@ class Scene:
         seqs: dict[int | None, int] = {}
         for event in self.cluster.trace.events[first:]:
             if event.kind not in FAULT_KINDS:
-                data = {**event.data, "why": "lost"} if event.kind == "drop" else event.data
+                data: EventData = event.data
+                if event.kind == "drop":
+                    data = {"src": event.data["src"], "msg": event.data["msg"], "why": "lost"}
                 at_ms = event.at_ms - begin_ms
                 cause = seqs.get(event.cause)
                 seqs[event.seq] = film.append(at_ms, event.node, event.kind, data, cause)
@@ -180,9 +183,11 @@ class Scene:
                     name, data = event.data["name"], event.data["data"]
                     text = f"{NOTE_TEXT.get(name, name)} {'' if data is None else data}"
                     lines.append((event.at_ms, text.rstrip()))
-            elif (now := (event.data.get("role"), event.data.get("epoch"))) != before and now[1]:
-                before = now
-                lines.append((event.at_ms, f"role={now[0]} epoch={now[1]}"))
+            elif event.kind == "state":
+                now = (event.data.get("role"), event.data.get("epoch"))
+                if now != before and now[1]:
+                    before = now
+                    lines.append((event.at_ms, f"role={now[0]} epoch={now[1]}"))
         return sorted(lines, key=lambda line: line[0])
 
     def client_trace(self) -> Trace:

@@ -38,7 +38,7 @@ ANSWER = "#009E73"
 HALO = "0 0 2px white, 0 0 3px white, 0 0 4px white"
 
 
-@aliases(became="outcome")
+@aliases(outcome="outcome")
 class Task(NamedTuple):
     """One execution of a task on one worker."""
 
@@ -71,15 +71,15 @@ def tasks(trace: Trace, *, with_crash: bool = False) -> Chart:
         return figure
     workers = list(dict.fromkeys(task.worker for task in done))
     order = [name for name in trace.meta.get("servers", ()) if name in workers] or workers
-    for became, (color, pattern) in TASK_STYLES.items():
-        matching = [task for task in done if task.outcome == became]
+    for outcome, (color, pattern) in TASK_STYLES.items():
+        matching = [task for task in done if task.outcome == outcome]
         if matching:
             figure.add_bar(
                 orientation="h",
                 y=[escape_text(task.worker) for task in matching],
                 x=[seconds(task.until_ms - task.since_ms) for task in matching],
                 base=[seconds(task.since_ms) for task in matching],
-                name=became,
+                name=outcome,
                 marker={
                     "color": color,
                     "pattern": {"shape": pattern, "fgcolor": "#ffffff", "fgopacity": 0.3},
@@ -139,13 +139,18 @@ def tasks_of(trace: Trace) -> list[Task]:
     counted: set[int] = set()
     crash_ms: dict[NodeId | None, float] = {}
 
-    def close(worker: NodeId | None, at_ms: float, became: str) -> None:
+    def close(worker: NodeId | None, at_ms: float, outcome: str) -> None:
         if worker in open_:
             number, since_ms = open_.pop(worker)
-            done.append(Task(worker, number, since_ms, at_ms, became))
+            done.append(Task(worker, number, since_ms, at_ms, outcome))
 
     for event in trace:
-        name = event.data.get("name") if event.kind == "note" else None
+        if event.kind in ("kill", "error"):
+            close(event.node, event.at_ms, INTERRUPTED)
+            crash_ms[event.node] = event.at_ms
+        if event.kind != "note":
+            continue
+        name = event.data["name"]
         if name == BEGINS and event.node is not None:
             open_[event.node] = event.data["data"], event.at_ms
         elif name == ENDS:
@@ -155,9 +160,6 @@ def tasks_of(trace: Trace) -> list[Task]:
             counted.add(number)
             index = max(i for i, task in enumerate(done) if task[:2] == (worker, number))
             done[index] = done[index]._replace(outcome=USED)
-        elif event.kind in ("kill", "error"):
-            close(event.node, event.at_ms, INTERRUPTED)
-            crash_ms[event.node] = event.at_ms
     now_ms = max([trace.meta.get("now_ms", 0.0), *(event.at_ms for event in trace.events[-1:])])
     for worker in list(open_):
         close(worker, now_ms, INTERRUPTED)

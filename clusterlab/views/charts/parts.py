@@ -122,7 +122,8 @@ def gaps(trace: Trace, at_least_ms: float = 0.0) -> list[Gap]:
             in_flight[node] -= 1
         elif event.kind == "return" or crashed:  # a crashed client gets no replies
             del in_flight[node]
-        is_over = event.data.get("outcome") == "ok" or (crashed and not in_flight)
+        succeeded = event.kind == "return" and event.data["outcome"] == "ok"
+        is_over = succeeded or (crashed and not in_flight)
         if since is not None and is_over:
             found.append(Gap(since, event.at_ms))
             since = event.at_ms if in_flight else None

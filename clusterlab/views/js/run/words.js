@@ -94,9 +94,12 @@ function kindWords(r) {
   return r.kind.replaceAll("_", " ") + (fields.length ? ` (${fields.join(", ")})` : "");
 }
 
-// Describe a record, without a final period. `sent` is the record of the message involved, if it is known.
+// Describe a record, without a final period. `sent` is the record of the message involved, if it is known. A fault that
+// has no entry in SENTENCES gets the description from its Python class.
 export const sentenceOf = (r, sent) =>
-  SENTENCES[r.kind]?.(r, r.data, sent?.data.text ?? "a message") ?? `${r.node ?? ""} ${kindWords(r)}`.trim();
+  SENTENCES[r.kind]?.(r, r.data, sent?.data.text ?? "a message") ??
+  r.description ??
+  `${r.node ?? ""} ${kindWords(r)}`.trim();
 
 // The labels next to the symbols in the space-time diagram.
 const MARKS = {

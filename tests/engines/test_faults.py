@@ -1,0 +1,198 @@
+"""Every fault class must be known everywhere. A failure here names the place that you missed."""
+
+import re
+from dataclasses import dataclass, replace
+from pathlib import Path
+from random import Random
+from typing import get_args
+
+import pytest
+
+from clusterlab import Cluster, Network, NodeError, always, explore, exports
+from clusterlab.core import faults
+from clusterlab.core.cluster import BaseCluster
+from clusterlab.core.errors import UnknownName
+from clusterlab.core.trace_events import KINDS
+from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_damage, draw_schedule
+from clusterlab.replay.reconstruct import Reconstruction
+from clusterlab.replay.replay import replay
+from clusterlab.views.records import record
+from tests.engines.counting import Count, Fail, pair
+from tests.event_types import type_errors
+
+ROOT = Path(__file__).parents[2]
+
+EXAMPLES = [
+    faults.HoldMessage(0),  # the number is replaced by that of a message in flight
+    faults.DuplicateMessage(0),
+    faults.ReleaseMessage(0),
+    faults.DropMessage(0),
+    faults.Partition((("a",), ("b",))),
+    faults.Isolate("a"),
+    faults.Heal(),
+    faults.Link("a", "b", delay_ms=(1, 2), loss=0.2, duplicate=0.5, reorder=0.5),
+    faults.Skew("a", 100, 1.5),
+    faults.Pause("b"),
+    faults.Resume("b"),
+    faults.CorruptDisk("a", "log", 0),
+    faults.DiskLies("a"),
+    faults.Kill("a"),
+    faults.Restart("a"),
+]
+"""One fault of each class, in an order in which each one has an effect."""
+
+CANNOT_BE_UNDONE = {"corrupt_disk", "drop_message", "duplicate_message"}
+NOT_IN_A_MENU = {
+    "corrupt_disk",  # it needs the name of a field
+    *("partition", "heal"),  # these have their own tool and button
+}
+NOT_IN_SCHEDULES = {
+    "disk_lies",  # no protocol tolerates it
+    *("hold_message", "release_message", "drop_message", "duplicate_message"),  # they need a run
+}
+
+CLASSES = [cls for cls in faults.FAULT_CLASSES.values() if cls.__module__ == faults.__name__]
+each_class = pytest.mark.parametrize("cls", CLASSES, ids=lambda cls: cls.kind)
+
+
+def example_of(cls):
+    found = [fault for fault in EXAMPLES if type(fault) is cls]
+    assert found, "Add an example to EXAMPLES in this file."
+    return found[0]
+
+
+def test_the_type_checker_knows_every_kind():
+    assert sorted(get_args(faults.FaultKind)) == sorted(cls.kind for cls in CLASSES)
+
+
+@each_class
+def test_the_class_describes_and_undoes_its_faults(cls):
+    fault, active = example_of(cls), faults.ActiveFaults()
+    active.add(faults.Isolate("b"))
+    assert cls.describe is not faults.Fault.describe
+    assert bool(fault.undo(active)) != (cls.kind in CANNOT_BE_UNDONE)
+    assert fault.affected_node is None or cls.applies_to
+
+
+@each_class
+def test_clusters_have_a_method(cls):
+    class Recorder:
+        def apply(self, fault):
+            return fault
+
+    fault = example_of(cls)
+    method, values = getattr(BaseCluster, cls.kind), vars(fault)
+    if cls is faults.Partition:
+        assert method(Recorder(), *fault.groups) == fault
+    elif isinstance(fault, faults.MessageFault):
+        assert method(Recorder(), fault.message) == fault
+    else:
+        assert method(Recorder(), **values) == fault
+
+
+@each_class
+def test_the_manual_lists_the_method(cls):
+    page = (ROOT / "docs" / "faults.md").read_text("utf-8")
+    assert re.search(rf"^\|[^|]*`{cls.kind}\b", page, re.MULTILINE)
+
+
+@each_class
+def test_a_menu_offers_the_fault(cls):
+    source = (ROOT / "clusterlab/views/js/topology/menu_items.js").read_text("utf-8")
+    is_offered = f'"{cls.kind.removesuffix("_message")}"' in source
+    assert is_offered != (cls.kind in NOT_IN_A_MENU)
+
+
+def test_the_fuzzer_generates_every_fault():
+    random, servers = Random(0), ["a", "b", "c"]
+    schedule = [
+        *draw_schedule(random, servers, until_ms=200_000, fault_types=ALL_FAULT_TYPES),
+        *draw_damage(random, servers, until_ms=1000),
+    ]
+    # The fuzzer injects the parts of a compound fault, so that its limits apply to each part.
+    expected = {cls.kind for cls in CLASSES if not issubclass(cls, faults.CompoundFault)}
+    assert {fault.kind for _, fault in schedule} == expected - NOT_IN_SCHEDULES
+
+
+def inject_examples(cluster):
+    """Inject every example, let the nodes run after each one, and finally make a node fail."""
+    cluster.run_until(lambda: cluster.trace.of("deliver"))
+    cluster.link("b", "a", delay_ms=(600_000, 600_000), reorder=1.0)  # these stay in flight
+    cluster.run_until(lambda: cluster.trace.of("send", node="b")[-1].data.get("reordered"))
+    message = cluster.trace.of("send", node="b")[-1].seq
+    for example in EXAMPLES:
+        fault = example
+        if isinstance(example, faults.MessageFault):
+            fault = replace(example, message=message)
+        # On Ray, a message may take a moment to reach the process that holds it.
+        cluster.run_until(lambda fault=fault: cluster.apply(fault), 20_000, repr(fault))
+        cluster.run(30)
+        assert fault in [event.fault for event in cluster.trace]
+    cluster.invoke("b", Count(0), limit_ms=60_000)
+    cluster.submit("b", Fail())
+    with pytest.raises(NodeError, match="asked to fail"):
+        cluster.run(60_000)
+
+
+def check_run(engine):
+    with Cluster(pair(), engine=engine, network=Network(delay_ms=(1, 2))) as cluster:
+        inject_examples(cluster)
+        cluster.kill("a")
+        disk = cluster.state("a")
+    trace = cluster.trace
+    assert {event.kind for event in trace} == set(KINDS)
+    assert type_errors(trace) == []
+
+    replayed = replay(trace, pair())
+    assert not replayed.disagreements
+    assert replayed.disks["a"] == disk
+    states = [state for state in Reconstruction(trace).until(len(trace)) if state.node == "a"]
+    assert states[-1].fields == disk
+
+    for event in trace:
+        if event.fault is not None:
+            assert record(event)["description"] == event.fault.describe()
+            assert not event.node or event.kind in exports.mermaid(trace, arrows_max=10_000)
+
+
+def test_the_simulator_applies_and_records_every_fault():
+    check_run("sim")
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+def test_ray_applies_and_records_every_fault():
+    check_run("live")
+
+
+def test_a_counterexample_has_the_declared_types():
+    @always
+    def is_short(world):
+        return len(world["a"].log) + len(world["b"].log) < 4
+
+    trace = explore(pair(), [is_short], invoke=[("a", Count(0))], crashes=1, partitions=1).trace
+    assert {"start", "fire", "send", "save", "set_timer"} <= {event.kind for event in trace}
+    assert type_errors(trace) == []
+
+
+def test_a_compound_fault_is_validated_recorded_applied_and_undone(monkeypatch):
+    monkeypatch.setitem(faults.FAULT_CLASSES, "torn_write", None)  # removed again after the test
+
+    @dataclass(frozen=True)
+    class TornWrite(faults.CompoundFault):
+        applies_to = ("up",)
+        node: str
+        field: str
+
+        def parts(self):
+            return faults.Kill(self.node), faults.CorruptDisk(self.node, self.field)
+
+    cluster = Cluster(pair(), engine="sim")
+    with pytest.raises(UnknownName, match="lgo"):
+        cluster.apply(TornWrite("a", "lgo"))
+    assert cluster.health("a") == "up"
+    assert cluster.apply(TornWrite("a", "log"))
+    assert [event.kind for event in cluster.trace][-3:] == ["torn_write", "kill", "corrupt_disk"]
+    assert cluster.state("a") == {"log": (faults.Damaged(),)}
+    assert not cluster.apply(TornWrite("a", "log"))
+    assert TornWrite("a", "log").undo(faults.ActiveFaults()) == (faults.Restart("a"),)
