@@ -19,12 +19,12 @@ from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
 from tests import browser
-from tests.effort import THOROUGH, drawn
+from tests.effort import THOROUGH, scaled
 from tests.processes import describe, kill_all, leaked_processes, mark_session
 
 # Other processes share the cores, so a time limit for one example says nothing. In CI the examples
 # are the same in every run: what fails there fails here.
-PROFILE = {"deadline": None, "print_blob": True, "max_examples": drawn(200)}
+PROFILE = {"deadline": None, "print_blob": True, "max_examples": scaled(200)}
 hypothesis.settings.register_profile("here", **PROFILE)
 hypothesis.settings.register_profile("ci", **PROFILE, derandomize=True)
 hypothesis.settings.load_profile("ci" if os.environ.get("CI") else "here")
@@ -34,13 +34,13 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--rewrite",
         action="store_true",
-        help="write golden files anew instead of comparing with them",
+        help="rewrite golden files instead of comparing with them",
     )
 
 
 @pytest.fixture
 def command(capsys: pytest.CaptureFixture[str]) -> Callable[..., str]:
-    """A function that runs `clusterlab` with these words, and returns what it says in one line."""
+    """A function that runs `clusterlab` with these words, and returns its output as one line."""
 
     def run(*words: str, code: int = 0) -> str:
         from clusterlab import cli
@@ -52,8 +52,8 @@ def command(capsys: pytest.CaptureFixture[str]) -> Callable[..., str]:
 
 
 @pytest.fixture(autouse=True)
-def own_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep what is done in a test out of the progress of whoever runs it."""
+def temporary_progress_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a test's exercises out of the developer's own progress."""
     monkeypatch.setenv(progress.VARIABLE, str(tmp_path / "progress.jsonl"))
 
 
@@ -78,10 +78,10 @@ def typed(
     from clusterlab import cli
 
     def run(command: str, *lines: str) -> str:
-        said: Iterator[str] = iter(lines)
+        remaining: Iterator[str] = iter(lines)
 
         def read(_: str = "") -> str:
-            line = next(said, None)
+            line = next(remaining, None)
             if line is None:
                 raise EOFError
             return line
@@ -98,7 +98,7 @@ def typed(
 
 @pytest.fixture(scope="session")
 def rewrite(request: pytest.FixtureRequest) -> bool:
-    """Whether golden files are to be written anew."""
+    """Whether golden files are to be rewritten."""
     return bool(request.config.getoption("--rewrite"))
 
 
@@ -162,7 +162,7 @@ STARTS_RAY = re.compile(
 )
 """The tests that start Ray, which all run in the same worker."""
 
-TOGETHER = re.compile(r"tests/(fuzz/test_minimize|real/test_etcd)")
+SHARES_FIXTURES = re.compile(r"tests/(fuzz/test_minimize|real/test_etcd)")
 """Files whose tests share slow fixtures, so that each file runs in a single worker."""
 
 
@@ -183,7 +183,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
         def _split_scope(self, nodeid: str) -> str:
             if STARTS_RAY.match(nodeid):
                 return "ray"
-            together = TOGETHER.match(nodeid)
+            together = SHARES_FIXTURES.match(nodeid)
             return together.group() if together else nodeid
 
     return OneRay(config, log)
@@ -212,7 +212,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Iterator[None]:
-    """Search for no garbage in what is imported: it stays, and would take a fifth of the time."""
+    """Don't collect garbage while importing the tests, where it takes a fifth of the time."""
     gc.disable()
     try:
         return (yield)

@@ -1,4 +1,4 @@
-"""How much the tests try: a part in every run, everything with `make thorough`."""
+"""How many cases the tests try: a quarter in every run, and all of them in `make thorough`."""
 
 import os
 from collections.abc import Iterable
@@ -7,17 +7,17 @@ from typing import TypeVar
 T = TypeVar("T")
 
 THOROUGH = bool(os.environ.get("CLUSTERLAB_THOROUGH"))
-SHARE = 4
+REDUCTION = 4
 
-LETTERS = "ab é\n\\'\"0{}\x00☃😀"
-"""The letters of texts that hypothesis draws; all of Unicode would take two seconds to load."""
+ALPHABET = "ab é\n\\'\"0{}\x00☃😀"
+"""The characters in generated strings. All of Unicode would take two seconds to load."""
 
 
-def drawn(count: int) -> int:
+def scaled(count: int) -> int:
     """The number of examples: `count` in a thorough run, else a quarter."""
-    return count if THOROUGH else count // SHARE
+    return count if THOROUGH else count // REDUCTION
 
 
-def some(items: Iterable[T]) -> list[T]:
+def sample(items: Iterable[T]) -> list[T]:
     """All items in a thorough run, else every fourth."""
-    return list(items)[:: 1 if THOROUGH else SHARE]
+    return list(items)[:: 1 if THOROUGH else REDUCTION]

@@ -1,9 +1,9 @@
-"""`make machines`: live clusters on three machines that die, and that are cut off.
+"""`make machines`: live clusters on three emulated machines that crash or lose their network.
 
-Each machine is a set of Linux namespaces with processes, files and a network of its own, joined by
-virtual cables to a switch. Ray runs in each, started by hand as its manual says. Killing the first
-process of a machine ends all of them at once; pulling its cable leaves them running.
-It needs root, for the namespaces; nothing of them is left, since they go with their processes.
+Each machine is a set of Linux namespaces with its own processes, files and network, connected to a
+virtual switch, and runs Ray as its manual describes. Killing a machine's first process kills all of
+them, whereas taking its link down leaves them running. The namespaces need root, and disappear with
+their processes.
 """
 
 import argparse
@@ -39,7 +39,7 @@ RAY_SETTINGS = {
     "RAY_agent_register_timeout_ms": "180000",
     "RAY_raylet_start_wait_time_s": "180",
 }
-GONE_LIMIT_S = 120.0
+CLEANUP_LIMIT_S = 120.0
 MACHINE_SETUP = (
     f"cd {shlex.quote(str(ROOT))}",
     "mount -t tmpfs tmpfs /tmp",
@@ -56,15 +56,15 @@ class Machine:
     """A simulated machine: Linux namespaces with processes, a network and files of their own."""
 
     def __init__(self, *kinds: str, setup: Sequence[str] = ()) -> None:
-        first = "; ".join([*setup, "echo up", "exec sleep infinity"])
+        first = " && ".join([*setup, "echo up", "exec sleep infinity"])
         self._started = subprocess.Popen(
             ["unshare", "--net", *kinds, "--fork", "--kill-child", "sh", "-c", first],
             stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL,
             start_new_session=True,
         )
         assert self._started.stdout is not None
-        self._started.stdout.readline()
+        if not self._started.stdout.readline():
+            raise SystemExit("A machine could not be set up, for the reason above.")
         (self.first,) = psutil.Process(self._started.pid).children()
         self.address = ""
         self.kinds = kinds
@@ -103,7 +103,7 @@ class Machine:
     def state(self) -> State:
         """The processes and the files in /tmp, without those that belong to Ray."""
         running = {f"{one.pid} {command(one)[:80]}" for one in self.processes()}
-        files = {path.name for path in self.path("/tmp").iterdir()} - {"ray", "storm.html"}
+        files = {path.name for path in self.path("/tmp").iterdir()} - {"ray", "replay.html"}
         return {one for one in running if "ray::IDLE" not in one} | files
 
     def listening(self) -> str:
@@ -128,20 +128,22 @@ class Switch(Machine):
 
     def join(self, number: int, machine: Machine) -> None:
         """Connect a machine to the switch, and give it an address."""
-        cable, space = f"m{number}", str(machine.first.pid)
-        self.run("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", space)
-        self.run("ip", "link", "set", cable, "master", "hub", "up")
+        set_link, space = f"m{number}", str(machine.first.pid)
+        self.run(
+            "ip", "link", "add", set_link, "type", "veth", "peer", "name", "eth0", "netns", space
+        )
+        self.run("ip", "link", "set", set_link, "master", "hub", "up")
         machine.address = f"{SUBNET}{number}"
         machine.run("ip", "addr", "add", f"{machine.address}/24", "dev", "eth0")
         machine.run("ip", "link", "set", "eth0", "up")
         machine.run("ip", "route", "add", "default", "via", f"{SUBNET}254")
 
-    def cable(self, number: int, *, plugged: bool) -> None:
+    def set_link(self, number: int, *, plugged: bool) -> None:
         """Connect or disconnect a machine that has joined."""
         self.run("ip", "link", "set", f"m{number}", "up" if plugged else "down")
 
 
-class Rack:
+class RayMachines:
     """Several machines on one switch, each with Ray; the first is Ray's head."""
 
     def __init__(self, size: int) -> None:
@@ -180,11 +182,11 @@ class Rack:
         self.machines.pop(address).kill()
         self.add(self.numbers[address])
 
-    def obey(self, what: str, address: str = "") -> str:
-        """Carry out an order of the program on the first machine; returns the answer."""
+    def handle_request(self, what: str, address: str = "") -> str:
+        """Carry out a request from the program on the first machine, and return the reply."""
         match what:
             case "cut" | "join":
-                self.switch.cable(self.numbers[address], plugged=what == "join")
+                self.switch.set_link(self.numbers[address], plugged=what == "join")
             case "kill":
                 self.machines[address].kill()
             case "sockets":
@@ -192,22 +194,22 @@ class Rack:
         return ""
 
     def serve(self, running: subprocess.Popen[str]) -> None:
-        """Print the output of a program, and carry out the orders in it."""
+        """Print the output of a program, and carry out the requests in it."""
         assert running.stdin is not None
         assert running.stdout is not None
         for line in running.stdout:
             if line.startswith("> "):
-                running.stdin.write(self.obey(*line[2:].split()) + "\n")
+                running.stdin.write(self.handle_request(*line[2:].split()) + "\n")
                 running.stdin.flush()
             else:
                 sys.stdout.write(line)
                 sys.stdout.flush()
 
     def run(self, what: str) -> None:
-        """Run a part of `over_machines.py` on the first machine, and print its output."""
+        """Run a part of `machines_driver.py` on the first machine, and print its output."""
         first = next(iter(self.machines.values()))
         before = {address: one.state() for address, one in self.machines.items()}
-        program = [PROGRAMS / "python", "-m", "tests.over_machines", what, self.head]
+        program = [PROGRAMS / "python", "-m", "tests.machines_driver", what, self.head]
         with subprocess.Popen(
             first.inside(*program), text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE
         ) as running:
@@ -218,17 +220,17 @@ class Rack:
                 raise
         if running.returncode:
             raise SystemExit(f"{what} failed")
-        self.check_left(before)
+        self.check_cleanup(before)
 
-    def check_left(self, before: dict[str, State]) -> None:
+    def check_cleanup(self, before: dict[str, State]) -> None:
         """Wait until all processes and files of clusters are gone; exit if some stay."""
-        begun = time.monotonic()
-        living = {name: one for name, one in self.machines.items() if one.first.is_running()}
-        while left := [new for name, one in living.items() for new in one.state() - before[name]]:
-            if time.monotonic() - begun > GONE_LIMIT_S:
+        started = time.monotonic()
+        running = {name: one for name, one in self.machines.items() if one.first.is_running()}
+        while left := [new for name, one in running.items() for new in one.state() - before[name]]:
+            if time.monotonic() - started > CLEANUP_LIMIT_S:
                 raise SystemExit(f"left behind: {left}")
             time.sleep(0.5)
-        sys.stdout.write(f"  left behind after {time.monotonic() - begun:.0f} s: nothing\n")
+        sys.stdout.write(f"  left behind after {time.monotonic() - started:.0f} s: nothing\n")
 
     def end(self) -> None:
         """End all machines."""
@@ -239,29 +241,29 @@ class Rack:
 def main() -> None:
     """Run all parts, and print what was measured."""
     parser = argparse.ArgumentParser(prog="make machines", description=__doc__)
-    parser.add_argument("--times", type=int, default=1, metavar="N", help="how often machines die")
-    parser.add_argument("--picture", type=Path, metavar="FILE", help="of the storm, as a page")
-    parser.add_argument("--only", choices=("commits", "deaths", "storm"))
+    parser.add_argument("--times", type=int, default=1, metavar="N", help="repeat the crashes")
+    parser.add_argument("--replay", type=Path, metavar="FILE", help="save the run with 50 nodes")
+    parser.add_argument("--only", choices=("commits", "crashes", "faults"))
     options = parser.parse_args()
     if os.geteuid():
         parser.error("this makes network namespaces, which takes root")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # run the clean-up on SIGTERM too
-    rack = Rack(3)
+    machines = RayMachines(3)
     try:
-        if options.only in (None, "storm"):
-            rack.run("storm")
-            if options.picture is not None:
-                first = next(iter(rack.machines.values()))
-                shutil.copy(first.path("/tmp/storm.html"), options.picture)
+        if options.only in (None, "faults"):
+            machines.run("faults")
+            if options.replay is not None:
+                first = next(iter(machines.machines.values()))
+                shutil.copy(first.path("/tmp/replay.html"), options.replay)
         if options.only in (None, "commits"):
-            rack.run("commits")
-        for number in range(options.times if options.only in (None, "deaths") else 0):
+            machines.run("commits")
+        for number in range(options.times if options.only in (None, "crashes") else 0):
             sys.stdout.write(f"pass {number + 1}\n")
             for what in ("kill", "cut"):
-                rack.run(what)
-                rack.replace(f"{SUBNET}2")
+                machines.run(what)
+                machines.replace(f"{SUBNET}2")
     finally:
-        rack.end()
+        machines.end()
 
 
 if __name__ == "__main__":

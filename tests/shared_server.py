@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import psutil
@@ -68,7 +68,7 @@ class Learner:
         self.kernel.stdin.flush()
         return self.kernel.stdout.readline().strip()
 
-    def leads(self) -> bool:
+    def wait_for_leader(self) -> bool:
         """Wait until the cluster has a leader; False if its process has ended."""
         assert self.kernel.stdout is not None
         return any(line.startswith("ready") for line in iter(self.kernel.stdout.readline, ""))
@@ -94,7 +94,7 @@ def _pss_mib(process: psutil.Process) -> float:
         return 0.0
 
 
-def _processor_s(processes: list[psutil.Process]) -> float:
+def _cpu_s(processes: list[psutil.Process]) -> float:
     total = 0.0
     for one in processes:
         try:
@@ -126,7 +126,7 @@ def classroom(simulated: int, live: int, environment: Path | None) -> Iterator[l
         for number, engine in enumerate(["sim"] * simulated + ["live"] * live):
             learners.append(Learner(number, engine, programs, folder))
             # Start one after another, as in a class; thirteen starts at once would be unrealistic.
-            if not learners[-1].leads():
+            if not learners[-1].wait_for_leader():
                 log = (folder / f"{number}-kernel.log").read_text()
                 raise SystemExit(f"a learner's cluster did not start:\n{log[-2000:]}")
         yield learners
@@ -136,22 +136,22 @@ def classroom(simulated: int, live: int, environment: Path | None) -> Iterator[l
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def tell_costs(learners: list[Learner]) -> None:
+def report_usage(learners: list[Learner]) -> None:
     """Print the memory and processor time of learners, by engine."""
-    before = {one.user: _processor_s(one.processes()) for one in learners}
+    before = {one.user: _cpu_s(one.processes()) for one in learners}
     time.sleep(MEASURE_S)
     for engine in ("sim", "live"):
         some = [one for one in learners if one.engine == engine]
         if some:
             memory = [one.memory_mib() for one in some]
-            used = [_processor_s(one.processes()) - before[one.user] for one in some]
+            used = [_cpu_s(one.processes()) - before[one.user] for one in some]
             sys.stdout.write(
                 f"{len(some)} learners ({engine}): {max(memory):.0f} MiB each at most, "
-                f"{100 * sum(used) / len(some) / MEASURE_S:.0f} % of a processor each\n"
+                f"{100 * sum(used) / len(some) / MEASURE_S:.0f}% of a core each\n"
             )
 
 
-def tell_attacks(attacker: Learner, victim: Learner) -> bool:
+def check_isolation(attacker: Learner, victim: Learner) -> bool:
     """Whether one learner's processes, files and Ray are protected from another's."""
     processes = victim.processes()
     opened = {str(path) for path in _files_of(victim)}
@@ -162,15 +162,15 @@ def tell_attacks(attacker: Learner, victim: Learner) -> bool:
         for one in process.net_connections("tcp")
         if one.status == psutil.CONN_LISTEN
     }
-    tries = {"stop": [str(one.pid) for one in processes], "read": opened, "join": ports}
+    attempts = {"stop": [str(one.pid) for one in processes], "read": opened, "join": ports}
     if ports and victim.ask(f"join {' '.join(ports)}") == "refused":
         raise SystemExit("Not even its owner can join a Ray here, so this shows nothing.")
     safe = True
-    for verb, what in tries.items():
+    for verb, what in attempts.items():
         if what:
             answer = attacker.ask(f"{verb} {' '.join(what)}")
             safe &= answer == "refused"
-            sys.stdout.write(f"{verb} {len(what)} of a {victim.engine} neighbour's: {answer}\n")
+            sys.stdout.write(f"{verb} {len(what)} of a {victim.engine} neighbor's: {answer}\n")
     return safe
 
 
@@ -178,8 +178,9 @@ def _files_of(learner: Learner) -> Iterator[Path]:
     """The home of a user, and the user's files in the folder for temporary files."""
     yield learner.home
     for path in Path(tempfile.gettempdir()).iterdir():
-        if path.stat().st_uid == learner.user:
-            yield path
+        with suppress(FileNotFoundError):  # other programs' files come and go
+            if path.lstat().st_uid == learner.user:
+                yield path
 
 
 def main() -> int:
@@ -188,17 +189,17 @@ def main() -> int:
     parser.add_argument("--simulated", type=int, default=10, metavar="N")
     parser.add_argument("--live", type=int, default=3, metavar="N")
     parser.add_argument(
-        "--environment", type=Path, metavar="FOLDER", help="that is there: /opt/tljh/user"
+        "--environment", type=Path, metavar="FOLDER", help="an existing one, such as /opt/tljh/user"
     )
     options = parser.parse_args()
     if os.geteuid():
         parser.error("this becomes other users, which takes root")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # run the clean-up on SIGTERM too
     with classroom(options.simulated, options.live, options.environment) as learners:
-        tell_costs(learners)
+        report_usage(learners)
         victims = {one.engine: one for one in learners[1:]}
-        harmed = [one for one in victims.values() if not tell_attacks(learners[0], one)]
-        return 1 if harmed else 0
+        unprotected = [one for one in victims.values() if not check_isolation(learners[0], one)]
+        return 1 if unprotected else 0
 
 
 if __name__ == "__main__":

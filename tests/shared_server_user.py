@@ -1,7 +1,7 @@
 """The process that runs a learner's cluster in `tests/shared_server.py`, in place of a kernel.
 
-`python learner.py sim|live` says `ready` when there is a leader, goes on until its input ends, and
-meanwhile does to a neighbour what a line on its input says.
+It takes the engine as its argument, prints `ready` when there is a leader, and runs until its input
+ends. Each input line names something that it tries to do to another learner's cluster.
 """
 
 import os
@@ -21,23 +21,23 @@ def main() -> None:
     cluster = Cluster(
         Raft.group(5), engine=sys.argv[1], speed=0.25, network=Network(delay_ms=(10, 30))
     )
-    picture = watch(cluster)
-    picture._handle_custom_msg({"do": "ready", "view": "v"}, [])  # as a page does
+    view = watch(cluster)
+    view._handle_custom_msg({"do": "ready", "view": "v"}, [])  # as a page does
     cluster.add_client(Client("writer", servers=cluster.servers, workload=counting_writes("w")))
-    tell(f"ready {cluster.run_until_leader()}")
+    reply(f"ready {cluster.run_until_leader()}")
     for line in sys.stdin:
         verb, *what = line.split()
-        tell(" ".join(ATTACKS[verb](what)) or "refused")
+        reply(" ".join(ATTACKS[verb](what)) or "refused")
     cluster.stop()
 
 
-def tell(text: str) -> None:
+def reply(text: str) -> None:
     """Print a line for the starter of this process."""
     sys.stdout.write(f"{text}\n")
     sys.stdout.flush()
 
 
-def _done(what: Iterable[str], attack: Callable[[str], object]) -> list[str]:
+def _allowed(what: Iterable[str], attack: Callable[[str], object]) -> list[str]:
     """Apply `attack` to each item; returns those for which it was not refused."""
     done = []
     for one in what:
@@ -51,19 +51,19 @@ def _done(what: Iterable[str], attack: Callable[[str], object]) -> list[str]:
 
 def stop(pids: Iterable[str]) -> list[str]:
     """Try to pause processes of another user; returns those for which that was possible."""
-    return _done(pids, lambda pid: os.kill(int(pid), signal.SIGSTOP))
+    return _allowed(pids, lambda pid: os.kill(int(pid), signal.SIGSTOP))
 
 
 def read(paths: Iterable[str]) -> list[str]:
     """Try to read files and folders of another user; returns those that could be read."""
 
-    def look(path: str) -> None:
+    def open_path(path: str) -> None:
         if Path(path).is_dir():
             os.listdir(path)  # noqa: PTH208 - the error is the result
         else:
             Path(path).read_bytes()
 
-    return _done(paths, look)
+    return _allowed(paths, open_path)
 
 
 def join(addresses: Iterable[str]) -> list[str]:
@@ -77,7 +77,7 @@ def join(addresses: Iterable[str]) -> list[str]:
         if done.returncode:
             raise RuntimeError
 
-    return _done(addresses, connect)
+    return _allowed(addresses, connect)
 
 
 ATTACKS = {"stop": stop, "read": read, "join": join}

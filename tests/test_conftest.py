@@ -31,7 +31,7 @@ def run_pytest(folder: Path, source: str, *options: str, **env: str) -> tuple[in
     return done.returncode, done.stdout + done.stderr
 
 
-def test_one_worker_has_all_that_starts_ray(request: pytest.FixtureRequest) -> None:
+def test_all_tests_that_start_ray_go_to_one_worker(request: pytest.FixtureRequest) -> None:
     marked = [item.nodeid for item in request.session.items if item.get_closest_marker("ray")]
     assert [nodeid for nodeid in marked if not STARTS_RAY.match(nodeid)] == []
 
@@ -93,7 +93,7 @@ def test_it():
     assert not is_alive(pid)
 
 
-def test_only_what_carries_the_mark_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_marked_processes_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(MARK, "restored afterwards")
     session = mark_session()
     waits = [sys.executable, "-c", "input()"]

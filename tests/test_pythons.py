@@ -10,7 +10,7 @@ from packaging.specifiers import SpecifierSet
 from tests import pythons
 
 
-def test_it_knows_the_versions_that_may_install_the_project_and_finds_them() -> None:
+def test_the_supported_versions_match_requires_python_and_can_be_found() -> None:
     project = tomllib.loads((pythons.ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     allowed = SpecifierSet(project["requires-python"])
     assert pythons.named() == [f"3.{n}" for n in range(30) if f"3.{n}.5" in allowed]

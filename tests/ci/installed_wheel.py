@@ -186,7 +186,7 @@ def run(command: Command, programs: Path, folder: Path) -> None:
 
 
 @pytest.mark.parametrize("session", SESSIONS)
-def test_the_commands_work_where_only_the_wheel_is(session: str, programs: Path, tmp_path: Path):
+def test_commands_work_from_the_installed_wheel(session: str, programs: Path, tmp_path: Path):
     folder = tmp_path / "work"
     folder.mkdir()
     for name, text in FILES.items():

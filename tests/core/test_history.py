@@ -31,7 +31,7 @@ from clusterlab.core.history import (
 )
 from clusterlab.core.spec import Dequeue, Enqueue, Queue
 from clusterlab.sim import Simulation
-from tests.effort import drawn
+from tests.effort import scaled
 
 
 def trace_of(*lines: tuple[float, str, str, object]) -> Trace:
@@ -130,7 +130,7 @@ def test_a_call_that_outlives_a_restart_does_not_answer_the_next_equal_call() ->
     assert sim.invoke("c1", Dequeue()) == "b"
 
 
-@settings(max_examples=drawn(100))
+@settings(max_examples=scaled(100))
 @given(
     st.lists(
         st.tuples(st.sampled_from(["call", "own", "admin", "named", "unnamed"]), st.integers(0, 9))

@@ -31,7 +31,7 @@ from clusterlab.core.node import (
     volatile,
 )
 from clusterlab.core.values import Splice
-from tests.effort import LETTERS
+from tests.effort import ALPHABET
 
 
 class Do(Message):
@@ -315,7 +315,7 @@ def test_saved_values_do_not_change_later() -> None:
 
 
 values = st.recursive(
-    st.none() | st.booleans() | st.integers(-5, 5) | st.text(LETTERS, max_size=3),
+    st.none() | st.booleans() | st.integers(-5, 5) | st.text(ALPHABET, max_size=3),
     lambda inner: st.tuples(inner, inner) | st.builds(Point, inner, inner),
     max_leaves=4,
 )

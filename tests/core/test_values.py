@@ -29,7 +29,7 @@ from clusterlab.core.values import (
     freeze,
     snapshot_fields,
 )
-from tests.effort import LETTERS
+from tests.effort import ALPHABET
 
 
 class Pair(NamedTuple):
@@ -68,7 +68,7 @@ VOCABULARY: dict[str, type] = {
     one.__name__: one for one in (Pair, Letter, Splice, Role, Rank, Word, Mode)
 }
 
-scalars = st.none() | st.booleans() | st.integers() | st.text(LETTERS, max_size=6)
+scalars = st.none() | st.booleans() | st.integers() | st.text(ALPHABET, max_size=6)
 scalars |= st.floats(allow_nan=False) | st.sampled_from(["list", "dict", "set", "Pair", "$"])
 scalars |= st.sampled_from([Role.LEADER, Rank.HIGH, Word.YES, *Mode, ~Mode(0), Mode(0), b"\xff"])
 hashables = st.recursive(
@@ -76,7 +76,7 @@ hashables = st.recursive(
     lambda inner: (
         st.lists(inner, max_size=3).map(tuple)
         | st.builds(Pair, inner, inner)
-        | st.builds(Letter, st.text(LETTERS, max_size=3), inner)
+        | st.builds(Letter, st.text(ALPHABET, max_size=3), inner)
     ),
     max_leaves=6,
 )
@@ -245,7 +245,7 @@ def test_equal_agrees_with_freeze(a: Any, b: Any) -> None:
     assert equal(a, b) == (freeze(a) == freeze(b))
 
 
-SCALARS = st.none() | st.booleans() | st.integers() | st.text(LETTERS, max_size=3)
+SCALARS = st.none() | st.booleans() | st.integers() | st.text(ALPHABET, max_size=3)
 HASHABLE = SCALARS | st.tuples(SCALARS, SCALARS)
 STATES = st.recursive(
     HASHABLE | st.sets(SCALARS, max_size=3),

@@ -25,7 +25,7 @@ from clusterlab.protocols.load_balancing.server import AdmissionControl
 from clusterlab.protocols.membership import HeartbeatDetector
 from clusterlab.protocols.monitoring.alerts import Alarm
 from clusterlab.protocols.monitoring.collector import Collector
-from tests.effort import drawn
+from tests.effort import scaled
 
 
 def searched(victim, seed, **options):
@@ -44,13 +44,15 @@ def searched(victim, seed, **options):
 )
 def test_a_death_is_judged_by_what_users_got_and_only_if_a_worker_died(victim, options, seen):
     question = questions()["01/worker-dies"]
-    assert {question.seen(searched(victim, seed, **options)) for seed in range(drawn(20))} == {seen}
+    assert {question.seen(searched(victim, seed, **options)) for seed in range(scaled(20))} == {
+        seen
+    }
 
 
 @pytest.mark.parametrize(("victims", "seen"), [((), None), (("n4",), 1), (("n1", "lb"), 2)])
 def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
     question = questions()["06/server-crash"]
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
         cluster = Cluster(nodes, engine="sim", seed=seed)
         cluster.add_client(Users("users", to=("lb",), per_s=50))
@@ -64,7 +66,7 @@ def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
 @pytest.mark.parametrize(("per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)])
 def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per_s, budget):
     question = questions()["23/after-restart"]
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         nodes = behind_balancer(
             "two choices", servers=2, service_ms=(20, 60), balancer={"check_ms": 500}
         )
@@ -95,7 +97,7 @@ def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per
     ],
 )
 def test_too_many_are_served_too_late_unless_some_are_refused(server, options, least, most):
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         network = Network(delay_ms=(0.5, 1.5))
         node = server("n1", service_ms=(5, 15), **options)
         cluster = Cluster([node], engine="sim", seed=seed, record=False, network=network)
@@ -115,7 +117,7 @@ def test_small_pieces_and_copies_help_against_a_worker_that_is_ten_times_slower(
     pieces: int, copies: bool, least_s: float, most_s: float
 ) -> None:
     options = {"word_ms": (4, 6), "speeds": (0.1,), "pieces": pieces, "backup_tasks": copies}
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         nodes = computing_cluster(5, **options)
         network = Network(delay_ms=(0.5, 1.5))
         cluster = Cluster(nodes, engine="sim", seed=seed, network=network, record=False)
@@ -130,7 +132,7 @@ def test_small_pieces_and_copies_help_against_a_worker_that_is_ten_times_slower(
 )
 def test_a_node_that_was_stopped_looks_dead(killed, paused, seen):
     question = questions()["04/slow-or-dead"]
-    for seed in range(drawn(20)):
+    for seed in range(scaled(20)):
         cluster = Cluster(HeartbeatDetector.group(5), engine="sim", seed=seed)
         cluster.run(37 * seed)
         cluster.kill(killed)

@@ -32,7 +32,7 @@ from clusterlab.protocols.delivery import (
 from clusterlab.protocols.dynamo import QuorumStore
 from clusterlab.protocols.load_balancing.ring import clockwise, stable_hash
 from clusterlab.protocols.sharding import Mover, Planner, SlotClient, SlotServer, slot_of
-from tests.effort import drawn
+from tests.effort import scaled
 
 NETWORK = Network(delay_ms=(10, 30))
 
@@ -42,7 +42,7 @@ NETWORK = Network(delay_ms=(10, 30))
 )
 def test_writes_go_on_after_a_death_and_not_after_three(dead, seen):
     question = questions()["11/coordinator-crash"]
-    for seed in range(drawn(20)):
+    for seed in range(scaled(20)):
         shop = Cluster(QuorumStore.group(5), engine="sim", seed=seed, network=NETWORK)
         orders = counting_writes("order", keys=5)
         shop.add_client(
@@ -60,7 +60,7 @@ def test_a_sloppy_quorum_answers_misses_the_other_and_hints_bring_the_write_home
     sloppy, seen, afterwards
 ):
     question = questions()["11/sloppy"]
-    for seed in range(drawn(20)):
+    for seed in range(scaled(20)):
         canteen = Cluster(
             QuorumStore.group(5, sloppy=sloppy), engine="sim", seed=seed, network=NETWORK
         )
@@ -208,7 +208,7 @@ def test_a_divided_stock_sends_people_away_and_sells_nothing_twice(west, east, l
         assert (whole["sent away"], divided["sent away"]) == (0, sent_away)
 
 
-SEEDS = range(drawn(20))
+SEEDS = range(scaled(20))
 
 
 def one_link(seed: int, **link: float) -> Cluster:

@@ -11,7 +11,7 @@ from clusterlab.experiments.clocks.causality import Happened, causal_order
 from clusterlab.experiments.clocks.hybrid import HybridClock
 from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore, WallClockStore
 from clusterlab.protocols.snapshot import Account, Balance, TakeSnapshot
-from tests.effort import drawn
+from tests.effort import scaled
 
 
 def two_writes(store, seed, *, ahead_ms, pause_ms):
@@ -47,7 +47,7 @@ def two_writes(store, seed, *, ahead_ms, pause_ms):
 )
 def test_what_two_writes_show_whatever_the_seed(name, store, ahead_ms, pause_ms, seen):
     question = questions()[name]
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         cluster = two_writes(store, seed, ahead_ms=ahead_ms, pause_ms=pause_ms)
         assert question.seen(cluster) == seen
 
@@ -55,12 +55,12 @@ def test_what_two_writes_show_whatever_the_seed(name, store, ahead_ms, pause_ms,
 @pytest.mark.parametrize(("every_ms", "seen"), [((10, 30), {1}), ((500, 900), {0, 2})])
 def test_a_snapshot_is_right_and_a_sum_of_balances_only_where_little_moves(every_ms, seen):
     question = questions()["02/bank"]
-    for seed in range(drawn(10)):
+    for seed in range(scaled(10)):
         nodes = Account.group(3, every_ms=every_ms)
         bank = Cluster(nodes, engine="sim", seed=seed, network=Network(delay_ms=(20, 60)))
         assert question.seen(bank) is None
         bank.run(3_000)
-        for _ in range(drawn(10)):
+        for _ in range(scaled(10)):
             bank.run(50)
             for account in bank.servers:
                 bank.invoke(account, Balance())

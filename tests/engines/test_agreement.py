@@ -9,7 +9,7 @@ import nbformat
 import pytest
 from nbclient import NotebookClient
 
-from tests.effort import drawn
+from tests.effort import scaled
 from tests.engines.compare import Run, compare
 from tests.engines.programs import STEPS, source
 
@@ -38,12 +38,12 @@ print("all agree")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(drawn(24)))
+@pytest.mark.parametrize("seed", range(scaled(24)))
 def test_the_simulator_the_model_checker_and_replay_agree(module, seed):
     compare(module(seed), seed, checks_crashes=seed % 3 == 0)
 
 
-@pytest.mark.parametrize("seed", range(100, 100 + drawn(40)))
+@pytest.mark.parametrize("seed", range(100, 100 + scaled(40)))
 def test_a_crash_after_any_step_finds_every_change_on_the_disk(module, seed):
     run = Run(module(seed), seed)
     run.in_cluster("sim", *((count, "ab"[count % 2]) for count in range(3, STEPS, 3)))
@@ -58,7 +58,7 @@ def test_ray_agrees_for_classes_in_a_module(module):
 @pytest.mark.ray
 @pytest.mark.long
 def test_ray_agrees_for_classes_in_a_script(tmp_path):
-    seeds = range(300, 300 + drawn(16))
+    seeds = range(300, 300 + scaled(16))
     (tmp_path / "program.py").write_text(source(seeds) + comparison(seeds), encoding="utf-8")
     command = [sys.executable, "program.py"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
@@ -68,7 +68,7 @@ def test_ray_agrees_for_classes_in_a_script(tmp_path):
 @pytest.mark.ray
 @pytest.mark.long
 def test_ray_agrees_for_classes_in_a_notebook_cell_that_ran_twice(tmp_path):
-    seeds = range(400, 400 + drawn(12))
+    seeds = range(400, 400 + scaled(12))
     cells = [source(seeds), source(seeds), comparison(seeds)]
     notebook = nbformat.v4.new_notebook(cells=[*map(nbformat.v4.new_code_cell, cells)])
     NotebookClient(notebook, timeout=800, resources={"metadata": {"path": tmp_path}}).execute()

@@ -16,11 +16,11 @@ from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import figure_8
 from clusterlab.protocols.distinguished_proposer import Distinguished
-from tests.effort import some
+from tests.effort import sample
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", some(name for name, one in CATALOGUE.items() if one.worlds))
+@pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.worlds))
 def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()
     told = []

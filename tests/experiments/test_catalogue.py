@@ -9,7 +9,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import CATALOGUE, known, run_experiment
 from clusterlab.experiments.base import Check, Comparison, RunContext
 from clusterlab.experiments.cap.comparison import CapComparison
-from tests.effort import THOROUGH, some
+from tests.effort import THOROUGH, sample
 from tests.labs.notebooks import experiments_of_labs
 
 SEED = 1
@@ -36,7 +36,7 @@ def test_runs_do_not_share_nodes() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", some(name for name in CATALOGUE if name not in IN_LABS))
+@pytest.mark.parametrize("name", sample(name for name in CATALOGUE if name not in IN_LABS))
 def test_every_experiment_passes_its_checks(name: str) -> None:
     outcome = CATALOGUE[name]().run(seed=SEED)
     assert outcome.checks

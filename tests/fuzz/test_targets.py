@@ -22,7 +22,7 @@ from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.lease import Leased
 from clusterlab.protocols.raft.production import LeasedRaft
 from clusterlab.protocols.shared_storage import Contents, Fenced
-from tests.effort import THOROUGH, some
+from tests.effort import THOROUGH, sample
 from tests.fuzz.wrong_classes import FIRST_SEEDS, WRONG
 
 WITHOUT = {
@@ -86,7 +86,7 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("like", "wrong", "name"), some(WRONG))
+@pytest.mark.parametrize(("like", "wrong", "name"), sample(WRONG))
 def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     like: str, wrong: Any, name: str
 ) -> None:

@@ -16,7 +16,7 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.checks import check_file
-from tests.effort import drawn
+from tests.effort import scaled
 from tests.histories.formats import FORMATS, Row
 from tests.histories.histories import explainable, op
 
@@ -108,7 +108,7 @@ def test_random_histories_have_both_verdicts():
     assert 20 < verdicts.count(False) < 80
 
 
-@settings(max_examples=drawn(160))
+@settings(max_examples=scaled(160))
 @given(SEEDS)
 def test_every_format_gives_the_correct_verdict_and_count(file, seed):
     random = Random(seed)
@@ -123,7 +123,7 @@ def test_every_format_gives_the_correct_verdict_and_count(file, seed):
         assert verdict.notes[0].startswith(f"Read {len(rows)} operations"), name
 
 
-@settings(max_examples=drawn(160))
+@settings(max_examples=scaled(160))
 @given(SEEDS)
 def test_a_saved_trace_gives_the_correct_verdict(file, seed):
     rows = random_rows(Random(seed))
@@ -135,7 +135,7 @@ def test_a_saved_trace_gives_the_correct_verdict(file, seed):
     assert ok_or_unknown(check_file(trace.save(file), "kv")) is is_linearizable(rows)
 
 
-@settings(max_examples=drawn(240))
+@settings(max_examples=scaled(240))
 @given(SEEDS)
 def test_unknown_fields_and_statuses_give_the_correct_verdict_or_a_refusal(file, seed):
     """If a refusal suggests --ignore, following that advice must not change the verdict either."""

@@ -29,7 +29,7 @@ from clusterlab.core.spec import (
     Write,
 )
 from clusterlab.histories.linearizability import MOVES_PER_TURN, check_linearizability
-from tests.effort import drawn
+from tests.effort import scaled
 from tests.histories.histories import (
     OBJECTS,
     explainable,
@@ -118,14 +118,14 @@ def test_known_verdicts(name: str) -> None:
 def test_the_checker_agrees_with_the_oracle(name: str) -> None:
     tally: Tally[bool] = Tally()
 
-    @settings(max_examples=drawn(800))
+    @settings(max_examples=scaled(800))
     @given(histories(name))
     def agree(history: list[Operation]) -> None:
         tally[valid(history, OBJECTS[name][0])] += 1
 
     agree()
     total = sum(tally.values())
-    assert total >= drawn(800)
+    assert total >= scaled(800)
     assert min(tally[True], tally[False]) > total / 50, f"the histories are one-sided: {tally}"
 
 

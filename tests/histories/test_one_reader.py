@@ -15,7 +15,7 @@ import pytest
 from clusterlab.core.errors import TraceError
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_file, check_isolation
-from tests.effort import drawn
+from tests.effort import scaled
 from tests.histories.formats import FORMATS, Row, edn, events, json_lines, operations, table
 from tests.histories.test_formats import ENCODINGS, is_linearizable, random_rows
 
@@ -59,7 +59,7 @@ def assert_correct(found, rows):
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_every_format(verdicts, name):
-    for seed in range(drawn(60)):
+    for seed in range(scaled(60)):
         random = Random(seed)
         rows = random_rows(random)
         assert_correct(verdicts(rows, FORMATS[name], random.choice(ENCODINGS)), rows)
@@ -131,7 +131,7 @@ def respelled(seed, order, numbering):
 @pytest.mark.parametrize("numbering", ["none", "lines", "per file"])
 @pytest.mark.parametrize("order", ORDERS)
 def test_the_times_decide_whatever_the_order_of_the_lines(verdicts, order, numbering):
-    for seed in range(drawn(300)):
+    for seed in range(scaled(300)):
         rows = random_rows(Random(seed))
         assert_correct(
             verdicts(rows, respelled(f"{seed}{order}{numbering}", order, numbering)), rows

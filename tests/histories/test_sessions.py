@@ -23,7 +23,7 @@ from clusterlab.histories.sessions import (
     check_sessions,
 )
 from clusterlab.histories.versions import Versions
-from tests.effort import drawn
+from tests.effort import scaled
 from tests.histories.histories import op
 
 
@@ -212,7 +212,7 @@ def subsets() -> Iterator[tuple[str, ...]]:
 def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     tally: Tally[tuple[str, ...]] = Tally()
 
-    @settings(max_examples=drawn(400), derandomize=True)  # to get both kinds of verdicts
+    @settings(max_examples=scaled(400), derandomize=True)  # to get both kinds of verdicts
     @given(histories(), st.booleans())
     def agree(history: list[Operation], real_time: bool) -> None:
         verdict = check_sessions(history, real_time=real_time)

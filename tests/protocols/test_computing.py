@@ -17,7 +17,7 @@ from clusterlab.protocols.computing.batch import Job, Submitter
 from clusterlab.protocols.computing.policies import Backfill, batch_cluster
 from clusterlab.protocols.computing.word_count import count_words, split_text
 from clusterlab.sim import Simulation
-from tests.effort import drawn
+from tests.effort import scaled
 
 # --- each word is counted once despite worker failures ---
 
@@ -48,7 +48,7 @@ def storm(seed: int) -> Simulation:
     return cluster
 
 
-@pytest.mark.parametrize("seed", range(drawn(40)))
+@pytest.mark.parametrize("seed", range(scaled(40)))
 def test_jobs_finish_and_count_each_word_once_after_random_faults(seed: int) -> None:
     cluster = storm(seed)
     before = len(cluster.history.ok())
@@ -95,7 +95,7 @@ def test_invalid_options_get_a_clear_error() -> None:
 
 @pytest.mark.parametrize("name", ["all-reduce", "batch"])
 def test_progress_resumes_after_random_faults(name: str) -> None:
-    report = fuzz_model(TARGETS[name].trials(), range(drawn(6)))
+    report = fuzz_model(TARGETS[name].trials(), range(scaled(6)))
     assert report.ok, str(report)
 
 
@@ -155,7 +155,7 @@ class Promises(Backfill):
         return super().start_run(job, *machines)
 
 
-@pytest.mark.parametrize("seed", range(drawn(4)))
+@pytest.mark.parametrize("seed", range(scaled(4)))
 def test_backfill_never_delays_the_first_queued_job(seed: int) -> None:
     """Lifka 1995: a job is moved forward if it does not delay the first job in the queue."""
     cluster = Simulation(batch_cluster(16, Promises), network=Network(delay_ms=(0.5, 1.5)))

@@ -98,7 +98,7 @@ for history in (recorded(1, unknown=0.1), made_stale(recorded(2, unknown=0.1), 0
         ),
     ],
 )
-def test_the_same_is_printed_whatever_the_order_of_sets(program: str) -> None:
+def test_output_does_not_depend_on_the_hash_seed(program: str) -> None:
     here = io.StringIO()
     with redirect_stdout(here):
         exec(program, {"__name__": "program"})  # noqa: S102 - runs the programs above
