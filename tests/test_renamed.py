@@ -116,6 +116,13 @@ def test_an_experiment_and_its_options_can_be_given_by_their_old_names():
     assert old.figures == new.figures
 
 
+def test_the_old_name_of_an_experiment_still_finds_its_row():
+    outcome = run_experiment("mongodb-smaller-half", engine="sim", say=None)
+    assert list(outcome.figures) == list(outcome.table.rows) == ["mongodb-minority"]
+    assert outcome.figures["mongodb-smaller-half"] == outcome.table.rows["mongodb-smaller-half"]
+    assert outcome.figures["mongodb-smaller-half"] is outcome.figures["mongodb-minority"]
+
+
 def test_a_prediction_stored_under_an_old_name_still_counts(tmp_path, monkeypatch):
     record = {"at": "2026-12-25T12:00:00", "did": "guessed", "name": "slow-accuser", "value": 1}
     (path := tmp_path / "progress.jsonl").write_text(json.dumps(record) + "\n")

@@ -624,7 +624,7 @@ MOVED = {
     ":FlexibleQuorumRun",
     "experiments.paxos.flexible_quorums:PATIENCE_MS": "experiments.paxos.flexible_quorums"
     ":TIMEOUT_MS",
-    "experiments.paxos.single_decree:PATIENCE_MS": "experiments.paxos.single_decree:RETRY_MS",
+    "experiments.paxos.single_decree:PATIENCE_MS": "experiments.paxos.single_decree:TIMEOUT_MS",
     "experiments.paxos.single_decree:ask": "experiments.paxos.single_decree:invoke_async",
     "experiments.paxos.single_decree:told": "experiments.paxos.single_decree:reported_values",
     "experiments.printing:ask": "experiments.printing:ask_question",

@@ -28,7 +28,7 @@ from clusterlab.core.errors import (
     ScenarioError,
 )
 from clusterlab.core.faults import Schedule
-from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.aliases import NEW_EXPERIMENT_NAMES, DictWithAliases, aliases
 from clusterlab.core.naming.own_names import KeepsOwnNames
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node
@@ -99,6 +99,9 @@ class Outcome(Result):
     labels: Mapping[str, str] = field(default_factory=dict, repr=False)
     """The labels that `table` displays for the keys of `figures`. See `Experiment.labels`."""
 
+    def __post_init__(self) -> None:
+        self.figures = self._with_old_name(dict(self.figures))
+
     @property
     def ok(self) -> bool:
         """Whether every check passed."""
@@ -121,7 +124,16 @@ class Outcome(Result):
     @property
     def table(self) -> Table:
         """The metrics as a table, with one row per cluster."""
-        return Table(self.figures, self.labels)
+        table = Table(self.figures, self.labels)
+        table.rows = self._with_old_name(table.rows)
+        return table
+
+    def _with_old_name(self, rows: dict[str, Any]) -> dict[str, Any]:
+        """Let the old name of a renamed experiment find the row that is named after it."""
+        old_names = {
+            old: new for old, new in NEW_EXPERIMENT_NAMES.items() if new == self.experiment
+        }
+        return DictWithAliases(rows, old_names) if old_names and self.experiment in rows else rows
 
     @property
     def findings(self) -> str:
@@ -457,6 +469,7 @@ class Comparison(Experiment):
         """Create the first part's servers."""
         return self.parts()[0].nodes()
 
+    @aliases(story="context")
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         """Run the first part."""
         checks, counted = self.parts()[0].results(cluster, context)

@@ -19,7 +19,7 @@ from clusterlab.core.values.tracking import Tracker
 from clusterlab.live.clocks import LiveEnv
 
 HostName = str
-Address: TypeAlias = "str | tuple[str, int]"
+Address: TypeAlias = str | tuple[str, int]
 """A listening address: a Unix socket path, or a host and port (0 picks any free port)."""
 
 

@@ -14,6 +14,7 @@ from clusterlab.protocols.dynamo.messages import Synchronize
 KEYS = 2_000
 
 
+@aliases(differ="differing_keys")
 class AntiEntropyRun(Experiment):
     """Measure how much data two replicas exchange after one of them has missed some writes."""
 
@@ -42,7 +43,10 @@ class AntiEntropyRun(Experiment):
         sent: list[Any] = [event.data["msg"] for event in cluster.trace.of("send")]
         versions = sum(len(m.kept) for m in sent if isinstance(m, Synchronize | ExchangeLeaves))
         hashes = sum(len(m.hashes) for m in sent if isinstance(m, CompareHashes))
-        detail = f"{versions:,} versions and {hashes:,} hashes were sent to repair {self.differing_keys} keys"
+        detail = (
+            f"{versions:,} versions and {hashes:,} hashes were sent to repair "
+            f"{self.differing_keys} keys"
+        )
         context.say(detail)
         yield {"versions sent": versions, "hashes sent": hashes}
         if self.node is TreeStore:
@@ -54,13 +58,13 @@ class AntiEntropyRun(Experiment):
         yield Check("every key is sent", versions >= KEYS, detail)
 
 
+@aliases(differ="differing_keys")
 class MerkleTrees(Comparison):
     """Compare two kinds of anti-entropy: sending every key, and using Merkle trees."""
 
     name = "merkle-trees"
     labels = {"everything": "full transfer", "hash trees": "Merkle trees"}
 
-    @aliases(differ="differing_keys")
     def __init__(self, differing_keys: int = 3) -> None:
         """`differing_keys` is how many of the 2,000 keys differ between the replicas."""
         self.differing_keys = differing_keys

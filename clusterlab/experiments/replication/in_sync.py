@@ -15,6 +15,7 @@ BETWEEN_MS = 1_500
 """The time between crashes, which is long enough for the manager to update the in-sync set."""
 
 
+@aliases(at_least="min_in_sync")
 class ShrinkingIsrRun(Experiment):
     """Kill both followers, then destroy the primary and its disk, and count the lost writes."""
 
@@ -52,12 +53,12 @@ class ShrinkingIsrRun(Experiment):
         yield {"acknowledged by the primary alone": alone, "lost with its disk": self.lost}
 
 
+@aliases(at_least="min_in_sync")
 class InSyncReplicas(Comparison):
     """Compare different minimum sizes for the in-sync replica set."""
 
     name = "in-sync-replicas"
 
-    @aliases(at_least="min_in_sync")
     def __init__(self, min_in_sync: Sequence[int] = (1, 2)) -> None:
         """`min_in_sync` lists the minimum sizes to compare. The primary counts toward the size."""
         self.min_in_sync = tuple(min_in_sync)

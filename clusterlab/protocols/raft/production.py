@@ -48,7 +48,7 @@ class CompleteRaft(AsyncDisk, Recovery, LeasedRaft):
     | `describe_change` | Snapshots > Raft |
     | `entries_after` | AsyncDisk |
     | `entry` | AsyncDisk > Raft |
-    | `follow` | LeadershipTransfer > Contact > Raft |
+    | `follow` | LeadershipTransfer > LeaderContact > Raft |
     | `has_entry` | Snapshots > Raft |
     | `is_quorum` | Configurable |
     | `is_quorum_ready` | Configurable |
