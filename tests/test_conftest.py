@@ -72,7 +72,7 @@ def test_any_skip_fails_in_ci(tmp_path: Path, source: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_process_left_running_fails_the_session_and_is_ended(tmp_path: Path) -> None:
     source = """
 import os, pathlib, subprocess, sys

@@ -130,7 +130,7 @@ def test_a_lab_replaces_the_built_in_lab_with_its_number(course):
     assert catalog.exercises("14")
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_mutants_reveal_a_gap_in_an_exercise(course, capsys):
     assert main(["course", "test", "--course", str(course)]) == 0
     path = course / "ds101" / "lab_50_highest" / "exercises.py"

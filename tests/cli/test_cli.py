@@ -49,7 +49,7 @@ def test_json_is_all_that_is_printed(capsys):
     assert {check["name"] for check in outcome["checks"]} >= {"at most one leader per term"}
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_several_seeds_end_in_a_sum(command):
     told = command("run", "raft-failover", "--seeds", "3")
     for words in ("seed 2: passed", "Faults injected in 3 runs", "All 3 seeds passed."):

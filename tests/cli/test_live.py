@@ -10,7 +10,7 @@ from clusterlab.cli import system_checks as doctor
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_the_doctor_tries_what_a_live_cluster_needs(monkeypatch):
     assert doctor.try_live().status == "ok"
     monkeypatch.setattr("clusterlab.live.LiveCluster", broken)
@@ -25,7 +25,7 @@ def broken(*_: object, **__: object) -> None:
     raise OSError("read-only file system")
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_live_run_keeps_every_promise(capsys, tmp_path):
     page = tmp_path / "run.html"
     arguments = ["run", "raft-honest-fsync", "--engine", "live", "--json", "--html", str(page)]

@@ -44,9 +44,8 @@ def searched(victim, seed, **options):
 )
 def test_a_death_is_judged_by_what_users_got_and_only_if_a_worker_died(victim, options, seen):
     question = questions()["01/worker-dies"]
-    assert {question.seen(searched(victim, seed, **options)) for seed in range(scaled(20))} == {
-        seen
-    }
+    seeds = range(scaled(20))
+    assert {question.seen(searched(victim, seed, **options)) for seed in seeds} == {seen}
 
 
 @pytest.mark.parametrize(("victims", "seen"), [((), None), (("n4",), 1), (("n1", "lb"), 2)])

@@ -13,7 +13,7 @@ from tests.views.test_accessibility import complaints
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_question_is_answered_shown_and_judged_without_a_mouse(tmp_path):
     folder = write_lab(tmp_path, "from clusterlab import interview\ninterview.studio()")
     saved = tmp_path / "progress.jsonl"

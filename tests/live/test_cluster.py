@@ -223,7 +223,7 @@ def test_single_messages_are_held_released_and_dropped_on_their_way(cluster: Liv
 # --- clients ---
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_clients_share_one_process_and_can_be_struck_alone() -> None:
     def client(name: str, servers: tuple[str, ...]) -> Counter:
         return Counter(name, members=(name, servers[0]))
@@ -438,7 +438,7 @@ def test_classes_made_in_a_function_work_live() -> None:
         assert cluster.invoke("n1", Add(1)) == 6
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_paused_server_understands_a_client_that_came_meanwhile() -> None:
     class Parcel(Message):
         holds: Any
@@ -465,7 +465,7 @@ def test_a_paused_server_understands_a_client_that_came_meanwhile() -> None:
         until(cluster, lambda: cluster.state("n1")["held"] == (7,))
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_every_step_of_a_run_with_kills_replays_to_the_same_effects_and_disks() -> None:
     servers = Raft.group(3, election_timeout_ms=(300, 600), heartbeat_ms=60)
     writers = [

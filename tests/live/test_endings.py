@@ -175,7 +175,7 @@ def temporary(program: Program) -> list[Path]:
     return list(Path("/tmp").glob(f"clusterlab-{program.process.pid}-*"))
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_program_that_ends_by_itself_leaves_nothing_and_says_nothing(
     start: Callable[..., Program],
 ) -> None:
@@ -204,7 +204,7 @@ def test_ctrl_c_during_the_start_leaves_nothing(start: Callable[..., Program]) -
     assert temporary(program) == []
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_ctrl_c_in_the_middle_of_a_command_ends_in_one_line_and_leaves_nothing(
     start: Callable[..., Program],
 ) -> None:

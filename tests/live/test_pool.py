@@ -8,7 +8,7 @@ from clusterlab.live.pool import time_tasks
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_what_a_killed_process_was_doing_is_done_again_by_ray():
     seen = []
     watched = lambda trace: seen.append(len(trace))  # noqa: E731

@@ -12,7 +12,6 @@ import pytest
 from clusterlab.cli.maelstrom import NEXT_STEPS
 from clusterlab.core.errors import OperationUnknown
 from clusterlab.maelstrom import ProgramCluster, ProgramError
-from tests.effort import THOROUGH
 from tests.maelstrom.programs import SLOW_S, UNTIMED
 
 pytestmark = pytest.mark.slow
@@ -104,9 +103,16 @@ HANDLERS = {
 }
 
 
-@pytest.mark.parametrize("language", TOOLS if THOROUGH else ["python", "javascript", "go"])
+@pytest.mark.parametrize(
+    "language",
+    [
+        "python",
+        "javascript",
+        pytest.param("go", marks=pytest.mark.long),  # the first build compiles Go's own library
+        pytest.param("rust", marks=pytest.mark.thorough),  # downloads and compiles a crate
+    ],
+)
 def test_a_starter_passes_echo_and_its_helpers_work(language, command, tmp_path, monkeypatch):
-    """Rust downloads and compiles a crate, so only `make thorough` builds it."""
     if shutil.which(TOOLS[language]) is None:
         pytest.skip(f"{TOOLS[language]} is not installed")
     command("maelstrom", "new", language, str(tmp_path / "mine"))

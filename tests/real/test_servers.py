@@ -34,7 +34,7 @@ def test_a_dead_server_gets_no_requests_once_its_check_has_failed() -> None:
 
 @pytest.mark.real
 @pytest.mark.slow
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_database_that_dies_is_replaced_and_keeps_what_it_confirmed() -> None:
     # With this setting Patroni does not try to start a dead server again, but hands over at once.
     settings = {"primary_start_timeout": 0, "loop_wait": 1}

@@ -41,7 +41,7 @@ def in_both_themes(page: Any, within: str | None = None) -> list[str]:
     return found
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> None:
     trace = a_real_run()
     values = FieldHistory(trace).saved(0)
