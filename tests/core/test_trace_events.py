@@ -83,10 +83,10 @@ def optional_reads(source):
     for node in ast.walk(ast.parse(source)):
         match node:
             case ast.Call(
-                func=ast.Attribute(ast.Attribute(attr="data"), "get"), args=[ast.Constant(key), *_]
-            ) | ast.Compare(
-                ast.Constant(key), [ast.In() | ast.NotIn()], [ast.Attribute(attr="data")]
+                ast.Attribute(ast.Attribute(attr="data"), "get"), [ast.Constant(key), *_]
             ):
+                yield key
+            case ast.Compare(ast.Constant(key), _, [ast.Attribute(attr="data")]):
                 yield key
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from clusterlab.experiments import run_experiment
 from clusterlab.live.pool import time_tasks
+from tests.event_types import type_errors
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
@@ -17,6 +18,7 @@ def test_what_a_killed_process_was_doing_is_done_again_by_ray():
     assert outcome.ok, outcome.findings
     assert seen == sorted(seen)
     assert seen[-1] == len(outcome.trace)
+    assert type_errors(outcome.trace) == []
 
 
 def test_tasks_are_timed_on_ray_and_alone():

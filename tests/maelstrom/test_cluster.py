@@ -10,6 +10,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.trace import Trace
 from clusterlab.maelstrom import Limits, ProgramCluster, ProgramError, replay
 from clusterlab.views.feed import Feed
+from tests.event_types import type_errors
 from tests.maelstrom.programs import SLOW_S, UNTIMED, node
 
 pytestmark = pytest.mark.slow
@@ -43,6 +44,7 @@ def test_network_faults_apply_between_nodes_and_are_recorded(tmp_path):
         assert read(cluster, "n1") == ["n0", 3, 3]
         with pytest.raises(BadFault, match="can't be injected"):
             cluster.skew("n0", 5)
+    assert type_errors(cluster.trace) == []
     fired = Trace.load(cluster.trace.save(tmp_path / "trace.jsonl")).fault_counts()
     assert [fired[f"message {fate}"] for fate in ("partition", "lost", "duplicated")] == [1, 1, 1]
     with pytest.raises(ClusterStopped):

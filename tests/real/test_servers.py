@@ -15,6 +15,7 @@ from clusterlab.real.clients import Caller, Refused
 from clusterlab.real.postgres import PostgresSession
 from clusterlab.real.resp import RespConnection
 from clusterlab.real.slurm import Batch, SlurmCluster
+from tests.event_types import type_errors
 
 
 @pytest.mark.real
@@ -30,6 +31,7 @@ def test_a_dead_server_gets_no_requests_once_its_check_has_failed() -> None:
         cluster.run_until(lambda: cluster.invoke("c1", Read()) == "w1", what="its return")
         with pytest.raises(BadFault, match="kill a server"):
             cluster.isolate("w1")
+    assert type_errors(cluster.trace) == []
 
 
 @pytest.mark.real
@@ -101,6 +103,7 @@ def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() 
         }
         with pytest.raises(Refused, match="WRONGPASS"):
             RespConnection(cluster._port["m1"], "guessed").ask("GET", "x")
+    assert type_errors(cluster.trace) == []
 
 
 @pytest.mark.real
