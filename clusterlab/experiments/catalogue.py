@@ -26,8 +26,8 @@ from clusterlab.experiments.real.recorded import run_or_load_recording
 
 def _experiments() -> Iterator[type[Experiment]]:
     """Yield every experiment class that has a name, in definition order."""
-    here = __name__.rpartition(".")[0]
-    for folder in iter_modules([str(Path(__file__).parent)], f"{here}."):
+    package = __name__.rpartition(".")[0]
+    for folder in iter_modules([str(Path(__file__).parent)], f"{package}."):
         if folder.ispkg:
             for found in iter_modules(import_module(folder.name).__path__, f"{folder.name}."):
                 module = import_module(found.name)
@@ -126,21 +126,21 @@ def _run(
     experiment: Experiment,
     engine: str | None,
     seed: int,
-    tell: Callable[[str], None],
+    say: Callable[[str], None],
     node: type[Any] | None,
     options: Mapping[str, Any],
 ) -> Outcome:
     if engine in (None, "sim") and experiment.engine == "real":
-        run_again = partial(experiment.run, seed=seed, say=tell)
+        run_again = partial(experiment.run, seed=seed, say=say)
         callbacks = [option for option, value in options.items() if callable(value)]
         outcome = run_or_load_recording(
-            experiment.name, run_again, tell, engine or default_engine(), callbacks
+            experiment.name, run_again, say, engine or default_engine(), callbacks
         )
         outcome.labels = {**outcome.labels, **experiment.labels}  # recordings store only the keys
         return outcome
     return on_engine(
         engine or experiment.engine,
-        lambda chosen: copy(experiment).run(engine=chosen, seed=seed, say=tell, node=node),
+        lambda chosen: copy(experiment).run(engine=chosen, seed=seed, say=say, node=node),
     )
 
 

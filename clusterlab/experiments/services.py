@@ -122,8 +122,8 @@ def goodput_plot(cluster: BaseCluster, settle_s: int = 1) -> Plot:
     return Plot(
         {
             # This order gives the lines the same colors as in `charts.goodput`.
-            "Goodput": [(at, one.good) for at, one in seconds.items()],
-            "Offered load": [(at, one.offered) for at, one in seconds.items()],
+            "Goodput": [(at, second.good) for at, second in seconds.items()],
+            "Offered load": [(at, second.offered) for at, second in seconds.items()],
         },
         x_label="Time when the request was sent (s)",
         y_label="Requests per second",

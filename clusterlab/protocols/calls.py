@@ -364,7 +364,7 @@ class Caller(Node):
 
 def _fresh(arguments: tuple[Any, ...]) -> list[Any]:
     """Copy the messages among a procedure's arguments, so that each replay can change them."""
-    return [copy_value(one) if isinstance(one, Message) else one for one in arguments]
+    return [copy_value(value) if isinstance(value, Message) else value for value in arguments]
 
 
 class _Run:

@@ -86,7 +86,7 @@ def reply_with(serial: int, result: Any) -> Reply | Refused:
 
 
 class AnswerOverdue(Timer):
-    """Fires when a request times out without a reply."""
+    """The request timeout, which fires when a request has had no reply for `retry_ms`."""
 
 
 class TryAgain(Timer):

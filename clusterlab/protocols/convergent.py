@@ -151,4 +151,6 @@ class ConvergentStore(Node):
         return ""
 
     def drawing(self) -> list[draw.Figure]:
-        return [draw.Value(key, one.value) for key, versions in self.payload for one in versions]
+        return [
+            draw.Value(key, version.value) for key, versions in self.payload for version in versions
+        ]

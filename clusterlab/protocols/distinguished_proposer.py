@@ -134,5 +134,5 @@ class Distinguished(Paxos):
         super().learn(proposal)
 
     def status(self) -> dict[str, Any]:
-        shown = super().status()
-        return {**shown, "role": "leader"} if self.distinguished == self.id else shown
+        status = super().status()
+        return {**status, "role": "leader"} if self.distinguished == self.id else status

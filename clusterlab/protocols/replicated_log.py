@@ -220,8 +220,8 @@ class Replica(LogServer):
         If the log has no records from that epoch, report the latest earlier epoch instead.
         """
         if self.role == PRIMARY and m.epoch == self.epoch:
-            upto = [record.epoch for record in self.log if record.epoch <= m.asked]
-            self.send(src, EndOf(m.epoch, m.asked, upto[-1] if upto else 0, len(upto)))
+            epochs = [record.epoch for record in self.log if record.epoch <= m.asked]
+            self.send(src, EndOf(m.epoch, m.asked, epochs[-1] if epochs else 0, len(epochs)))
 
     def on_fetch(self, src: NodeId, m: Fetch) -> None:
         """Record a follower's progress, and send it the next records."""
@@ -260,8 +260,8 @@ class Replica(LogServer):
         new = (m.epoch, m.asked) == (self.epoch, self.last_epoch())
         if not new or self.agrees or self.leader is None:
             return
-        upto = sum(record.epoch <= m.found for record in self.log)
-        self.truncate(min(upto, m.length))
+        length = sum(record.epoch <= m.found for record in self.log)
+        self.truncate(min(length, m.length))
         if self.last_epoch() == m.found:
             self.agrees = True
             self.fetch()

@@ -46,6 +46,7 @@ class Book(Message):
     """A user operation that books a place on `trip` with all participants, or with none."""
 
     trip: str
+    """The transaction ID, here and in all messages of this protocol."""
 
 
 class Prepare(Message):
@@ -69,7 +70,7 @@ class Decision(Message):
 
 
 class Ask(Message):
-    """Participant to coordinator: asks for the decision on a prepared transaction."""
+    """Participant to coordinator: a decision request for a prepared transaction."""
 
     trip: str
 

@@ -49,7 +49,7 @@ def check_generals(size: int, traitor: NodeId, **options: Any) -> Report:
 def is_before_commit_phase(node: NodeView) -> bool:
     """Whether a replica has received no Commit from another one. This bounds a model."""
     votes = getattr(node, "commits", {}).values()
-    return all(vote.signer == node.id for some in votes for vote in some)
+    return all(vote.signer == node.id for group in votes for vote in group)
 
 
 def prepare_phase_model(nodes: Nodes) -> Model:

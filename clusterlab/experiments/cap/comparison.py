@@ -59,8 +59,8 @@ class CapComparison(Comparison):
             return
         raft, lease, crdt = (by_name[name] for name in ("raft", "lease", "crdt"))
         detail = ", ".join(f"{row.store} {row.read_ms:.0f} ms" for row in (crdt, lease, raft))
-        held = crdt.read_ms < raft.read_ms and lease.read_ms < raft.read_ms
-        yield Check("local reads are faster than quorum reads", held, detail)
+        ok = crdt.read_ms < raft.read_ms and lease.read_ms < raft.read_ms
+        yield Check("local reads are faster than quorum reads", ok, detail)
 
 
 class CapMinorityClient(CapComparison):

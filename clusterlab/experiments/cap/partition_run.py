@@ -188,18 +188,18 @@ class PartitionRun(Experiment):
 
     def script(self, cluster: BaseCluster, context: RunContext) -> None:
         pace = self.store.pace
-        few = self.minority_side(cluster)
-        one, other = self.readers
-        many = [node for node in cluster.servers if node not in few]
-        for number, side in enumerate((few, many), 1):
+        minority = self.minority_side(cluster)
+        first_reader, second_reader = self.readers
+        majority = [node for node in cluster.servers if node not in minority]
+        for number, side in enumerate((minority, majority), 1):
             work = _GetsAndPuts(f"c{number}", number, self.keys)
             cluster.add_client(self.client(cluster, f"c{number}", side, work))
             cluster.add_client(self.client(cluster, self.readers[number - 1], side, None))
         self.begin_ms = cluster.now_ms
         cluster.run(pace.whole_ms)
         self.cut_ms = cluster.now_ms
-        cluster.partition([*few, "c1", one], [*many, "c2", other])
-        context.say(f"the network is partitioned: {' '.join(few)} | {' '.join(many)}")
+        cluster.partition([*minority, "c1", first_reader], [*majority, "c2", second_reader])
+        context.say(f"the network is partitioned: {' '.join(minority)} | {' '.join(majority)}")
         cluster.run(pace.cut_ms)
         for client in ("c1", "c2"):
             cluster.kill(client)
@@ -207,7 +207,7 @@ class PartitionRun(Experiment):
         self.apart = {reader: self._read_all(cluster, reader) for reader in self.readers}
         cluster.heal()
         cluster.run(pace.mended_ms)
-        self._read_all(cluster, one)  # may trigger read repair
+        self._read_all(cluster, first_reader)  # may trigger read repair
         cluster.run(pace.mended_ms / 3)
         self.healed = {reader: self._read_all(cluster, reader) for reader in self.readers}
         self.measures = self._measure(cluster.history.operations)
@@ -251,7 +251,7 @@ class PartitionRun(Experiment):
     def _measure(self, history: Sequence[Operation]) -> StoreMetrics:
         whole = [op for op in history if op.outcome == "ok" and self._began(op, whole=True)]
         last = self.healed[self.readers[1]]
-        here, there = self.apart.values()
+        first, second = self.apart.values()
         return StoreMetrics(
             store=self.store.name,
             chose=self.store.chose,
@@ -262,7 +262,7 @@ class PartitionRun(Experiment):
             linearizable=ok_or_unknown(check_linearizability(history, KeyValue())),
             stale_reads=len(check_staleness(_without_siblings(history)).violations),
             divergent=tuple(
-                k for k in self.keys if k in here and k in there and here[k] != there[k]
+                k for k in self.keys if k in first and k in second and first[k] != second[k]
             ),
             lost=self._lost(history, last),
             siblings=sum(isinstance(value, Siblings) for value in last.values()),
@@ -317,8 +317,8 @@ class PartitionRun(Experiment):
 
     def checks(self, cluster: BaseCluster) -> Iterable[Check]:
         m = self.measures
-        here, there = self.healed.values()
-        same = here == there and len(here) == len(KEYS)
+        first, second = self.healed.values()
+        same = first == second and len(first) == len(KEYS)
         yield Check(
             "the majority side is available",
             m.majority > 0.3,

@@ -69,8 +69,8 @@ class CausalOrder(NamedTuple):
 @lru_cache(maxsize=100_000)
 def causal_order(past: Past) -> CausalOrder:
     """Compute Lamport's happens-before relation."""
-    events = tuple(one for row in past for one in row)
-    writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
+    events = tuple(item for row in past for item in row)
+    writes = {event.value: at for at, event in enumerate(events) if event.what == "writes"}
     before: dict[int, frozenset[int]] = {}
 
     def ancestors(at: int) -> frozenset[int]:
@@ -101,13 +101,13 @@ def _numbers_rise(world: GlobalState) -> PredicateResult:
 
 def _counts_tell(world: GlobalState) -> PredicateResult:
     events, before = causal_order(world.ghost)
-    for at, one in enumerate(events):
+    for at, event in enumerate(events):
         for place, other in enumerate(events):
-            by_clock, actual = _is_below(one.time, other.time), at in before[place]
+            by_clock, actual = _is_below(event.time, other.time), at in before[place]
             if actual != by_clock:
                 verb = "happened" if actual else "did not happen"
-                detail = f"“{one}” {verb} before “{other}”, but the vector clocks say otherwise"
-                return f"{detail}: {format_vector(one.time)} and {format_vector(other.time)}"
+                detail = f"“{event}” {verb} before “{other}”, but the vector clocks say otherwise"
+                return f"{detail}: {format_vector(event.time)} and {format_vector(other.time)}"
     return True
 
 
@@ -123,18 +123,22 @@ def _effects_have_more(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _is_below(one: Vector, other: Vector) -> bool:
-    return descends(other, one) and not descends(one, other)
+def _is_below(first: Vector, second: Vector) -> bool:
+    return descends(second, first) and not descends(first, second)
 
 
 def _keeps_what_nobody_replaced(world: GlobalState) -> PredicateResult:
     events, before = causal_order(world.ghost)
-    writes = {one.value: at for at, one in enumerate(events) if one.what == "writes"}
+    writes = {event.value: at for at, event in enumerate(events) if event.what == "writes"}
     for node in world.nodes:
-        known = {one.value for one in events if one.node == node.id}
-        kept = {one.value for one in node.kept.get(KEY, ())}
+        known = {event.value for event in events if event.node == node.id}
+        kept = {version.value for version in node.kept.get(KEY, ())}
         for value in sorted(known):
-            later = [one for one in sorted(known) if writes[value] in before[writes[one]]]
+            later = [
+                candidate
+                for candidate in sorted(known)
+                if writes[value] in before[writes[candidate]]
+            ]
             if later and value in kept:
                 who = events[writes[later[0]]].node
                 return (

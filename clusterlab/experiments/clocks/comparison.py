@@ -56,7 +56,7 @@ class ClockRun(Experiment):
             AT_ONCE: sum(value in ("red", "blue") for value in names),
         }
         detail = ", ".join(
-            f"{count} of {KEYS} {self.labels.get(what, what)}" for what, count in lost.items()
+            f"{count} of {KEYS} {self.labels.get(key, key)}" for key, count in lost.items()
         )
         context.say(detail)
         yield {**lost, "numbers with each write": self.numbers}

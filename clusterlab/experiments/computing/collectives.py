@@ -116,7 +116,7 @@ class AllReduce(Comparison):
         ]
 
     def compare(self) -> list[Check]:
-        star, tree, round_, *few = (run.took_ms for run in self.runs)
+        star, tree, round_, *small = (run.took_ms for run in self.runs)
         detail = f"star {star:,.0f} ms, tree {tree:,.0f} ms, ring {round_:,.0f} ms"
         checks = [
             Check(
@@ -124,10 +124,14 @@ class AllReduce(Comparison):
             ),
             Check("the ring is fastest for a large vector", round_ < min(star, tree), detail),
         ]
-        if few:
-            detail = f"star {few[0]:.1f} ms, tree {few[1]:.1f} ms, ring {few[2]:.1f} ms"
+        if small:
+            detail = f"star {small[0]:.1f} ms, tree {small[1]:.1f} ms, ring {small[2]:.1f} ms"
             checks.append(
-                Check("the ring is slowest for a small vector", few[2] > max(few[:2]), detail)
+                Check(
+                    "the ring is slowest for a small vector",
+                    small[2] > max(small[:2]),
+                    detail,
+                )
             )
         return checks
 
@@ -148,9 +152,9 @@ class Coupling(Comparison):
     def compare(self) -> Iterable[Check]:
         half = len(self.runs) // 2
         loose, tight = self.runs[half - 1], self.runs[-1]
-        held = loose.times > 0.4 * loose.size
+        ok = loose.times > 0.4 * loose.size
         detail = f"{loose.times:.3g}x speedup on {loose.size} machines"
-        yield Check("a loosely coupled job scales well", held, detail)
+        yield Check("a loosely coupled job scales well", ok, detail)
         detail = f"{tight.times:.3g}x speedup on {tight.size} machines"
         yield Check("a tightly coupled job scales poorly", tight.times < 0.4 * loose.times, detail)
 
@@ -211,5 +215,5 @@ class StepTimeRun(CollectiveRun):
         return {"ms a step": round(self.each_ms, 1)}
 
 
-def _counted(count: int, what: str) -> str:
-    return f"{count:,} {what}{'s' if count > 1 else ''}"
+def _counted(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'s' if count > 1 else ''}"

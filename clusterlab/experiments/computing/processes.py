@@ -90,12 +90,12 @@ class SequentialPool:
 
 def _write(trace: Trace, events: Iterable[tuple[float, str, str, int]]) -> None:
     """Write the events to the trace in the same format as `live.pool.Pool`."""
-    for at_s, process, what, piece in events:
-        if what == "dies":
+    for at_s, process, event, piece in events:
+        if event == "dies":
             trace.append(1000 * at_s, process, "kill", {})
             continue
-        trace.append(1000 * at_s, process, "note", {"name": f"task {what}", "data": piece})
-        if what == "ends":
+        trace.append(1000 * at_s, process, "note", {"name": f"task {event}", "data": piece})
+        if event == "ends":
             data: NoteData = {"name": "task counts", "data": (piece, process)}
             trace.append(1000 * at_s, process, "note", data)
 

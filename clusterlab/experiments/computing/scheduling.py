@@ -182,8 +182,8 @@ LATE = 99
 
 def unequal_users_jobs(random: Random) -> Jobs:
     """Generate forty jobs from Ann, followed a moment later by one from Bob."""
-    many = ((n, Job(n, 1, random.randint(200, 400), 400, "ann")) for n in range(1, 41))
-    return (*many, (100, Job(LATE, 1, 200, 200, "bob")))
+    anns_jobs = ((n, Job(n, 1, random.randint(200, 400), 400, "ann")) for n in range(1, 41))
+    return (*anns_jobs, (100, Job(LATE, 1, 200, 200, "bob")))
 
 
 class FairShareScheduling(Comparison):

@@ -28,8 +28,8 @@ class Amdahl(Comparison):
 
     def parts(self) -> Sequence[WordCountRun]:
         self.counts = (1, 5) if self.live else (1, *self.workers)
-        all_ = [self._run(f"{n} workers" if n > 1 else "1 worker", n, 1) for n in self.counts]
-        return all_ if self.live else [*all_, self._run("50 workers, 50 times the text", 50, 50)]
+        runs = [self._run(f"{n} workers" if n > 1 else "1 worker", n, 1) for n in self.counts]
+        return runs if self.live else [*runs, self._run("50 workers, 50 times the text", 50, 50)]
 
     def _run(self, name: str, workers: int, texts: int) -> WordCountRun:
         nodes = computing_cluster(workers, word_ms=10, pieces=workers, prepare_ms=500)

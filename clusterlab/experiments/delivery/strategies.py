@@ -92,7 +92,7 @@ class DeliveryStrategies(Comparison):
         self.network = Network(delay_ms, loss, duplicate, reorder)
 
     def parts(self) -> Sequence[Experiment]:
-        return [PaymentsRun(way, self.network) for way in STRATEGIES]
+        return [PaymentsRun(strategy, self.network) for strategy in STRATEGIES]
 
     def compare(self) -> Iterable[Check]:
         once, retry, numbers, order = (run.counts for run in self.runs)
@@ -101,20 +101,20 @@ class DeliveryStrategies(Comparison):
         yield Check(
             "without retries, some payments are never made", not bad or once["never"] > 0, detail
         )
-        held = not retry["never"] and (not bad or retry["twice or more"] > 0)
+        ok = not retry["never"] and (not bad or retry["twice or more"] > 0)
         detail = f"{retry['twice or more']} of {SALES}"
-        yield Check("with retries, every payment is made, but some are made twice", held, detail)
-        held = numbers["once"] == SALES and (not bad or numbers["out of order"] > 0)
+        yield Check("with retries, every payment is made, but some are made twice", ok, detail)
+        ok = numbers["once"] == SALES and (not bad or numbers["out of order"] > 0)
         detail = f"{numbers['out of order']} of {SALES}"
         yield Check(
             "with idempotency keys, each payment is made once, but some are out of order",
-            held,
+            ok,
             detail,
         )
-        held = order["once"] == SALES and not order["out of order"]
-        yield Check("with keys and ordering, each payment is made once and in order", held, "")
-        held = self.network.loss < 0.2 or self.runs[3].last_ms > self.runs[2].last_ms
-        yield Check("enforcing the order takes longer", held, "")
+        ok = order["once"] == SALES and not order["out of order"]
+        yield Check("with keys and ordering, each payment is made once and in order", ok, "")
+        ok = self.network.loss < 0.2 or self.runs[3].last_ms > self.runs[2].last_ms
+        yield Check("enforcing the order takes longer", ok, "")
 
 
 @aliases(patience_ms="timeout_ms")
@@ -158,9 +158,9 @@ class TimeoutRun(BankRun):
         cluster.run(LATE_MS)
         self.later = delivery.deliveries(cluster.trace)["once"]
         context.say("the shop stops waiting, and half a second later we check the bank's records")
-        heard = cluster.trace.of("return")[0].data["outcome"]
+        outcome = cluster.trace.of("return")[0].data["outcome"]
         yield {
-            "the shop heard": "nothing" if heard == "info" else "an answer",
+            "the shop heard": "nothing" if outcome == "info" else "an answer",
             "paid at the timeout": bool(self.at_timeout),
             "paid half a second later": bool(self.later),
         }

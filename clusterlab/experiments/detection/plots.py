@@ -19,7 +19,11 @@ AFTER_CRASH_MS = 5_000
 def wrongly_suspected(cluster: BaseCluster, by: NodeId) -> list[tuple[float, NodeId]]:
     """Return the time (s) and the suspect of each of one node's false positives."""
     found = suspicion_events(cluster.trace)
-    return [(one.at_ms / 1000, one.of) for one in found if one.by == by and one.since_ms is None]
+    return [
+        (event.at_ms / 1000, event.of)
+        for event in found
+        if event.by == by and event.since_ms is None
+    ]
 
 
 def _running_total(cluster: BaseCluster, until_s: float) -> list[tuple[float, int]]:
@@ -65,7 +69,7 @@ def compare_detectors(detectors: Mapping[str, Sequence[Node]], mean_delay_ms: fl
         cluster.kill("n2")
         cluster.run(AFTER_CRASH_MS)
         if cluster.status("n1")["suspects"]:
-            last = [one for one in suspicion_events(cluster.trace) if one.by == "n1"][-1]
+            last = [event for event in suspicion_events(cluster.trace) if event.by == "n1"][-1]
             results.append(f"{name} {last.since_ms or 0:,.0f} ms")
         else:
             results.append(f"{name} not detected")

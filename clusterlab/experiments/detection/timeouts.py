@@ -110,15 +110,15 @@ class AdaptiveTimeout(Comparison):
 
     def compare(self) -> Iterable[Check]:
         _, short, long_night, _, phi_night, phi_day = self.runs
-        held = short.false_positives_per_minute > 20 * phi_day.false_positives_per_minute
+        ok = short.false_positives_per_minute > 20 * phi_day.false_positives_per_minute
         yield check_with_values(
             "150 ms is too short during the day",
-            held,
+            ok,
             false_positives_per_minute=short.false_positives_per_minute,
         )
-        held = long_night.detection_ms > 500
+        ok = long_night.detection_ms > 500
         yield check_with_values(
-            "600 ms is needlessly long at night", held, ms_to_detect_a_crash=long_night.detection_ms
+            "600 ms is needlessly long at night", ok, ms_to_detect_a_crash=long_night.detection_ms
         )
         yield Check(
             "the phi detector waits longer during the day",

@@ -67,6 +67,6 @@ class FindingThePrimary(Comparison):
         yield Check(
             "with a floating IP, the client reconnects quickly", address.redirect_ms < 500, detail
         )
-        held = address.redirect_ms < dns.redirect_ms < self.ttl_ms + 500
+        ok = address.redirect_ms < dns.redirect_ms < self.ttl_ms + 500
         detail = f"{dns.redirect_ms:.0f} ms after the standby took over"
-        yield Check("with DNS, the client uses the cached address until it expires", held, detail)
+        yield Check("with DNS, the client uses the cached address until it expires", ok, detail)

@@ -36,16 +36,22 @@ class PartitionedManagersRun(Experiment):
             waits: dict[str, Any] = {"every_ms": (20, 40), "retry_ms": 150, "give_up_ms": 1000}
             cluster.add_client(Client(client, servers=(near, far), workload=work, **waits))
         cluster.run(800)
-        cut_ms = cluster.now_ms
+        partition_ms = cluster.now_ms
         cluster.partition(["n1", "m1", "c1"], ["n2", "m2", "m3", "c2"])
         context.say("the two sites are partitioned: n1 m1 | n2 m2 m3")
         cluster.run(PARTITION_MS)
         during = [
-            op for op in cluster.history.ok() if cut_ms + 50 < op.invoked_ms < cut_ms + PARTITION_MS
+            op
+            for op in cluster.history.ok()
+            if partition_ms + 50 < op.invoked_ms < partition_ms + PARTITION_MS
         ]
-        here = max((op.returned_ms or 0 for op in during if op.client == "c1"), default=cut_ms)
-        there = next((op.returned_ms or 0 for op in during if op.client == "c2"), here)
-        self.both_ms = max(0.0, here - there)
+        old_last_ms = max(
+            (op.returned_ms or 0 for op in during if op.client == "c1"), default=partition_ms
+        )
+        new_first_ms = next(
+            (op.returned_ms or 0 for op in during if op.client == "c2"), old_last_ms
+        )
+        self.both_ms = max(0.0, old_last_ms - new_first_ms)
         promoted = any(op.client == "c2" for op in during)
         cluster.heal()
         cluster.run(1_500)
@@ -72,16 +78,16 @@ class FailoverSplitBrain(Comparison):
     labels = {"no fence": "no fencing", "a lease": "with a lease"}
 
     def compare(self) -> Iterable[Check]:
-        bare, leased = self.runs
-        held = bare.both_ms > PARTITION_MS / 2
-        detail = f"{bare.both_ms:.0f} of {PARTITION_MS} ms"
+        unfenced, leased = self.runs
+        ok = unfenced.both_ms > PARTITION_MS / 2
+        detail = f"{unfenced.both_ms:.0f} of {PARTITION_MS} ms"
         yield Check(
-            "without fencing, there are two primaries for most of the partition", held, detail
+            "without fencing, there are two primaries for most of the partition", ok, detail
         )
         yield Check(
             "with a lease, there are never two primaries",
             leased.both_ms == 0,
             f"{leased.both_ms:.0f} ms",
         )
-        detail = f"{bare.lost} writes lost without the lease, and {leased.lost} with it"
-        yield Check("the lease limits the data loss", bare.lost > 2 * leased.lost, detail)
+        detail = f"{unfenced.lost} writes lost without the lease, and {leased.lost} with it"
+        yield Check("the lease limits the data loss", unfenced.lost > 2 * leased.lost, detail)

@@ -29,10 +29,10 @@ class BalancerCrashRun(ServiceRun):
     }
 
     def figures(self, cluster: BaseCluster) -> Metrics:
-        all_, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
+        overall, first_attempt = self.stats(CRASH_MS), self.stats(CRASH_MS, within_ms=TIMEOUT_MS)
         return {
-            "no answer, %": round(100 * (1 - all_.share)),
-            "at the second attempt, %": round(100 * (all_.share - first_attempt.share)),
+            "no answer, %": round(100 * (1 - overall.share)),
+            "at the second attempt, %": round(100 * (overall.share - first_attempt.share)),
         }
 
 
@@ -46,8 +46,11 @@ class BalancerDies(Comparison):
         def run(name: str, balancers: int, *faults: Any) -> ServiceRun:
             _, *servers = behind_balancer(service_ms=Exponential(SERVICE_MS))
             names = tuple(f"lb{number}" for number in range(1, balancers + 1))
-            all_ = tuple(node.id for node in servers)
-            nodes: list[Node] = [*(TwoChoices(name, servers=all_) for name in names), *servers]
+            server_ids = tuple(node.id for node in servers)
+            nodes: list[Node] = [
+                *(TwoChoices(name, servers=server_ids) for name in names),
+                *servers,
+            ]
             retrying_users = Users("users", to=names, per_s=100, timeout_ms=TIMEOUT_MS, attempts=2)
             return BalancerCrashRun(
                 name, nodes, retrying_users, 7_000, [(CRASH_MS, Kill("lb1")), *faults]
@@ -62,8 +65,8 @@ class BalancerDies(Comparison):
         ]
 
     def compare(self) -> Iterable[Check]:
-        one, standby, four = (run.stats(CRASH_MS).share for run in self.runs)
-        yield Check("with one balancer, all requests fail", one == 0, f"{one:.0%} succeed")
+        single, standby, four = (run.stats(CRASH_MS).share for run in self.runs)
+        yield Check("with one balancer, all requests fail", single == 0, f"{single:.0%} succeed")
         yield Check(
             "with a standby balancer, some requests fail",
             0.4 < standby < 0.9,

@@ -110,13 +110,13 @@ class StaleLoadBoard(Comparison):
         return [ServiceRun(name, nodes, users(per_s), 5_000) for name, nodes in clusters.items()]
 
     def compare(self) -> Iterable[Check]:
-        fresh, older, old, none = (run.stats(1_000).mean_ms for run in self.runs)
+        fresh, older, old, random = (run.stats(1_000).mean_ms for run in self.runs)
         detail = (
-            f"mean latency is {none:.0f} ms with random choice, and {fresh:.0f}, {older:.0f} and "
+            f"mean latency is {random:.0f} ms with random choice, and {fresh:.0f}, {older:.0f} and "
             f"{old:.0f} ms with increasingly stale load reports"
         )
-        yield Check("fresh load reports beat random choice", fresh < none, detail)
-        yield Check("stale load reports are worse than random choice", old > 1.5 * none, detail)
+        yield Check("fresh load reports beat random choice", fresh < random, detail)
+        yield Check("stale load reports are worse than random choice", old > 1.5 * random, detail)
         yield Check("latency grows with the age of the reports", fresh < older < old, detail)
 
 

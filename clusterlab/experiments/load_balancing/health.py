@@ -75,13 +75,13 @@ class ActiveActiveNoSpare(Comparison):
         return [run(0.3), run(0.6)]
 
     def compare(self) -> Iterable[Check]:
-        spare, none = (run.stats(13_000).share for run in self.runs)
+        spare, no_spare = (run.stats(13_000).share for run in self.runs)
         before = self.runs[1].stats(0, 1_400).share
         yield Check("requests succeed before the crash", before > 0.95, f"{before:.0%} succeed")
         yield Check(
             "at 60% utilization, the remaining server is overloaded",
-            none < 0.4,
-            f"{none:.0%} succeed",
+            no_spare < 0.4,
+            f"{no_spare:.0%} succeed",
         )
         yield Check(
             "at 30% utilization, the remaining server keeps up",

@@ -103,15 +103,15 @@ class RetryBudget(Comparison):
         ]
 
     def compare(self) -> Iterable[Check]:
-        none, some = (run.stats().share for run in self.runs[:2])
+        no_retries, with_retries = (run.stats().share for run in self.runs[:2])
         counts = [run.states["users"] for run in self.runs[2:]]
         bounded, free = (1 + count["retries"] / count["number"] for count in counts)
-        detail = f"1 of 20 servers down, no retries: {none:.1%} of requests succeed"
-        yield Check("without retries, 1 request in 20 fails", 0.9 < none < 0.985, detail)
-        detail = f"1 of 20 servers down, retry budget: {some:.1%} of requests succeed"
+        detail = f"1 of 20 servers down, no retries: {no_retries:.1%} of requests succeed"
+        yield Check("without retries, 1 request in 20 fails", 0.9 < no_retries < 0.985, detail)
+        detail = f"1 of 20 servers down, retry budget: {with_retries:.1%} of requests succeed"
         yield Check(
             "with a retry budget, retries hide almost all errors from the failed server",
-            some > 0.985,
+            with_retries > 0.985,
             detail,
         )
         detail = f"all servers down, retry budget: {bounded:.2f} attempts per request"
@@ -132,19 +132,19 @@ class RetriesMultiply(Comparison):
         def run(name: str, attempts: int) -> ServiceRun:
             layers = [Tier(f"t{i}", to=(f"t{i + 1}",), attempts=attempts) for i in (1, 2)]
             last = Tier("t3", to=("db",), attempts=attempts)
-            one = Users("user", to=("t1",), per_s=100, attempts=3, requests_max=1)
-            return ServiceRun(name, [*layers, last, FailsFast("db")], one, 1_000)
+            user = Users("user", to=("t1",), per_s=100, attempts=3, requests_max=1)
+            return ServiceRun(name, [*layers, last, FailsFast("db")], user, 1_000)
 
         runs = [run("at one layer", 1), run("at every layer", 3)]
         runs[0].record = True
         return runs
 
     def compare(self) -> Iterable[Check]:
-        one, every = (run.calls["db"] for run in self.runs)
-        detail = f"the database gets {every} calls if every layer retries"
-        yield Check("retrying at every layer multiplies the load", every == 81, detail)
+        one_layer, every_layer = (run.calls["db"] for run in self.runs)
+        detail = f"the database gets {every_layer} calls if every layer retries"
+        yield Check("retrying at every layer multiplies the load", every_layer == 81, detail)
         yield Check(
             "retrying at a single layer avoids retry amplification",
-            one == 3,
-            f"the database gets {one} calls if only one layer retries",
+            one_layer == 3,
+            f"the database gets {one_layer} calls if only one layer retries",
         )

@@ -117,13 +117,13 @@ class PartialResults(Comparison):
     def compare(self) -> Iterable[Check]:
         whole, partial = self.runs
         parts = [operation.value for operation in partial.history.ok()]
-        completeness = sum(some for some, _ in parts) / sum(every for _, every in parts)
+        completeness = sum(count for count, _ in parts) / sum(every for _, every in parts)
         slow = partial.stats().p95_ms
         detail = f"p95 {whole.stats().p95_ms:.0f} ms"
         yield Check("waiting for every worker is slow", whole.stats().p95_ms >= SLOW_MS, detail)
         yield Check("a deadline keeps latency low", slow < SLOW_MS, f"p95 {slow:.0f} ms")
-        held = completeness > (0.6 if self.live else 0.97)
-        yield Check("responses are nearly complete", held, f"{completeness:.1%} of the data")
+        ok = completeness > (0.6 if self.live else 0.97)
+        yield Check("responses are nearly complete", ok, f"{completeness:.1%} of the data")
 
 
 class LeaderBottleneck(Comparison):
@@ -163,11 +163,11 @@ class LeaderSinglePoint(Comparison):
 
     def compare(self) -> Iterable[Check]:
         (run,) = self.runs
-        one, none = run.stats(2_000, 3_500), run.stats(4_200)
+        worker_down, leader_down = run.stats(2_000, 3_500), run.stats(4_200)
         incomplete = [op.value for op in run.history.ok() if op.value == (3, 4)]
-        detail = f"after a worker crashes, {one.share:.0%} of requests succeed"
-        yield Check("the service survives a worker crash", one.share > 0.9, detail)
+        detail = f"after a worker crashes, {worker_down.share:.0%} of requests succeed"
+        yield Check("the service survives a worker crash", worker_down.share > 0.9, detail)
         detail = f"{len(incomplete)} responses contain results from only three of the four workers"
         yield Check("its responses are incomplete", len(incomplete) > 20, detail)
-        detail = f"after the leader crashes, {none.answered} requests succeed"
-        yield Check("the service doesn't survive a leader crash", none.answered == 0, detail)
+        detail = f"after the leader crashes, {leader_down.answered} requests succeed"
+        yield Check("the service doesn't survive a leader crash", leader_down.answered == 0, detail)

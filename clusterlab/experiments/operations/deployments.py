@@ -87,17 +87,17 @@ class RolloutRun(ServiceRun):
                     return
             self.mixed_ms = (done_ms[0], begun_ms)
 
-    def _replace(self, cluster: BaseCluster, some: Sequence[NodeId], version: Version) -> None:
-        for server in some:
+    def _replace(self, cluster: BaseCluster, batch: Sequence[NodeId], version: Version) -> None:
+        for server in batch:
             cluster.invoke(server, Install(version))
             if self._drains:
                 cluster.invoke("lb", Drain(server))
         if self._drains:
             cluster.run(FINISHES_MS)
-        for server in some:
+        for server in batch:
             cluster.kill(server)
         cluster.run(self._stopped_ms)
-        for server in some:
+        for server in batch:
             cluster.restart(server)
             if self._drains:
                 cluster.invoke("lb", Admit(server))
@@ -187,8 +187,8 @@ class VersionSkew(Comparison):
         steps, once = _upgrades(self)
         during = once.stats(*once.mixed_ms).share
         after, two_phase = once.stats(once.over_ms).share, steps.stats().share
-        held = during < 0.8
-        yield Check("mixed versions cause errors", held, f"{during:.0%} succeed")
+        ok = during < 0.8
+        yield Check("mixed versions cause errors", ok, f"{during:.0%} succeed")
         yield Check("errors stop when the rollout ends", after == 1, f"{after:.0%} succeed")
         yield Check(
             "a two-phase rollout causes no errors", two_phase == 1, f"{two_phase:.0%} succeed"
@@ -206,11 +206,11 @@ class Canary(Comparison):
         return [RolloutRun("a canary", broken, canary=True), RolloutRun("no canary", broken)]
 
     def compare(self) -> Iterable[Check]:
-        canary, none = _upgrades(self)
+        canary, no_canary = _upgrades(self)
         yield check_with_values(
             "without a canary, every request eventually fails",
-            none.stats(none.over_ms).share == 0,
-            succeed=f"{none.stats(none.over_ms).share:.0%}",
+            no_canary.stats(no_canary.over_ms).share == 0,
+            succeed=f"{no_canary.stats(no_canary.over_ms).share:.0%}",
         )
         yield check_with_values(
             "with a canary, only a few requests fail before the rollback",

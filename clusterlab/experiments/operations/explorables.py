@@ -39,7 +39,11 @@ def alert_window(window_minutes: int = 1, threshold_percent: float = 20) -> Plot
     rates = []
     for end in range(1, len(samples) + 1):
         window = samples[max(0, end - window_minutes) : end]
-        rates.append(100 * sum(one.errors for one in window) / sum(one.requests for one in window))
+        rates.append(
+            100
+            * sum(sample.errors for sample in window)
+            / sum(sample.requests for sample in window)
+        )
     periods = groupby(range(len(rates)), lambda minute: rates[minute] > threshold_percent)
     firing = [[*minutes] for fires, minutes in periods if fires]
     result = score_alerts([range(minutes[0], minutes[-1] + 1) for minutes in firing], outages)

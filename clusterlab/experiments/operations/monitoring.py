@@ -125,8 +125,8 @@ class AlertRules(Experiment):
         cluster.run_until(lambda: cluster.state("metrics")["sent"] == last, what="the last minute")
         cluster.run(100)
         self.rung = {name: self._judged(cluster.trace, name) for name in self.rules}
-        for name, rung in self.rung.items():
-            context.say(f"{self.labels.get(name, name)}: {len(rung.false)} false alarms")
+        for name, score in self.rung.items():
+            context.say(f"{self.labels.get(name, name)}: {len(score.false)} false alarms")
         minute, busy, hour, five = list(self.rung.values())[:4]
         outages = len(self.nights.outages)
         late = min((minutes for minutes in hour.noticed if minutes is not None), default=0)
@@ -154,13 +154,13 @@ class AlertRules(Experiment):
         return score_alerts(rings, self.nights.outages)
 
     def rows(self, figures: dict[str, Row]) -> dict[str, Row]:
-        return {name: _row(rung) for name, rung in self.rung.items()}
+        return {name: _row(score) for name, score in self.rung.items()}
 
 
-def _row(rung: AlertScore) -> Row:
-    noticed = [minutes for minutes in rung.noticed if minutes is not None]
+def _row(score: AlertScore) -> Row:
+    noticed = [minutes for minutes in score.noticed if minutes is not None]
     return {
-        "false alarms": len(rung.false),
-        "outages noticed": f"{len(noticed)} of {len(rung.noticed)}",
+        "false alarms": len(score.false),
+        "outages noticed": f"{len(noticed)} of {len(score.noticed)}",
         "after, minutes": sum(noticed) / len(noticed) if noticed else "never",
     }

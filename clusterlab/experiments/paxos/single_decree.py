@@ -132,10 +132,10 @@ class PaxosNoPhase1(SingleDecree):
         notes = [note for note in cluster.trace.notes("chosen") if note.node == "l1"]
         learned = list(dict.fromkeys(note.data["data"].value for note in notes))
         events, found = shortest_disagreement()
-        held = reported_values(cluster) == {"p1": ["blue"], "p2": ["green"]}
+        ok = reported_values(cluster) == {"p1": ["blue"], "p2": ["green"]}
         yield Check(
             "the proposers report different values",
-            held,
+            ok,
             f"they returned {reported_values(cluster)}",
         )
         yield Check(

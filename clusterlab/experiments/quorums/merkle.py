@@ -35,8 +35,8 @@ class AntiEntropyRun(Experiment):
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
 
         def equal() -> bool:
-            one, other = (cluster.state(node)["versions"] for node in cluster.servers)
-            return bool(one == other)
+            first, second = (cluster.state(node)["versions"] for node in cluster.servers)
+            return bool(first == second)
 
         cluster.run(600)
         cluster.run_until(equal, what="the replicas to converge")
@@ -50,9 +50,11 @@ class AntiEntropyRun(Experiment):
         context.say(detail)
         yield {"versions sent": versions, "hashes sent": hashes}
         if self.node is TreeStore:
-            few = versions <= 20 * self.differing_keys
+            is_small = versions <= 20 * self.differing_keys
             yield Check(
-                "matching key ranges aren't sent", few or self.differing_keys > KEYS // 20, detail
+                "matching key ranges aren't sent",
+                is_small or self.differing_keys > KEYS // 20,
+                detail,
             )
             return
         yield Check("every key is sent", versions >= KEYS, detail)

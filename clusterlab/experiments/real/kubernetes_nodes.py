@@ -57,15 +57,15 @@ class KubernetesNodeCrash(KubernetesExperiment):
         cluster.run_until_ready(web=3, db=1)
         victim = node_of(cluster, "db-0")
         context.say(f"{victim} crashes while running {', '.join(cluster.running(victim))}")
-        died_ms = cluster.now_ms
+        crashed_ms = cluster.now_ms
         cluster.kill(victim)
         cluster.run_until(
             lambda: victim in cluster.unready_nodes(), what="the node to be marked NotReady"
         )
-        noticed_s = (cluster.now_ms - died_ms) / 1000
+        noticed_s = (cluster.now_ms - crashed_ms) / 1000
         context.say(f"after {noticed_s:.1f} s, the node is marked NotReady")
         cluster.run_until(lambda: cluster.ready("web") == 3, what="a replacement web pod")
-        replaced_s = (cluster.now_ms - died_ms) / 1000
+        replaced_s = (cluster.now_ms - crashed_ms) / 1000
         context.say(f"after {replaced_s:.1f} s, web has three pods again")
         cluster.run(10_000)
         left = cluster.phase("db-0")

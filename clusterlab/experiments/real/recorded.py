@@ -96,9 +96,9 @@ def load_recording(name: str, introduce: Say, say: Say) -> Outcome:
 def save_recording(name: str, outcome: Outcome, said: list[str]) -> Path:
     """Save a finished run as a recording, and return the file's path."""
     system = name.partition("-")[0]
-    of = f"{SYSTEMS.get(system, system)} {_version(name, system)}"
+    software = f"{SYSTEMS.get(system, system)} {_version(name, system)}"
     recording: dict[str, Any] = {
-        "of": f"{of} ({datetime.now(UTC):%B %Y})",
+        "of": f"{software} ({datetime.now(UTC):%B %Y})",
         "said": said,
         "outcome": {
             "experiment": outcome.experiment,

@@ -24,9 +24,9 @@ class HotKey(Comparison):
 
     def parts(self) -> Sequence[ServiceRun]:
         make = partial(behind_balancer, service_ms=SERVICE_MS)
-        many = users(PER_S, keys=5_000, popular=POPULAR, requests_max=900)
+        traffic = users(PER_S, keys=5_000, hot_key_fraction=POPULAR, requests_max=900)
         runs = [
-            ServiceRun(name, make(policy, servers=servers), many, 6_000, rest_ms=5_000)
+            ServiceRun(name, make(policy, servers=servers), traffic, 6_000, rest_ms=5_000)
             for name, policy, servers in (
                 ("5 servers", "hash modulo", 5),
                 ("20 servers", "hash modulo", 8 if self.live else 20),

@@ -19,11 +19,11 @@ class PowerSwitchOperator:
     def run(self, ms: float) -> list[NodeId]:
         """Run the cluster for `ms` milliseconds, and return the nodes that were powered off."""
         until_ms = self.cluster.now_ms + ms
-        cut: list[NodeId] = []
+        powered_off: list[NodeId] = []
         while self.cluster.now_ms < until_ms:
             self.cluster.run(min(SLICE_MS, until_ms - self.cluster.now_ms))
-            cut += self.power_off()
-        return cut
+            powered_off += self.power_off()
+        return powered_off
 
     def power_off(self) -> list[NodeId]:
         """Kill the nodes that the switch has turned off since the last call, and return them."""

@@ -73,12 +73,12 @@ class CommitInDoubt(Experiment):
         )
         yield {"away, ms": DOWNTIME_MS, "in doubt at its return": min(waited)}
         booked = [sorted(cluster.state(name)["booked"]) for name in SERVERS]
-        held = waited == [len(SERVERS)] * 2
+        ok = waited == [len(SERVERS)] * 2
         detail = (
             f"{waited[0]} of {len(SERVERS)} participants were in doubt after the first crash, and "
             f"{waited[1]} after the second"
         )
-        yield Check("every participant is in doubt while the coordinator is down", held, detail)
+        yield Check("every participant is in doubt while the coordinator is down", ok, detail)
         yield Check(
             "the first trip is aborted everywhere, and the second is committed everywhere",
             booked == [["bob"]] * len(SERVERS),

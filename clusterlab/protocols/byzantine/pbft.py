@@ -203,8 +203,8 @@ class PBFT(Node):
 
     def on_pre_prepare(self, src: NodeId, m: PrePrepare) -> None:
         """Phase 1: accept the primary's assignment, and tell the other replicas about it."""
-        if objection := self.rejection_reason(src, m):
-            self.note("rejects", objection)
+        if reason := self.rejection_reason(src, m):
+            self.note("rejects", reason)
             return
         self.accepted[m.seq] = m
         if src != self.id:  # the PrePrepare itself is the primary's vote

@@ -42,7 +42,7 @@ class ClockStore(Node):
 
     members: tuple[NodeId, ...]
 
-    kept: dict[str, tuple[Written, ...]] = durable({})
+    kept: dict[str, tuple[Written, ...]] = durable({})  # key -> its current versions
 
     @classmethod
     def group(cls, size: int = 3, **options: Any) -> list[Self]:

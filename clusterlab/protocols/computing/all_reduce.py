@@ -33,7 +33,7 @@ Numbers: TypeAlias = tuple[int, ...]
 
 
 class Part(Message):
-    """The numbers sent in one step of a round."""
+    """A chunk: the numbers that are sent in one step of a round."""
 
     round: int
     step: int
@@ -104,7 +104,7 @@ class Member(Node):
     is_ready: bool = volatile(False)
     """Whether this member has computed its vector for the current round."""
     early: dict[tuple[int, int], Numbers] = volatile({})
-    """Parts that have arrived but haven't been used yet, by round and step."""
+    """The receive buffer: chunks that haven't been processed yet, by round and step."""
     line: list[tuple[NodeId, Part]] = volatile([])
     """The network card's queue of (receiver, part) pairs."""
 
@@ -239,8 +239,8 @@ class Member(Node):
 
     def status(self) -> dict[str, Any]:
         last = self.round if self.rounds is None else self.rounds
-        is_over = self.round > last
-        activity = "done" if is_over else "waiting" if self.is_ready else "computing"
+        is_done = self.round > last
+        activity = "done" if is_done else "waiting" if self.is_ready else "computing"
         return {"role": "worker", "label": f"round {min(self.round, last)}, {activity}"}
 
 
@@ -330,6 +330,7 @@ class Ring(Member):
     """
 
     shares: list[Numbers] = volatile([])
+    """This member's chunks of the vector, which become partial sums and then complete sums."""
 
     @property
     def right_neighbor(self) -> NodeId:

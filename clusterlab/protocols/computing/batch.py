@@ -22,7 +22,7 @@ from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, v
 
 @aliases(most_ms="time_limit_ms")
 class Job(Message):
-    """A job that needs `machines` machines at the same time, for `for_ms`.
+    """A job that needs `machines` machines at the same time, for the duration `for_ms`.
 
     `number` must be unique. `limit_ms` is the time limit that the owner declares, after which the
     job is killed. If `limit_ms` is 0, the limit is the job's actual running time.

@@ -240,7 +240,7 @@ class JobLeader(Node):
     def reassign_work(self, worker: NodeId) -> None:
         """Forget this worker's running and finished pieces, so that they are re-executed."""
         self.doing.pop(worker, None)
-        self.kept = {piece: keeper for piece, keeper in self.kept.items() if keeper != worker}
+        self.kept = {piece: holder for piece, holder in self.kept.items() if holder != worker}
 
     def describe_change(self, name: str, before: Self) -> str:
         if name == "silent" and (dead := self.silent - before.silent):

@@ -89,7 +89,7 @@ class FairShare(Backfill):
 
 
 class OneByOne(FirstCome):
-    """A broken policy: two gangs can each hold half of the machines and deadlock."""
+    """Incremental allocation, a broken policy: two partial gangs can deadlock."""
 
     lacking: list[int] = durable([])
     """The runs that don't have all of their machines yet."""

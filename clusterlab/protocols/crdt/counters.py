@@ -85,8 +85,8 @@ class GrowOnlyCounter(Replica):
 class Counter(Replica):
     """The PN-counter: one G-counter for increments and another for decrements."""
 
-    ups: dict[NodeId, int] = durable({})
-    downs: dict[NodeId, int] = durable({})
+    ups: dict[NodeId, int] = durable({})  # P, the increments at each replica
+    downs: dict[NodeId, int] = durable({})  # N, the decrements at each replica
     replicated_fields: ClassVar[tuple[str, ...]] = ("ups", "downs")
 
     def on_start(self) -> None:

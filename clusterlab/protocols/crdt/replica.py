@@ -102,8 +102,8 @@ class Replica(Node):
         if isinstance(operation, Read):
             return "ok", self.shown
         before = self.payload
-        if refusal := self.apply_update(operation):
-            return "fail", refusal
+        if reason := self.apply_update(operation):
+            return "fail", reason
         self.seen[self.id] = self.seen.get(self.id, 0) + 1
         self.refresh_value()
         self.propagate(self.others, before if self.send_deltas else None)
@@ -165,7 +165,9 @@ class Replica(Node):
     def on_merge(self, src: NodeId, m: Merge) -> None:
         """Merge another replica's state, which may be stale or a duplicate."""
         own = (getattr(self, name) for name in self.replicated_fields)
-        kinds = (dict if isinstance(one, dict) else type(one) for one in own)  # or a defaultdict
+        kinds = (
+            dict if isinstance(field, dict) else type(field) for field in own
+        )  # or a defaultdict
         self.merge(*(kind(value) for kind, value in zip(kinds, m.state, strict=True)))
         for replica, seen in m.seen:
             self.seen[replica] = max(seen, self.seen.get(replica, 0))
@@ -211,6 +213,6 @@ def _format_field(part: Any) -> str:
     """
     if not isinstance(part, tuple):
         return repr(part)
-    if all(type(one) is tuple and len(one) == 2 and type(one[1]) is not str for one in part):
+    if all(type(item) is tuple and len(item) == 2 and type(item[1]) is not str for item in part):
         return repr(dict(part))
     return f"{{{', '.join(map(repr, part))}}}"

@@ -183,8 +183,8 @@ class VectorSet(SharedSet):
 
     def delta_since(self, before: Payload) -> Payload:
         """Return the delta: any new add, and the tags of all adds that were made or removed."""
-        had, has = set(before[0]), self.held
-        return tuple(sorted(has - had)), (), tuple(sorted(tag for _, tag in has ^ had))
+        old, new = set(before[0]), self.held
+        return tuple(sorted(new - old)), (), tuple(sorted(tag for _, tag in new ^ old))
 
     def value(self) -> set[str]:
         """Return the items in the set."""

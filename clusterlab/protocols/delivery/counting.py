@@ -21,7 +21,7 @@ def deliveries(trace: Trace, shop: NodeId = "shop") -> dict[str, int]:
     """
     settled = {event.data["operation"].number for event in trace.of("return", node=shop)}
     notes = (event.data for event in trace.of("note") if event.data["name"] == "made")
-    made = [number for who, number in (note["data"] for note in notes) if who == shop]
+    made = [number for payer, number in (note["data"] for note in notes) if payer == shop]
     times = Counter(number for number in made if number in settled)
     late, highest = set(), 0
     for number in dict.fromkeys(made):

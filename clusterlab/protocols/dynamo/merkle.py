@@ -79,7 +79,7 @@ class TreeStore(QuorumStore):
         level = min(map(len, children))
         for item in self.items_under(places, other):
             children[leaf_of(item[0])[:level]].append(item)
-        return tuple((place, zlib.crc32(repr(has).encode())) for place, has in children.items())
+        return tuple((place, zlib.crc32(repr(items).encode())) for place, items in children.items())
 
     def on_synchronize_due(self, t: SynchronizeDue) -> None:
         """Compare the children of the root with one other replica."""
@@ -89,8 +89,8 @@ class TreeStore(QuorumStore):
 
     def on_compare_hashes(self, src: NodeId, m: CompareHashes) -> None:
         """Descend into the subtrees whose hashes differ."""
-        mine = dict(self.hashes({place[:-1] for place, _ in m.hashes}, src))
-        differ = tuple(place for place, theirs in m.hashes if mine[place] != theirs)
+        local = dict(self.hashes({place[:-1] for place, _ in m.hashes}, src))
+        differ = tuple(place for place, theirs in m.hashes if local[place] != theirs)
         if differ and len(differ[0]) == DEPTH:
             self.send(src, ExchangeLeaves(differ, self.items_under(differ, src)))
         elif differ:
@@ -100,9 +100,9 @@ class TreeStore(QuorumStore):
         """Merge the peer's leaves, and send back the local leaves if the peer is missing data."""
         for key, versions in m.kept:
             self.store_versions(key, versions)
-        mine = self.items_under(m.leaves, src)
-        if mine != m.kept:
-            self.send(src, ExchangeLeaves(m.leaves, mine))
+        local = self.items_under(m.leaves, src)
+        if local != m.kept:
+            self.send(src, ExchangeLeaves(m.leaves, local))
 
 
 @lru_cache(maxsize=100_000)

@@ -35,7 +35,7 @@ class Coordinator(Message):
 
 
 class AnswerOverdue(Timer):
-    """Fires when no higher-ranked server has replied to `Election` in time."""
+    """The reply timeout, which fires when no higher-ranked server has answered `Election`."""
 
 
 class CoordinatorOverdue(Timer):

@@ -70,8 +70,8 @@ class Versioned(Server):
         is_too_new = isinstance(m.key, tuple) and m.key[1] > self.runs.reads
         if self.runs.broken or is_too_new:
             self.errors += 1
-            why = "a session in an unknown format" if is_too_new else "an error in the program"
-            self.send(src, Rejected(m, why))
+            reason = "a session in an unknown format" if is_too_new else "an error in the program"
+            self.send(src, Rejected(m, reason))
         else:
             self.served += 1
             super().finish(src, m)

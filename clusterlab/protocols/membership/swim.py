@@ -263,15 +263,15 @@ class Swim(Node):
     def describe_change(self, name: str, before: Self) -> str | None:
         if name == "known":
             return " and ".join(
-                f"believes that {member} is {news.state} in incarnation {news.incarnation}"
-                for member, news in self.known.items()
-                if before.known.get(member) != news and member != self.id
+                f"believes that {member} is {update.state} in incarnation {update.incarnation}"
+                for member, update in self.known.items()
+                if before.known.get(member) != update and member != self.id
             )
         return "" if name in ("fresh", "number", "asked", "to_ask") else None
 
     def status(self) -> dict[str, Any]:
         suspects, dead = (
-            tuple(node for node, news in self.known.items() if news.state == state)
+            tuple(node for node, update in self.known.items() if update.state == state)
             for state in (SUSPECT, DEAD)
         )
         parts = [f"{', '.join(dead)} dead"] * bool(dead)

@@ -29,7 +29,7 @@ class Sample(Message):
 
 @aliases(should_wake="should_page")
 class Alarm(Node):
-    """An alert that fires while the error rate over the last five minutes is above 20%.
+    """An alerting rule that fires while the error rate over the last five minutes is above 20%.
 
     Override `should_page` to use a different rule.
     """

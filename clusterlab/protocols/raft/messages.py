@@ -68,7 +68,7 @@ class AppendReply(Message):
 
 
 class StillThere(Message):
-    """Asks a follower whether it still has the entries it acknowledged, up to `last_index`."""
+    """A log probe: asks whether a follower still has the entries up to `last_index`."""
 
     term: int
     last_index: int

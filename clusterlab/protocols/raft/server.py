@@ -123,7 +123,7 @@ class Raft(Node):
     next_index: dict[NodeId, int] = volatile({})  # follower -> the next entry to send
     match_index: dict[NodeId, int] = volatile({})  # follower -> the highest entry replicated there
     unanswered: dict[NodeId, int] = volatile({})  # see `flow_control`
-    received: tuple[Command, ...] = volatile(())  # commands that are not in the log yet
+    received: tuple[Command, ...] = volatile(())  # pending commands, not in the log yet
     waiting: dict[NodeId, int] = volatile({})  # client -> the serial that awaits a reply
 
     # --- 2. Rules for all servers (§5.1) ----------------------------------------------------------

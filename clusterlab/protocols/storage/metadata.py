@@ -235,7 +235,7 @@ class MetadataServer(Node):
 
     def is_in_one_rack(self, servers: set[NodeId]) -> bool:
         """Return whether several servers all share a rack, although another rack is available."""
-        used, live = ({self.racks[server] for server in some} for some in (servers, self.reports))
+        used, live = ({self.racks[server] for server in group} for group in (servers, self.reports))
         return len(servers) > 1 and len(used) == 1 < len(live)
 
     def needs_repair(self, chunk: Chunk) -> bool:

@@ -90,15 +90,15 @@ class Host(Node):
 
     def on_assign(self, src: NodeId, m: Assign) -> None:
         """Stop the containers that are no longer assigned, and start the new containers."""
-        wanted = {unit.number: unit for unit in m.units}
-        stopped = [number for number in self.running if number not in wanted]
+        assigned = {unit.number: unit for unit in m.units}
+        stopped = [number for number in self.running if number not in assigned]
         for number in stopped:
             del self.running[number]
             self.cancel_timer(Started(number))
-        self.failed = tuple(number for number in self.failed if number in wanted)
-        new = [n for n in sorted(wanted) if n not in self.running and n not in self.failed]
+        self.failed = tuple(number for number in self.failed if number in assigned)
+        new = [n for n in sorted(assigned) if n not in self.running and n not in self.failed]
         for number in new:
-            self.running[number] = (wanted[number].name, wanted[number].version, False)
+            self.running[number] = (assigned[number].name, assigned[number].version, False)
             self.set_timer(Started(number), self.start_ms)
         if stopped or new:
             self.report()

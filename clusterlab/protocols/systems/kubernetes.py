@@ -135,13 +135,13 @@ class ControlPlane(Manager):
                 )
 
     def status(self) -> dict[str, Any]:
-        wanted = sum(workload.replicas for workload in self.workloads.values())
+        desired = sum(workload.replicas for workload in self.workloads.values())
         ready = sum(unit.ready for unit in self.units)
         return {
             "role": "leader",
             "title": "API server",
             "epoch": 0,
-            "label": f"{ready} of {wanted} pods ready",
+            "label": f"{ready} of {desired} pods ready",
         }
 
     def drawing(self) -> list[draw.Figure]:

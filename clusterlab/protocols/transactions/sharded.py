@@ -112,7 +112,7 @@ class Shard(_Group):
 
     versions: dict[str, tuple[tuple[int, Any], ...]] = volatile({})  # key -> (timestamp, value)
     prepared: dict[TxnId, Prepared] = volatile({})
-    ballots: dict[TxnId, Vote] = volatile({})
+    ballots: dict[TxnId, Vote] = volatile({})  # this shard's vote on each transaction
     latest: int = volatile(0)  # the highest timestamp so far; later prepares get higher ones
 
     def on_prepare(self, src: NodeId, m: Prepare) -> None:
