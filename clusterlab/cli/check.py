@@ -205,7 +205,7 @@ def _shrink(
 ) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
     from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk
-    from clusterlab.fuzz.shrinker.pipeline import shortest
+    from clusterlab.fuzz.shrinker.pipeline import shrink_run
     from clusterlab.fuzz.trial import as_model
 
     def show(text: str) -> None:
@@ -214,7 +214,7 @@ def _shrink(
     show(f"\nShrinking seed {failure.seed}:")
     try:
         # Without a timed search, `clusterlab debug` arrives at the same step numbers.
-        counterexample = shortest(model, failure, say=show, search_s=0)
+        counterexample = shrink_run(model, failure, say=show, search_s=0)
     except ScenarioError as error:
         show(str(error))
         return

@@ -14,7 +14,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, Finding, Say
 from clusterlab.fuzz.fuzzer import fuzz_model
-from clusterlab.fuzz.shrinker.pipeline import minimize
+from clusterlab.fuzz.shrinker.pipeline import shrink_to_counterexample
 from clusterlab.fuzz.trial import ModelLike, as_model
 
 STATES_MAX = 300_000
@@ -118,7 +118,7 @@ class Storms:
         if first.property in liveness:
             return Finding("", first.property, first.explanation, run.trace)
         say(f"{self.says}, minimizing a failing run")
-        short = minimize(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
+        short = shrink_to_counterexample(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
         story = short.story() if len(short.path) <= STORY_MAX else None
         return Finding("", short.property, short.explanation, short.trace, story)
 

@@ -1,7 +1,7 @@
 """Fuzzing: run a protocol under random faults, and shrink each failure to a counterexample.
 
 A `Model` describes the servers, the clients, the allowed faults and the properties. `fuzz_model`
-runs the model with many seeds, and `shortest` shrinks a failing run. The result is a scenario, a
+runs the model with many seeds, and `shrink_run` shrinks a failing run. The result is a scenario, a
 short script that `play_scenario` replays. `diagnose` also points to the suspect lines of code.
 """
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from clusterlab.fuzz.report import FuzzReport
     from clusterlab.fuzz.run import SeedRun, SeedVerdict
     from clusterlab.fuzz.scenario import Scenario, play_scenario
-    from clusterlab.fuzz.shrinker.pipeline import Counterexample, shortest
+    from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_run
     from clusterlab.fuzz.trial import Trial
 else:
     __getattr__ = lazy_exports(
@@ -45,5 +45,5 @@ __all__ = [
     "fuzz_model",
     "play_scenario",
     "run_seed",
-    "shortest",
+    "shrink_run",
 ]

@@ -7,8 +7,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.fuzzer import run_seeds
-from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
-from clusterlab.fuzz.parallel import AHEAD
+from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
+from clusterlab.fuzz.parallel import TASKS_PER_WORKER
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
 from clusterlab.fuzz.trial import ModelLike, as_model, one_or_many
 
@@ -18,7 +18,7 @@ STATES_PER_RUN = 300
 STATES_MAX = 1_000_000
 FUZZING_SHARE = 0.9
 """The share of a time limit that goes to fuzzing."""
-WORKERS_MAX = (LAG - 1) // AHEAD
+WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
 
 
@@ -83,7 +83,7 @@ def deep_search(
         converted,
         seeds,
         ReportBuilder(runs, fuzzing_s, given, progress),
-        learn=seeds.learn,
+        record_result=seeds.record_result,
         until_violation=True,
         workers=min(workers, WORKERS_MAX),
         check_determinism=check_determinism,

@@ -20,8 +20,8 @@ from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import Say
-from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, FewestFaults, shortest
-from clusterlab.fuzz.shrinker.step_replay import retold
+from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, ShrunkSchedule, shrink_run
+from clusterlab.fuzz.shrinker.step_replay import trace_of_steps
 from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import pluralize
@@ -67,60 +67,62 @@ def diagnose(
     model = as_model(model)
     if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
         nodes, (name, explanation, _) = runner_for(model).nodes(run.seed), run.violations[0]
-        return diagnose_trace(retold(nodes, []), nodes, summary_of(name, explanation))
-    small = shortest(model, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
-    return diagnose_shrunk(model, run, small, command)
+        return diagnose_trace(trace_of_steps(nodes, []), nodes, summary_of(name, explanation))
+    shrunk = shrink_run(model, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
+    return diagnose_shrunk(model, run, shrunk, command)
 
 
 def diagnose_shrunk(
-    model: Model, run: SeedRun, small: Counterexample | FewestFaults, command: str = ""
+    model: Model, run: SeedRun, shrunk: Counterexample | ShrunkSchedule, command: str = ""
 ) -> Diagnosis:
-    """Like `diagnose`, for a run that `shortest` has already shrunk."""
+    """Like `diagnose`, for a run that `shrink_run` has already shrunk."""
     nodes = runner_for(model).nodes(run.seed)
-    if isinstance(small, FewestFaults):
-        name, _, explanation = small.explanation.partition(": ")
+    if isinstance(shrunk, ShrunkSchedule):
+        name, _, explanation = shrunk.explanation.partition(": ")
         tolerated = model.faults.tolerated_failures
+        before, after = shrunk.original_faults, len(shrunk.schedule)
         faults = [
-            f"Faults in seed {run.seed} (shrunk from {small.of} to {len(small.schedule)}):",
-            *_fault_lines(small.schedule),
+            f"Faults in seed {run.seed} (shrunk from {before} to {after}):",
+            *_fault_lines(shrunk.schedule),
             f"Then the network heals, and at most {pluralize(tolerated, 'server')} may stay down."
             if tolerated
             else "Then the network heals, and all servers are up.",
         ]
-        found = diagnose_stall(
-            small.trace, nodes, summary_of(name, explanation), small.end_ms, faults
+        diagnosis = diagnose_stall(
+            shrunk.trace, nodes, summary_of(name, explanation), shrunk.end_ms, faults
         )
-        return replace(found, command=command)
-    return replace(diagnose_minimal(small, nodes, model.spec, run.seed), command=command)
+        return replace(diagnosis, command=command)
+    return replace(diagnose_counterexample(shrunk, nodes, model.spec, run.seed), command=command)
 
 
-def diagnose_minimal(
-    small: Counterexample, nodes: Sequence[Node], spec: Spec | None, seed: int
+def diagnose_counterexample(
+    shrunk: Counterexample, nodes: Sequence[Node], spec: Spec | None, seed: int
 ) -> Diagnosis:
     """Explain a shrunk safety violation, which need not come from a `Model`."""
-    explanation, wrong_return = small.explanation, None
-    if small.property == LINEARIZABLE and spec is not None:
-        verdict = check_linearizability(History.of(small.trace), spec)
+    explanation, wrong_return = shrunk.explanation, None
+    if shrunk.property == LINEARIZABLE and spec is not None:
+        verdict = check_linearizability(History.of(shrunk.trace), spec)
         if (misfit := verdict.failing_operation) is not None:
             wrong_return = misfit.return_seq
             explanation = (
                 f"{misfit.client} received {misfit.value!r} for {misfit.call!r}, but after the "
                 f"other operations, the result should be {verdict.expected_result!r}"
             )
-    limit = ", until the limit was reached" if small.cut_short else ""
+    limit = ", until the limit was reached" if shrunk.reached_limit else ""
     title = (
-        f"Counterexample ({pluralize(len(small.path), 'step')}, shrunk from {small.of:,} in seed "
-        f"{seed}{limit}; messages that never arrive are not shown)"
+        f"Counterexample ({pluralize(len(shrunk.path), 'step')}, shrunk from "
+        f"{shrunk.original_steps:,} in seed {seed}{limit}; messages that never arrive are not "
+        "shown)"
     )
-    summary = summary_of(small.property, explanation)
-    return diagnose_trace(small.trace, nodes, summary, title=title, wrong_return=wrong_return)
+    summary = summary_of(shrunk.property, explanation)
+    return diagnose_trace(shrunk.trace, nodes, summary, title=title, wrong_return=wrong_return)
 
 
 def _fault_lines(schedule: Schedule) -> Iterator[str]:
     """List faults in order. Simultaneous faults of one kind, as on every link, share a line."""
-    counts = Counter(type(fault).__name__ for _, fault in schedule if _hits_message(fault))
+    counts = Counter(type(fault).__name__ for _, fault in schedule if _affects_one_message(fault))
     if counts.total() > MESSAGE_FAULTS_MAX:
-        schedule = [(at_ms, fault) for at_ms, fault in schedule if not _hits_message(fault)]
+        schedule = [(at_ms, fault) for at_ms, fault in schedule if not _affects_one_message(fault)]
         kinds = ", ".join(f"{count} {name}" for name, count in counts.most_common())
         yield f"  (Not listed: faults that affect a single message. There are {kinds}.)"
     for (at_ms, _), group in groupby(schedule, lambda pair: (pair[0], type(pair[1]))):
@@ -129,7 +131,7 @@ def _fault_lines(schedule: Schedule) -> Iterator[str]:
         yield f"{at_ms:>8.0f} ms  {', '.join(texts[:2] if more else texts)}{more}"
 
 
-def _hits_message(fault: object) -> bool:
+def _affects_one_message(fault: object) -> bool:
     return isinstance(fault, MessageFault)
 
 
@@ -140,8 +142,8 @@ def debug_command(models: Sequence[ModelLike], seed: int, steps_max: float = STE
         if name.startswith("__") or not isinstance(file, str) or not is_user_code(file):
             continue
         for variable, value in vars(module).items():
-            found = value if type(value) is tuple else (value,)
-            if list(map(id, found)) == list(map(id, models)):
+            candidates = value if type(value) is tuple else (value,)
+            if list(map(id, candidates)) == list(map(id, models)):
                 return command_for([f"{name}:{variable}"], seed, steps_max)
     return ""
 

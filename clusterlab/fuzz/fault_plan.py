@@ -21,12 +21,12 @@ from clusterlab.core.faults import (
 )
 from clusterlab.core.node import NodeId
 from clusterlab.fuzz.nemesis import (
-    Swarm,
-    draw_damage,
-    draw_errors,
-    draw_half_cuts,
+    SwarmConfig,
+    draw_clock_drift,
+    draw_clock_errors,
+    draw_disk_corruption,
     draw_lost_disks,
-    draw_rates,
+    draw_partial_partitions,
 )
 
 DELAY_FAULTS = (HoldMessage, ReleaseMessage, DuplicateMessage)
@@ -42,20 +42,20 @@ def plan_faults(
     servers: Sequence[NodeId],
     clients: Sequence[NodeId],
     crashable: Sequence[NodeId],
-) -> tuple[Swarm, Schedule]:
+) -> tuple[SwarmConfig, Schedule]:
     """Generate a seed's fault schedule, and decide which faults will react to the run itself.
 
     Each kind of fault has its own random number generator, whose label determines the run.
     """
     until_ms, lost_disks = faults.fault_phase_ms, _lost_disks(faults, crashable)
     random = Random(f"storm {seed}")
-    swarm = Swarm.draw(random)
+    swarm = SwarmConfig.draw(random)
     schedule = swarm.schedule(random, servers, clients, until_ms=until_ms)
     schedule = _with_bounded_clocks(schedule, faults, seed, servers)
     if faults.corrupted_disks:
         random = Random(f"damage {seed}")
         victims = random.sample(crashable, faults.corrupted_disks)
-        schedule += draw_damage(random, victims, until_ms=until_ms)
+        schedule += draw_disk_corruption(random, victims, until_ms=until_ms)
     if lost_disks:
         random = Random(f"lost disks {seed}")
         victims = random.sample(crashable, lost_disks)
@@ -67,14 +67,14 @@ def plan_faults(
             (at, _without_duplicates(fault, loss=0.0, block=False)) for at, fault in schedule
         ]
     if lost_disks or faults.reliable or not allows(*DELAY_FAULTS):
-        swarm = replace(swarm, late_every_ms=0.0)
+        swarm = replace(swarm, delay_interval_ms=0.0)
     if faults.crashable is not None:
         schedule = [
             (at, fault)
             for at, fault in schedule
             if not isinstance(fault, Kill | Restart) or fault.node in crashable
         ]
-    if len(servers) > 2 and allows(*LEADER_FAULTS) and not (lost_disks or swarm.late_every_ms):
+    if len(servers) > 2 and allows(*LEADER_FAULTS) and not (lost_disks or swarm.delay_interval_ms):
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
     schedule = [(at, fault) for at, fault in schedule if allows(type(fault))]
     return swarm, sorted(schedule, key=lambda entry: entry[0])
@@ -100,13 +100,15 @@ def _with_bounded_clocks(
     until_ms = faults.fault_phase_ms
     if faults.clock_ratio is not None:
         schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
-        schedule += draw_rates(Random(f"clocks {seed}"), servers, faults.clock_ratio)
+        schedule += draw_clock_drift(Random(f"clocks {seed}"), servers, faults.clock_ratio)
         if faults.clock_ratio > 1:
-            schedule += draw_half_cuts(Random(f"half cuts {seed}"), servers, until_ms=until_ms)
+            schedule += draw_partial_partitions(
+                Random(f"half cuts {seed}"), servers, until_ms=until_ms
+            )
     if faults.clock_error_ms is not None:
         schedule = [(at, fault) for at, fault in schedule if not isinstance(fault, Skew)]
         random = Random(f"clocks {seed}")
-        schedule += draw_errors(random, servers, faults.clock_error_ms, until_ms=until_ms)
+        schedule += draw_clock_errors(random, servers, faults.clock_error_ms, until_ms=until_ms)
     return schedule
 
 

@@ -65,12 +65,12 @@ def fork(
             event.
     """
     event = trace[at] if isinstance(at, int) else at
-    past = trace.events[: _cut(trace, event)]
+    past = trace.events[: _fork_point(trace, event)]
     sim = resume_simulation(_situation(trace, past, list(nodes), event), seed=seed, network=network)
     if isinstance(change, Fault):
         sim.apply(change)
     elif change in ("lose", "deliver"):
-        _redirect(sim, event, change == "deliver")
+        _reverse_delivery(sim, event, change == "deliver")
     elif callable(change):
         change(sim)
     elif change is not None:
@@ -81,7 +81,7 @@ def fork(
     return sim
 
 
-def _cut(trace: Trace, event: AnyEvent) -> int:
+def _fork_point(trace: Trace, event: AnyEvent) -> int:
     """Return how many events to keep before the fork, without splitting a step."""
     if event.kind == "start" and event.cause is not None:
         return event.cause  # the restart that this start belongs to
@@ -110,29 +110,31 @@ def _situation(
 ) -> ClusterSnapshot:
     recorded = Trace(**trace.meta)
     recorded.events = past
-    began = list(dict.fromkeys(one.node for one in past if one.kind == "start" and one.node))
-    clients = [name for name in trace.meta.get("clients", ()) if name in began]
-    servers = trace.meta.get("servers") or [name for name in began if name not in clients]
-    servers = [n for n in servers if n in began or n not in trace.meta.get("joined", ())]
-    found = replay(recorded, [node for node in nodes if node.id in began])
-    lacking = [*found.left_out, *(name for name in servers if name not in began)]
-    if found or lacking:
-        what = found.disagreements[0] if found else f"it also involves {', '.join(lacking)}."
+    started = list(dict.fromkeys(one.node for one in past if one.kind == "start" and one.node))
+    clients = [name for name in trace.meta.get("clients", ()) if name in started]
+    servers = trace.meta.get("servers") or [name for name in started if name not in clients]
+    servers = [n for n in servers if n in started or n not in trace.meta.get("joined", ())]
+    replayed = replay(recorded, [node for node in nodes if node.id in started])
+    missing = [*replayed.left_out, *(name for name in servers if name not in started)]
+    if replayed or missing:
+        problem = (
+            replayed.disagreements[0] if replayed else f"it also involves {', '.join(missing)}."
+        )
         raise ScenarioError(
-            f"The run cannot be forked at event {event.seq}: {what} Pass all nodes of the "
+            f"The run cannot be forked at event {event.seq}: {problem} Pass all nodes of the "
             "original run, including clients, and choose an event after they have started."
         )
     by_hand = bool(trace.meta.get("by_hand"))
-    reader = _Reader(past)
+    reader = _TraceReader(past)
     now_ms = max(reader.now_ms, event.at_ms)
-    timers = [reader.timers[name, one] for name, some in found.timers.items() for one in some]
+    timers = [reader.timers[name, one] for name, some in replayed.timers.items() for one in some]
     if by_hand:
-        timers = [one._replace(due_ms=now_ms + reader.lengths[one.cause]) for one in timers]
+        timers = [one._replace(due_ms=now_ms + reader.timer_delays_ms[one.cause]) for one in timers]
     return ClusterSnapshot(
         now_ms=now_ms,
-        servers=[found.nodes[name] for name in servers],
-        clients=[found.nodes[name] for name in clients],
-        disks=found.disks,
+        servers=[replayed.nodes[name] for name in servers],
+        clients=[replayed.nodes[name] for name in clients],
+        disks=replayed.disks,
         dead=frozenset(reader.dead),
         paused=frozenset(reader.paused),
         flights=list(reader.flights.values()),
@@ -146,7 +148,7 @@ def _situation(
     )
 
 
-class _Reader:
+class _TraceReader:
     """Reconstructs the messages, timers, clocks and faults from a trace."""
 
     def __init__(self, past: Iterable[AnyEvent]) -> None:
@@ -155,7 +157,7 @@ class _Reader:
         self.paused: set[NodeId] = set()
         self.flights: dict[int, InFlight] = {}
         self.timers: dict[tuple[NodeId, Timer], PendingTimer] = {}
-        self.lengths: dict[int, float] = {}
+        self.timer_delays_ms: dict[int, float] = {}
         """Maps the sequence number of each `set_timer` event to the timer's delay in ms."""
         self.clocks: dict[NodeId, Clock] = {}
         self.faults: list[Fault] = []
@@ -177,7 +179,7 @@ class _Reader:
             self.flights.pop(event.cause if event.cause is not None else -1, None)
         elif event.kind == "set_timer":
             due = event.at_ms + event.data["after_ms"] / self.clocks.get(node, ACCURATE_CLOCK).rate
-            self.lengths[event.seq] = event.data["after_ms"]
+            self.timer_delays_ms[event.seq] = event.data["after_ms"]
             timer = as_current(event.data["timer"])
             self.timers[node, timer] = PendingTimer(node, timer, due, event.seq)
         elif event.kind == "state":
@@ -203,17 +205,17 @@ class _Reader:
         new = self.clocks[node].rate
         for key, timer in self.timers.items():
             if timer.node == node and timer.due_ms > event.at_ms:
-                left = (timer.due_ms - event.at_ms) * old / new
-                self.timers[key] = timer._replace(due_ms=event.at_ms + left)
+                remaining_ms = (timer.due_ms - event.at_ms) * old / new
+                self.timers[key] = timer._replace(due_ms=event.at_ms + remaining_ms)
 
 
-def _redirect(sim: Simulation, event: AnyEvent, deliver: bool) -> None:
+def _reverse_delivery(sim: Simulation, event: AnyEvent, deliver: bool) -> None:
     """Deliver a message that was dropped, or drop a message that was delivered."""
-    wanted = "drop" if deliver else "deliver"
-    if event.kind not in ("drop", "deliver") or event.kind != wanted or is_external(event):
+    expected_kind = "drop" if deliver else "deliver"
+    if event.kind not in ("drop", "deliver") or event.kind != expected_kind or is_external(event):
         raise ScenarioError(
             f"Event {event.seq} ({event.describe()}) is not the {'loss' if deliver else 'arrival'} "
-            f"of a message. Choose an event such as trace.of({wanted!r})[0]."
+            f"of a message. Choose an event such as trace.of({expected_kind!r})[0]."
         )
     src, dst, msg = event.data["src"], event.node or "", event.data["msg"]
     if not deliver:

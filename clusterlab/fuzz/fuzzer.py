@@ -39,13 +39,13 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.nemesis import fault_name
-from clusterlab.fuzz.parallel import by_processes, by_ray, model_for_seed, one_by_one
+from clusterlab.fuzz.parallel import model_for_seed, run_in_process, run_in_workers, run_on_ray
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
 from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
 from clusterlab.fuzz.trial import ModelLike, Trial, as_model, one_or_many
 
 DETERMINISM_STEPS = 100
-CANDIDATES = 4
+CANDIDATES_PER_RUN = 4
 """The number of candidate seeds to consider for each run."""
 
 
@@ -184,7 +184,7 @@ def fuzz_model(
             raises an exception, or a property looks for fields or notes that no node has.
     """
     given = one_or_many(models)
-    steered = SteeredSeeds(given, first_seed, seconds, least) if seeds is None else None
+    steered = CoverageSeeds(given, first_seed, seconds, least) if seeds is None else None
     wanted = steered if seeds is None else list(seeds)
     assert wanted is not None
     if not wanted:
@@ -196,7 +196,7 @@ def fuzz_model(
         tuple(map(as_model, given)),
         wanted,
         builder,
-        learn=steered.learn if steered is not None else lambda _: None,
+        record_result=steered.record_result if steered is not None else lambda _: None,
         until_violation=until_violation,
         workers=workers,
         address=address,
@@ -211,14 +211,14 @@ def run_seeds(
     wanted: Iterable[int],
     builder: ReportBuilder,
     *,
-    learn: Callable[[SeedVerdict], None],
+    record_result: Callable[[SeedVerdict], None],
     until_violation: bool,
     workers: int,
     address: str | None = None,
     say: Callable[[str], None] = lambda _: None,
     check_determinism: bool = True,
 ) -> FuzzReport:
-    """Run the seeds, pass each result to `learn`, and build the report. See `fuzz_model`."""
+    """Run the seeds, call `record_result` for each, and build the report. See `fuzz_model`."""
     if workers < 1:
         raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
     for model in models:
@@ -226,16 +226,16 @@ def run_seeds(
             require_any_applicable(model.properties, runner_for(model).nodes(0))
     begun = time.perf_counter()
     if address is not None:
-        verdicts = by_ray(models, wanted, address, say)
+        verdicts = run_on_ray(models, wanted, address, say)
     elif workers > 1:
-        verdicts = by_processes(models, wanted, workers)
+        verdicts = run_in_workers(models, wanted, workers)
     else:
-        verdicts = one_by_one(models, wanted)
+        verdicts = run_in_process(models, wanted)
     try:
         with closing(verdicts):
             for verdict in verdicts:
                 builder.add(verdict)
-                learn(verdict)
+                record_result(verdict)
                 if until_violation and verdict.violations:
                     break
     except KeyboardInterrupt:
@@ -261,8 +261,8 @@ def _determinism_problems(model: Model) -> list[str]:
     return [str(finding) for finding in found]
 
 
-@aliases(trials="models")
-class SteeredSeeds:
+@aliases(trials="models", learn="record_result")
+class CoverageSeeds:
     """Yields seeds that favor rarely tested pairs of faults and features.
 
     It stops once `seconds` have passed and at least `least` seeds have been yielded.
@@ -281,7 +281,7 @@ class SteeredSeeds:
         ]
         self._met: Counter[tuple[str, str]] = Counter()
 
-    def learn(self, verdict: SeedVerdict) -> None:
+    def record_result(self, verdict: SeedVerdict) -> None:
         """Record the pairs of faults and features that occurred in a finished run."""
         self._met.update(pairs_of(verdict.happened))
 
@@ -291,8 +291,8 @@ class SteeredSeeds:
         begin = -(-self._first // count) * count
         while time.monotonic() < self._end or turn < self._least:
             place = turn % count
-            block = begin + (turn // count) * count * CANDIDATES + place
-            seeds = range(block, block + count * CANDIDATES, count)
+            block = begin + (turn // count) * count * CANDIDATES_PER_RUN + place
+            seeds = range(block, block + count * CANDIDATES_PER_RUN, count)
             yield max(seeds, key=self._score)
             turn += 1
 

@@ -12,13 +12,14 @@ from pathlib import Path
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Self, TypeAlias
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.components import classes_in
 from clusterlab.protocols.calls import Caller
 
-EVERY = 10
+SAMPLE_EVERY = 10
 """One in this many seeds is traced."""
-FOR_PEOPLE = {
+DISPLAY_METHODS = {
     "replica_state",
     "status",
     "marks",
@@ -29,80 +30,82 @@ FOR_PEOPLE = {
     "__repr__",
 }
 
-Line: TypeAlias = tuple[str, int]
+SourceLine: TypeAlias = tuple[str, int]
 """A file name and a line number."""
 
 
-class WatchedLines:
+@aliases(ran="executed")
+class LineCoverage:
     """A context manager that records which lines of the nodes' handlers are executed.
 
     >>> from clusterlab.protocols.lease import Leased
-    >>> with WatchedLines(Leased.pair()) as lines:
+    >>> with LineCoverage(Leased.pair()) as lines:
     ...     pass
-    >>> any(lines.ran().values())
+    >>> any(lines.executed().values())
     False
     """
 
     def __init__(self, nodes: Iterable[Node]) -> None:
-        kinds = {
-            kind for node in nodes for kind in classes_in(type(node)) if issubclass(kind, Node)
-        }
+        classes = {cls for node in nodes for cls in classes_in(type(node)) if issubclass(cls, Node)}
         codes = (
-            code for kind in kinds if kind not in (Node, Caller) for code in _handlers_of(kind)
+            code for cls in classes if cls not in (Node, Caller) for code in _handler_code(cls)
         )
-        self._all = {code: {line for *_, line in code.co_lines() if line} for code in codes}
-        for code, lines in self._all.items():
+        self._lines = {code: {line for *_, line in code.co_lines() if line} for code in codes}
+        for code, lines in self._lines.items():
             lines.discard(code.co_firstlineno)
-        self._left = {code: set(lines) for code, lines in self._all.items()}
+        self._unexecuted = {code: set(lines) for code, lines in self._lines.items()}
 
     def __enter__(self) -> Self:
-        sys.settrace(self._call)
+        sys.settrace(self._trace_call)
         return self
 
     def __exit__(self, *_: object) -> None:
         sys.settrace(None)
 
-    def _call(self, frame: FrameType, _: str, __: Any) -> Any:
-        return self._line if self._left.get(frame.f_code) else None
+    def _trace_call(self, frame: FrameType, _: str, __: Any) -> Any:
+        return self._trace_line if self._unexecuted.get(frame.f_code) else None
 
-    def _line(self, frame: FrameType, event: str, _: Any) -> Any:
+    def _trace_line(self, frame: FrameType, event: str, _: Any) -> Any:
         if event == "line":
-            self._left[frame.f_code].discard(frame.f_lineno)
-        return self._line
+            self._unexecuted[frame.f_code].discard(frame.f_lineno)
+        return self._trace_line
 
-    def ran(self) -> dict[Line, bool]:
+    def executed(self) -> dict[SourceLine, bool]:
         """For each line, whether it ran."""
         return {
-            (code.co_filename, line): line not in self._left[code]
-            for code, lines in self._all.items()
+            (code.co_filename, line): line not in self._unexecuted[code]
+            for code, lines in self._lines.items()
             for line in lines
         }
 
 
-def _handlers_of(kind: type[Node]) -> Iterable[CodeType]:
-    for name, value in vars(kind).items():
+def _handler_code(cls: type[Node]) -> Iterable[CodeType]:
+    for name, value in vars(cls).items():
         function = getattr(value, "fget", value)
         if isgeneratorfunction(body := getattr(function, "__wrapped__", None)):
             function = body  # a procedure
-        if isinstance(function, FunctionType) and name not in FOR_PEOPLE:
+        if isinstance(function, FunctionType) and name not in DISPLAY_METHODS:
             yield function.__code__
 
 
-def told(ran: Mapping[Line, bool]) -> tuple[str, ...]:
+@aliases(ran="executed")
+def unexecuted_ranges(executed: Mapping[SourceLine, bool]) -> tuple[str, ...]:
     """Return the ranges of lines that never ran, such as "raft/transfer.py 88-90".
 
-    >>> told({("/a/b/c.py", 3): False, ("/a/b/c.py", 4): False, ("/a/b/c.py", 7): True})
+    >>> unexecuted_ranges(
+    ...     {("/a/b/c.py", 3): False, ("/a/b/c.py", 4): False, ("/a/b/c.py", 7): True}
+    ... )
     ('b/c.py 3-4',)
     """
-    found: list[list[Line]] = []
-    missed = sorted(line for line, has in ran.items() if not has)
-    for before, line in pairwise([("", 0), *missed]):
-        if before[0] == line[0] and before[1] == line[1] - 1:
-            found[-1].append(line)
+    ranges: list[list[SourceLine]] = []
+    missed = sorted(line for line, was_executed in executed.items() if not was_executed)
+    for previous, line in pairwise([("", 0), *missed]):
+        if previous[0] == line[0] and previous[1] == line[1] - 1:
+            ranges[-1].append(line)
         else:
-            found.append([line])
+            ranges.append([line])
     return tuple(
         f"{'/'.join(Path(lines[0][0]).parts[-2:])} {lines[0][1]}"
         + (f"-{lines[-1][1]}" if len(lines) > 1 else "")
-        for lines in found
+        for lines in ranges
     )

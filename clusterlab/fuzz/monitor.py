@@ -51,7 +51,8 @@ class ViolationError(Exception):
         self.violations = violations
 
 
-class Snapshot(NodeView):
+@aliases(move_to="switch_node")
+class CachedView(NodeView):
     """A view that stores its own copy of the fields, and looks up methods on the node."""
 
     @aliases(whose="reader")
@@ -68,106 +69,112 @@ class Snapshot(NodeView):
             values if reads is None else {k: v for k, v in values.items() if k in reads}
         )
 
-    def move_to(self, node: Node) -> None:
+    def switch_node(self, node: Node) -> None:
         """Switch to the new node object after a crash or restart."""
         object.__setattr__(self, "_node", node)
 
 
-class Past(Snapshot):
+class PreviousView(CachedView):
     """A view of the node before the step, whose methods see the old fields."""
 
     def __getattr__(self, name: str) -> Any:
         if not hasattr(type(self._node), name):
             return super().__getattr__(name)
-        then = self._node.copy()
-        then.__dict__.update(self.__dict__)
-        return getattr(then, name)
+        past_node = self._node.copy()
+        past_node.__dict__.update(self.__dict__)
+        return getattr(past_node, name)
 
 
-class _Seen:
+class _NodeViews:
     """The views of one node.
 
     These are the current state, the previous state, and one restricted view for each `reads` list.
     """
 
-    def __init__(self, host: Host, named: Iterable[str]) -> None:
+    def __init__(self, host: Host, read_names: Iterable[str]) -> None:
         self.host = host
         self.up = host.alive
         self.node = host.node if host.alive else restart(host.node, host.disk)
         self.fields = self.node._durable + self.node._volatile
         known = {*self.fields, *self.node._config}
         # `reads` may also name attributes that the node's class computes.
-        self.computed = tuple(sorted(n for n in {*named} - known if hasattr(type(self.node), n)))
+        self.computed = tuple(
+            sorted(n for n in {*read_names} - known if hasattr(type(self.node), n))
+        )
         values = {name: self._copy(getattr(self.node, name)) for name in self.fields}
-        self.was = Past(self.node, values)
-        self.now = Snapshot(self.node, values | {n: getattr(self.node, n) for n in self.computed})
-        self._late: dict[str, Any] = {}  # changes that are not yet applied to `was`
-        self._views = [self.now]
-        self._showing: dict[str, list[dict[str, Any]]] = {
+        self.before = PreviousView(self.node, values)
+        self.after = CachedView(
+            self.node, values | {n: getattr(self.node, n) for n in self.computed}
+        )
+        self._pending_changes: dict[str, Any] = {}  # changes that are not yet applied to `before`
+        self._views = [self.after]
+        self._views_by_field: dict[str, list[dict[str, Any]]] = {
             name: [] for name in (*self.fields, *self.computed)
         }
 
     def _copy(self, value: Any) -> Any:
         return copy_graph(value, {id(self.node): (self.node, self.node)})
 
-    def view(self, one: Property) -> Snapshot:
+    def view(self, prop: Property) -> CachedView:
         """The view of the node for one property."""
-        if one.reads is None:
-            return self.now
-        values = {name: self.now.__dict__[name] for name in self._showing}
-        view = Snapshot(self.node, values, frozenset(one.reads), f"property {one.name}")
+        if prop.reads is None:
+            return self.after
+        values = {name: self.after.__dict__[name] for name in self._views_by_field}
+        view = CachedView(self.node, values, frozenset(prop.reads), f"property {prop.name}")
         self._views.append(view)
-        for name in self._showing:
-            if name in one.reads:
-                self._showing[name].append(view.__dict__)
+        for name in self._views_by_field:
+            if name in prop.reads:
+                self._views_by_field[name].append(view.__dict__)
         return view
 
-    def move_to(self, node: Node, *, up: bool) -> None:
+    def switch_node(self, node: Node, *, up: bool) -> None:
         """Switch all views to the new node object after a crash or restart."""
         self.up, self.node = up, node
-        for view in (self.was, *self._views):
-            view.move_to(node)
+        for view in (self.before, *self._views):
+            view.switch_node(node)
 
     def changes(self) -> dict[str, Any]:
         """Return the changed fields, and update every view except the previous state."""
-        if self._late:
-            self.was.__dict__.update(self._late)
-        old, new = self.now.__dict__, self.node.__dict__
-        found: dict[str, Any] = {}
+        if self._pending_changes:
+            self.before.__dict__.update(self._pending_changes)
+        old, new = self.after.__dict__, self.node.__dict__
+        changed: dict[str, Any] = {}
         for name in self.fields:
-            before, after = old[name], new[name]
-            if after is not before and not equal(after, before):
-                found[name] = after if type(after) in ATOMIC_TYPES else self._copy(after)
-        self._late = found
-        if found:
+            old_value, new_value = old[name], new[name]
+            if new_value is not old_value and not equal(new_value, old_value):
+                changed[name] = (
+                    new_value if type(new_value) in ATOMIC_TYPES else self._copy(new_value)
+                )
+        self._pending_changes = changed
+        if changed:
             for name in self.computed:
                 value = getattr(self.node, name)
                 if not equal(value, old[name]):
-                    found[name] = value
-            old.update(found)
-            for name, value in found.items():
-                for shown_there in self._showing[name]:
-                    shown_there[name] = value
-        return found
+                    changed[name] = value
+            old.update(changed)
+            for name, value in changed.items():
+                for view_values in self._views_by_field[name]:
+                    view_values[name] = value
+        return changed
 
 
-class _Monitor:
+class _MonitoredProperty:
     """A property, its view of the world, and a flag that marks the property for reevaluation."""
 
-    def __init__(self, about: Property, world: GlobalState) -> None:
-        self.about = about
-        self.world = world
-        self.waits = about.kind != "eventually"
-        self.each_step = about.messages is not None
-        self.due = True
+    def __init__(self, prop: Property, state: GlobalState) -> None:
+        self.prop = prop
+        self.state = state
+        self.is_active = prop.kind != "eventually"
+        self.reads_messages = prop.messages is not None
+        self.is_stale = True
 
-    def ask(self) -> bool | str:
+    def evaluate(self) -> bool | str:
         """Evaluate the property. Return True if it holds. Otherwise, return False or a string."""
-        self.due = self.each_step
-        answer = call_user_code(self.about.name, self.about.predicate, self.world)
-        if self.world.messages_were_read:
-            self.due = self.each_step = True
-        return True if answer is True or is_satisfied(self.about.name, answer) else answer
+        self.is_stale = self.reads_messages
+        result = call_user_code(self.prop.name, self.prop.predicate, self.state)
+        if self.state.messages_were_read:
+            self.is_stale = self.reads_messages = True
+        return True if result is True or is_satisfied(self.prop.name, result) else result
 
 
 @aliases(
@@ -175,6 +182,8 @@ class _Monitor:
     hopes="pending_liveness",
     disappointments="liveness_violations",
     relapses="stability_violations",
+    rebase="before_restart",
+    look="check_after_step",
 )
 class PropertyMonitor:
     """Evaluates the properties during one run, and records which conditions were reached."""
@@ -183,121 +192,142 @@ class PropertyMonitor:
         self._sim = sim
         nodes = [host.node for host in sim._hosts.values()]
         properties = with_replica_invariants(properties, nodes)
-        self._steps = [one for one in properties if one.kind == "step"]
-        asked = [one for one in properties if one.kind != "step"]
-        named = {name for one in asked for name in one.reads or ()}
-        self._nodes = {name: _Seen(host, named) for name, host in sim._hosts.items()}
-        self._monitors = [_Monitor(one, self._world(one)) for one in asked]
-        self._folding = [q for q in self._monitors if q.about.ghost is not None]
+        self._step_properties = [prop for prop in properties if prop.kind == "step"]
+        state_properties = [prop for prop in properties if prop.kind != "step"]
+        read_names = {name for prop in state_properties for name in prop.reads or ()}
+        self._nodes = {name: _NodeViews(host, read_names) for name, host in sim._hosts.items()}
+        self._monitored = [
+            _MonitoredProperty(prop, self._global_state(prop)) for prop in state_properties
+        ]
+        self._with_ghosts = [
+            monitored for monitored in self._monitored if monitored.prop.ghost is not None
+        ]
         self._readers = self._readers_by_field()
-        self._heard = 0
+        self._next_event = 0
         # Finding the changed fields is costly, so it is put off while no property reads them.
-        self._reads_fields = bool(self._steps) or any(
-            monitor.waits and monitor.about.reads != () for monitor in self._monitors
+        self._reads_fields = bool(self._step_properties) or any(
+            monitored.is_active and monitored.prop.reads != () for monitored in self._monitored
         )
         self.reached: dict[str, float] = {}
         """The time (ms) at which each `sometimes` and `eventually` property became true."""
         self._unmet = preconditions_of(properties)
-        self._depending_on_state = [
+        self._state_preconditions = [
             precondition for precondition in self._unmet if precondition.depends_on_state
         ]
-        for seen in self._nodes.values():
+        for node_views in self._nodes.values():
             self._unmet -= {
                 precondition
                 for precondition in self._unmet
-                if precondition.is_met_by_node(seen.node)
+                if precondition.is_met_by_node(node_views.node)
             }
         self._update_ghosts()
         self._replicas: dict[NodeId, ReplicaSnapshot | None] = {
             node.id: None for node in nodes if has_replica_state(node)
         }
         for name in self._replicas:
-            self._follow_replica(self._nodes[name])
-        self._raise(self._check_state())
+            self._update_replica_ghosts(self._nodes[name])
+        self._raise_if_any(self._check_state())
 
-    def _world(self, prop: Property) -> GlobalState:
-        views = {name: seen.view(prop) for name, seen in self._nodes.items()}
+    def _global_state(self, prop: Property) -> GlobalState:
+        views = {name: node_views.view(prop) for name, node_views in self._nodes.items()}
         ghost = None if prop.ghost is None else prop.ghost.initial
-        return GlobalState(views, self._up_nodes(), self._letters(prop.messages), ghost)
+        return GlobalState(views, self._up_nodes(), self._message_reader(prop.messages), ghost)
 
-    def _readers_by_field(self) -> dict[str, list[_Monitor]]:
+    def _readers_by_field(self) -> dict[str, list[_MonitoredProperty]]:
         """For each field, the properties that read it."""
-        names = {name for seen in self._nodes.values() for name in (*seen.fields, *seen.computed)}
+        names = {
+            name
+            for node_views in self._nodes.values()
+            for name in (*node_views.fields, *node_views.computed)
+        }
         return {
-            name: [q for q in self._monitors if q.about.reads is None or name in q.about.reads]
+            name: [
+                monitored
+                for monitored in self._monitored
+                if monitored.prop.reads is None or name in monitored.prop.reads
+            ]
             for name in names
         }
 
-    def _letters(self, classes: tuple[str, ...] | None) -> Callable[[], tuple[Envelope, ...]]:
+    def _message_reader(
+        self, classes: tuple[str, ...] | None
+    ) -> Callable[[], tuple[Envelope, ...]]:
         return lambda: tuple(
-            Envelope(letter.src, letter.dst, letter.msg)
-            for letter in self._sim.pending()[0]
-            if classes is None or type(letter.msg).__name__ in classes
+            Envelope(message.src, message.dst, message.msg)
+            for message in self._sim.pending()[0]
+            if classes is None or type(message.msg).__name__ in classes
         )
 
     # --- events ---
 
-    def rebase(self, host: Host) -> None:
+    def before_restart(self, host: Host) -> None:
         """Use a restarting node's disk, which may be empty, as the "before" state of its next step.
 
         If the disk was corrupted, keep the uncorrupted state, so that properties never see
         corruption before the node does.
         """
-        seen = self._nodes[host.id]
-        seen.move_to(host.node, up=False)
+        node_views = self._nodes[host.id]
+        node_views.switch_node(host.node, up=False)
         if self._reads_fields and not host.flips:
-            seen.changes()
+            node_views.changes()
 
-    def look(self, host: Host, *, birth: bool = False) -> None:
+    @aliases(birth="is_start")
+    def check_after_step(self, host: Host, *, is_start: bool = False) -> None:
         """Check the properties after a node's step or crash. Raise BrokenError on a violation."""
-        seen = self._nodes[host.id]
-        died = seen.up and not host.alive
-        if died:
-            seen.move_to(restart(host.node, host.disk), up=False)
+        node_views = self._nodes[host.id]
+        has_crashed = node_views.up and not host.alive
+        if has_crashed:
+            node_views.switch_node(restart(host.node, host.disk), up=False)
         elif host.alive:
-            seen.up = True
-        format_changes = seen.changes() if self._reads_fields else {}
-        if died or birth:
+            node_views.up = True
+        format_changes = node_views.changes() if self._reads_fields else {}
+        if has_crashed or is_start:
             up_nodes = self._up_nodes()
-            for monitor in self._monitors:
-                monitor.due, monitor.world.up = True, up_nodes
+            for monitored in self._monitored:
+                monitored.is_stale, monitored.state.up = True, up_nodes
         for name in format_changes:
-            for monitor in self._readers[name]:
-                monitor.due = True
-        for precondition in self._depending_on_state:
-            if precondition.is_met_by_node(seen.node):
+            for monitored in self._readers[name]:
+                monitored.is_stale = True
+        for precondition in self._state_preconditions:
+            if precondition.is_met_by_node(node_views.node):
                 self._unmet.discard(precondition)
-                self._depending_on_state = [
-                    n for n in self._depending_on_state if n is not precondition
+                self._state_preconditions = [
+                    n for n in self._state_preconditions if n is not precondition
                 ]
-        if self._folding:
+        if self._with_ghosts:
             self._update_ghosts()
         if host.id in self._replicas and (
-            format_changes or died or birth or not self._reads_fields
+            format_changes or has_crashed or is_start or not self._reads_fields
         ):
-            self._follow_replica(seen)
-        broken = self._check_state()
-        if format_changes or died or birth:
-            broken = self._check_step(seen, across=died or birth) + broken
-        self._raise(broken)
+            self._update_replica_ghosts(node_views)
+        violations = self._check_state()
+        if format_changes or has_crashed or is_start:
+            violations = (
+                self._check_step(node_views, is_crash_or_start=has_crashed or is_start) + violations
+            )
+        self._raise_if_any(violations)
 
     def start_liveness_checks(self) -> None:
         """Start evaluating the liveness properties. Each is evaluated until it becomes true."""
         if not self._reads_fields:
             self._reads_fields = True
-            for seen in self._nodes.values():
-                seen.changes()
-        for monitor in self._monitors:
-            if monitor.about.kind == "eventually":
-                monitor.waits = monitor.due = True
-                if (ghost := monitor.about.ghost) is not None:
-                    note = (monitor.world.ghost, WORLD, FAULTS_STOPPED, None)
-                    monitor.world.ghost = call_user_code(monitor.about.name, ghost.fold, *note)
-        self._raise(self._check_state())
+            for node_views in self._nodes.values():
+                node_views.changes()
+        for monitored in self._monitored:
+            if monitored.prop.kind == "eventually":
+                monitored.is_active = monitored.is_stale = True
+                if (ghost := monitored.prop.ghost) is not None:
+                    note = (monitored.state.ghost, WORLD, FAULTS_STOPPED, None)
+                    monitored.state.ghost = call_user_code(monitored.prop.name, ghost.fold, *note)
+        self._raise_if_any(self._check_state())
 
     def pending_liveness(self) -> list[Property]:
         """Return the liveness properties that are not yet satisfied."""
-        return [q.about for q in self._monitors if q.about.kind == "eventually" and q.waits]
+        return [
+            monitored.prop
+            for monitored in self._monitored
+            if monitored.prop.kind == "eventually" and monitored.is_active
+        ]
 
     def unmet_preconditions(self) -> frozenset[str]:
         """Describe each need that a property declares and that this run has not met."""
@@ -305,121 +335,143 @@ class PropertyMonitor:
         return frozenset(
             precondition.description
             for precondition in self._unmet
-            if not any(precondition.is_met_by_note(*_note(e)) for e in events if e.kind in _HEARD)
+            if not any(
+                precondition.is_met_by_note(*_as_note(e))
+                for e in events
+                if e.kind in _NOTE_EVENT_KINDS
+            )
         )
 
     def _up_nodes(self) -> frozenset[NodeId]:
-        return frozenset(name for name, seen in self._nodes.items() if seen.up)
+        return frozenset(name for name, node_views in self._nodes.items() if node_views.up)
 
     def _update_ghosts(self) -> None:
         """Update the ghost variables with any new notes."""
         events = self._sim.trace.events
-        for seq in range(self._heard, len(events)):
+        for seq in range(self._next_event, len(events)):
             event = events[seq]
-            if event.kind in _HEARD:
-                self._fold(event.node, *_note(event))
-        self._heard = len(events)
+            if event.kind in _NOTE_EVENT_KINDS:
+                self._fold(event.node, *_as_note(event))
+        self._next_event = len(events)
 
-    def _follow_replica(self, seen: _Seen) -> None:
+    def _update_replica_ghosts(self, node_views: _NodeViews) -> None:
         """Update the ghost variables with the changes to a node's `replica_state`."""
-        name = seen.host.id
+        name = node_views.host.id
         before = self._replicas[name]
-        after = self._replicas[name] = snapshot_replica(seen.node, before) if seen.up else None
+        after = self._replicas[name] = (
+            snapshot_replica(node_views.node, before) if node_views.up else None
+        )
         for note in notes_between(before, after):
             self._fold(name, *note)
 
     def _fold(self, node: NodeId | None, name: str, data: Any) -> None:
-        for monitor in self._folding:
-            about, world = monitor.about, monitor.world
-            assert about.ghost is not None
-            after = call_user_code(about.name, about.ghost.fold, world.ghost, node, name, data)
-            if after is not world.ghost:
-                world.ghost, monitor.due = after, True
+        for monitored in self._with_ghosts:
+            prop, state = monitored.prop, monitored.state
+            assert prop.ghost is not None
+            after = call_user_code(prop.name, prop.ghost.fold, state.ghost, node, name, data)
+            if after is not state.ghost:
+                state.ghost, monitored.is_stale = after, True
 
     # --- evaluation ---
 
-    def _check_step(self, seen: _Seen, *, across: bool) -> list[Violation]:
-        broken = []
-        for prop in self._steps:
-            if across and not prop.across_crashes:
+    def _check_step(self, node_views: _NodeViews, *, is_crash_or_start: bool) -> list[Violation]:
+        violations = []
+        for prop in self._step_properties:
+            if is_crash_or_start and not prop.across_crashes:
                 continue
-            answer = call_user_code(prop.name, prop.predicate, seen.was, seen.now)
-            if answer is not True and not is_satisfied(prop.name, answer):
-                broken.append(self._violation(prop, _step_explained(prop, seen, answer)))
-        return broken
+            result = call_user_code(prop.name, prop.predicate, node_views.before, node_views.after)
+            if result is not True and not is_satisfied(prop.name, result):
+                violations.append(
+                    self._violation(prop, _explain_step_violation(prop, node_views, result))
+                )
+        return violations
 
     def _check_state(self) -> list[Violation]:
-        broken = []
-        for monitor in self._monitors:
-            if not (monitor.due and monitor.waits):
+        violations = []
+        for monitored in self._monitored:
+            if not (monitored.is_stale and monitored.is_active):
                 continue
-            answer = monitor.ask()
-            if monitor.about.kind == "always":
-                if answer is not True:
-                    broken.append(self._violation(monitor.about, self._why(monitor, answer)))
-            elif answer is True:
-                monitor.waits = False
-                self.reached[monitor.about.name] = self._sim.now_ms
-        return broken
+            result = monitored.evaluate()
+            if monitored.prop.kind == "always":
+                if result is not True:
+                    violations.append(
+                        self._violation(monitored.prop, self._explain(monitored, result))
+                    )
+            elif result is True:
+                monitored.is_active = False
+                self.reached[monitored.prop.name] = self._sim.now_ms
+        return violations
 
-    def _raise(self, broken: list[Violation]) -> None:
-        if broken:
-            raise ViolationError(broken)
+    def _raise_if_any(self, violations: list[Violation]) -> None:
+        if violations:
+            raise ViolationError(violations)
 
     def _violation(self, prop: Property, explanation: str) -> Violation:
         return Violation(prop.name, explanation, self._sim.now_ms)
 
     # --- explanations ---
 
-    def _why(self, monitor: _Monitor, answer: bool | str) -> str:
-        nodes = {name: seen.node for name, seen in self._nodes.items()}
-        return explain_violation(monitor.about, answer, monitor.world, nodes)
+    def _explain(self, monitored: _MonitoredProperty, result: bool | str) -> str:
+        nodes = {name: node_views.node for name, node_views in self._nodes.items()}
+        return explain_violation(monitored.prop, result, monitored.state, nodes)
 
     def stability_violations(self) -> list[Violation]:
         """Return violations for the `stays` properties that no longer hold."""
-        asked = ((q, q.ask()) for q in self._monitors if q.about.stays)
-        return [self._violation(q.about, self._why(q, a)) for q, a in asked if a is not True]
+        results = (
+            (monitored, monitored.evaluate())
+            for monitored in self._monitored
+            if monitored.prop.stays
+        )
+        return [
+            self._violation(monitored.prop, self._explain(monitored, result))
+            for monitored, result in results
+            if result is not True
+        ]
 
     def liveness_violations(self, since_ms: float) -> list[Violation]:
         """Return violations for the liveness properties that are still not satisfied."""
         waited = self._sim.now_ms - since_ms
         return [
             self._violation(
-                monitor.about,
-                f"{waited:.0f} ms after the faults stopped, {self._why(monitor, monitor.ask())}",
+                monitored.prop,
+                f"{waited:.0f} ms after the faults stopped, "
+                f"{self._explain(monitored, monitored.evaluate())}",
             )
-            for monitor in self._monitors
-            if monitor.about.kind == "eventually" and monitor.waits
+            for monitored in self._monitored
+            if monitored.prop.kind == "eventually" and monitored.is_active
         ]
 
 
-def _step_explained(prop: Property, seen: _Seen, answer: Any) -> str:
-    if isinstance(answer, str):
-        return answer
+def _explain_step_violation(prop: Property, node_views: _NodeViews, result: Any) -> str:
+    if isinstance(result, str):
+        return result
     if prop.explain is not None:
-        return str(call_user_code(prop.name, prop.explain, seen.was, seen.now))
-    was, now = seen.was.__dict__, seen.now.__dict__
-    return format_changes(seen.host.id, {name: was[name] for name in seen.fields}, now)
+        return str(call_user_code(prop.name, prop.explain, node_views.before, node_views.after))
+    before, after = node_views.before.__dict__, node_views.after.__dict__
+    return format_changes(
+        node_views.host.id, {name: before[name] for name in node_views.fields}, after
+    )
 
 
-_HEARD = frozenset(("note", "invoke", "return"))
+_NOTE_EVENT_KINDS = frozenset(("note", "invoke", "return"))
 
 
-def _note(event: AnyEvent) -> tuple[str, Any]:
+def _as_note(event: AnyEvent) -> tuple[str, Any]:
     """Convert a trace event to the (name, event.data) pair that a ghost variable receives."""
     if event.kind == "note":
         return event.data["name"], event.data["data"]
     if event.kind == "invoke":
         return "invoke", event.data["operation"]
     assert event.kind == "return"
-    which = (event.data["operation"],) if "operation" in event.data else ()
-    return "return", (event.data["outcome"], event.data["value"], *which)
+    operation = (event.data["operation"],) if "operation" in event.data else ()
+    return "return", (event.data["outcome"], event.data["value"], *operation)
 
 
+@aliases(watch="monitor")
 class MonitoredSimulation(Simulation):
     """A simulation that evaluates properties after every step."""
 
-    watch: PropertyMonitor | None = None
+    monitor: PropertyMonitor | None = None
 
     def node(self, name: NodeId) -> Node:
         """Return a node itself, not a copy. A crashed node is as it was just before the crash."""
@@ -441,17 +493,17 @@ class MonitoredSimulation(Simulation):
     def _run_step(
         self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
     ) -> None:
-        watch = self.watch
-        if watch is None:
+        monitor = self.monitor
+        if monitor is None:
             super()._run_step(host, src, m, cause)
             return
-        birth = m is None
-        if birth:
-            watch.rebase(host)
+        is_start = m is None
+        if is_start:
+            monitor.before_restart(host)
         super()._run_step(host, src, m, cause)
-        watch.look(host, birth=birth)
+        monitor.check_after_step(host, is_start=is_start)
 
     def _apply_to_host(self, host: Host, fault: Fault, seq: int) -> None:
         super()._apply_to_host(host, fault, seq)
-        if self.watch is not None and isinstance(fault, Kill):
-            self.watch.look(host)
+        if self.monitor is not None and isinstance(fault, Kill):
+            self.monitor.check_after_step(host)

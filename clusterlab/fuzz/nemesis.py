@@ -1,7 +1,7 @@
 """Generates random fault schedules from a seed. Jepsen calls this component the nemesis.
 
-`draw_schedule` picks faults from a list of fault types. A `Swarm` first picks which types to enable
-for a run and how severe they are (Groce et al. 2012, "Swarm Testing"). Omitting types helps,
+`draw_schedule` picks faults from a list of fault types. A `SwarmConfig` first picks which types to
+enable for a run and how severe they are (Groce et al. 2012, "Swarm Testing"). Omitting types helps,
 because a run with every kind of fault can hide a bug that needs, for example, many pauses and
 nothing else.
 """
@@ -35,10 +35,10 @@ from clusterlab.core.node import NodeId
 FLAP_MS = 600
 FAULT_TYPES = (*3 * ("flap",), "crash", "crash-in-step", "pause", "partition", "isolate", "links")
 ALL_FAULT_TYPES = (*dict.fromkeys(FAULT_TYPES), "one-way", "skew", "carousel")
-WEATHERS = ("loss", "duplicate", "reorder", "delay")
+LINK_CONDITIONS = ("loss", "duplicate", "reorder", "delay")
 LOSS_MAX, DUPLICATE_MAX, REORDER_MAX = 0.3, 0.3, 0.3
 DELAY_MS_MAX = 100
-LATE_EVERY_MS_MAX = 300
+DELAY_INTERVAL_MS_MAX = 300
 
 
 @aliases(misfortunes="fault_types")
@@ -63,19 +63,19 @@ def draw_schedule(
         fault_types: The types to pick from. Repeat a type to make it more likely.
     """
     schedule: Schedule = []
-    at = 0.0
-    while at < until_ms:
-        at += random.uniform(*every_ms)
+    at_ms = 0.0
+    while at_ms < until_ms:
+        at_ms += random.uniform(*every_ms)
         schedule += [
-            (at + after, fault)
-            for after, fault in _draw(random, servers, random.choice(fault_types))
+            (at_ms + after_ms, fault)
+            for after_ms, fault in _draw_faults(random, servers, random.choice(fault_types))
         ]
     return sorted(
-        ((at, fault) for at, fault in schedule if at < until_ms), key=lambda item: item[0]
+        ((at_ms, fault) for at_ms, fault in schedule if at_ms < until_ms), key=lambda item: item[0]
     )
 
 
-def _draw(random: Random, servers: Sequence[NodeId], fault_type: str) -> Schedule:
+def _draw_faults(random: Random, servers: Sequence[NodeId], fault_type: str) -> Schedule:
     node = random.choice(servers)
     match fault_type:
         case "flap":
@@ -89,8 +89,8 @@ def _draw(random: Random, servers: Sequence[NodeId], fault_type: str) -> Schedul
             return [(0, Pause(node)), (random.uniform(50, 800), Resume(node))]
         case "partition":
             shuffled = random.sample(servers, len(servers))
-            cut = random.randrange(1, len(servers))
-            groups = (tuple(shuffled[:cut]), tuple(shuffled[cut:]))
+            split = random.randrange(1, len(servers))
+            groups = (tuple(shuffled[:split]), tuple(shuffled[split:]))
             return [(0, Partition(groups)), (random.uniform(100, 1500), Heal())]
         case "isolate":
             return [(0, Isolate(node)), (random.uniform(100, 1500), Heal())]
@@ -98,12 +98,12 @@ def _draw(random: Random, servers: Sequence[NodeId], fault_type: str) -> Schedul
             src, dst = random.sample(servers, 2)
             return [(0, Link(src, dst, block=True)), (random.uniform(100, 1500), Heal())]
         case "carousel":
-            return _carousel(random, servers)
+            return _rolling_isolation(random, servers)
         case "skew":
             rate = random.uniform(0.5, 2.0)
             return [(0, Skew(node, random.randrange(-1000, 1000), rate))]
     links: list[tuple[float, Fault]] = [
-        (0, _bad_link(random, servers)) for _ in range(random.randrange(1, 8))
+        (0, _degraded_link(random, servers)) for _ in range(random.randrange(1, 8))
     ]
     return [*links, (random.uniform(100, 1500), Heal())]
 
@@ -117,26 +117,26 @@ def _flap(random: Random, servers: Sequence[NodeId]) -> Schedule:
         if src != dst
     ]
     for node in random.sample(servers, len(servers) // 2 + 1):
-        at = 0.0
-        while at < FLAP_MS:
-            at += random.uniform(5, 60)
-            schedule.append((at, Kill(node)))
-            at += random.uniform(1, 5)
-            schedule.append((at, Restart(node)))
+        at_ms = 0.0
+        while at_ms < FLAP_MS:
+            at_ms += random.uniform(5, 60)
+            schedule.append((at_ms, Kill(node)))
+            at_ms += random.uniform(1, 5)
+            schedule.append((at_ms, Restart(node)))
     return [*schedule, (FLAP_MS + 100, Heal())]
 
 
-def _carousel(random: Random, servers: Sequence[NodeId]) -> Schedule:
+def _rolling_isolation(random: Random, servers: Sequence[NodeId]) -> Schedule:
     """Isolate one node after another, each for about one election (Raft, Figure 8)."""
     schedule: Schedule = []
-    at = 0.0
+    at_ms = 0.0
     for _ in range(random.randrange(3, 9)):
-        schedule += [(at, Heal()), (at, Isolate(random.choice(servers)))]
-        at += random.uniform(50, 400)
-    return [*schedule, (at, Heal())]
+        schedule += [(at_ms, Heal()), (at_ms, Isolate(random.choice(servers)))]
+        at_ms += random.uniform(50, 400)
+    return [*schedule, (at_ms, Heal())]
 
 
-def draw_damage(
+def draw_disk_corruption(
     random: Random,
     victims: Sequence[NodeId],
     *,
@@ -149,15 +149,15 @@ def draw_damage(
     `DiskLies` is never generated, because no protocol tolerates it.
     """
     schedule: Schedule = []
-    at, every_ms = 0.0, random.uniform(200, until_ms)
-    while (at := at + random.uniform(0, every_ms)) < until_ms:
+    at_ms, every_ms = 0.0, random.uniform(200, until_ms)
+    while (at_ms := at_ms + random.uniform(0, every_ms)) < until_ms:
         node = random.choice(victims)
-        schedule.append((at, Kill(node, random.choice((None, 1)))))
-        at += random.uniform(1, 100)
+        schedule.append((at_ms, Kill(node, random.choice((None, 1)))))
+        at_ms += random.uniform(1, 100)
         for _ in range(random.randrange(1, 3)):
             item = -random.choice((1, 1, 2, 3, 5, 8))
-            schedule.append((at, CorruptDisk(node, random.choice(fields), item)))
-        schedule.append((at + random.uniform(0, 300), Restart(node)))
+            schedule.append((at_ms, CorruptDisk(node, random.choice(fields), item)))
+        schedule.append((at_ms + random.uniform(0, 300), Restart(node)))
     return schedule
 
 
@@ -169,16 +169,16 @@ def draw_lost_disks(random: Random, victims: Sequence[NodeId], *, until_ms: floa
     `with_membership_changes` in `builtin_models/raft.py`).
     """
     schedule: Schedule = []
-    at, every_ms = 0.0, random.uniform(300, until_ms)
-    while (at := at + random.uniform(0, every_ms)) < until_ms:
+    at_ms, every_ms = 0.0, random.uniform(300, until_ms)
+    while (at_ms := at_ms + random.uniform(0, every_ms)) < until_ms:
         node = random.choice(victims)
-        schedule.append((at, Kill(node, random.choice((None, 1)))))
-        at += random.uniform(1, 300)
-        schedule += [(at, Kill(node)), (at, Restart(node, "lose"))]
+        schedule.append((at_ms, Kill(node, random.choice((None, 1)))))
+        at_ms += random.uniform(1, 300)
+        schedule += [(at_ms, Kill(node)), (at_ms, Restart(node, "lose"))]
     return schedule
 
 
-def _bad_link(random: Random, servers: Sequence[NodeId]) -> Link:
+def _degraded_link(random: Random, servers: Sequence[NodeId]) -> Link:
     src, dst = random.sample(servers, 2)
     return Link(
         src,
@@ -191,12 +191,12 @@ def _bad_link(random: Random, servers: Sequence[NodeId]) -> Link:
     )
 
 
-@aliases(misfortunes="fault_types", mutinies="isolates_leaders")
+@aliases(misfortunes="fault_types", mutinies="isolates_leaders", late_every_ms="delay_interval_ms")
 @dataclass(frozen=True)
-class Swarm:
+class SwarmConfig:
     """The fault types that are enabled in one run, and their severity.
 
-    >>> Swarm.draw(Random(1)) == Swarm.draw(Random(1)) != Swarm.draw(Random(2))
+    >>> SwarmConfig.draw(Random(1)) == SwarmConfig.draw(Random(1)) != SwarmConfig.draw(Random(2))
     True
     """
 
@@ -210,13 +210,13 @@ class Swarm:
     reorder: float = 0.0
     delay_ms: float = 0.0
     """The maximum extra delay of a message. With 0, no link is slow."""
-    late_every_ms: float = 0.0
+    delay_interval_ms: float = 0.0
     """The mean interval at which `DelayedMessages` delays or repeats a message. 0 disables it."""
     isolates_leaders: bool = False
     """Whether `LeaderIsolation` repeatedly isolates the leader."""
 
     @classmethod
-    def draw(cls, random: Random) -> Swarm:
+    def draw(cls, random: Random) -> SwarmConfig:
         """Enable each fault type with probability 0.5, and pick random rates."""
         kinds = [kind for kind in ALL_FAULT_TYPES if random.random() < 0.5]
         fault_types = [
@@ -224,16 +224,16 @@ class Swarm:
             for kind in kinds
             for _ in range(random.randrange(1, 4) * max(1, FAULT_TYPES.count(kind)))
         ]
-        shortest = random.uniform(20, 400)
-        enabled = {name: random.random() < 0.5 for name in WEATHERS}
+        interval_ms_min = random.uniform(20, 400)
+        enabled = {name: random.random() < 0.5 for name in LINK_CONDITIONS}
         return cls(
             fault_types=tuple(fault_types),
-            every_ms=(shortest, shortest + random.uniform(20, 800)),
+            every_ms=(interval_ms_min, interval_ms_min + random.uniform(20, 800)),
             loss=random.uniform(0, LOSS_MAX) * enabled["loss"],
             duplicate=random.uniform(0, DUPLICATE_MAX) * enabled["duplicate"],
             reorder=random.uniform(0, REORDER_MAX) * enabled["reorder"],
             delay_ms=random.uniform(0, DELAY_MS_MAX) * enabled["delay"],
-            late_every_ms=random.uniform(20, LATE_EVERY_MS_MAX) * (random.random() < 0.5),
+            delay_interval_ms=random.uniform(20, DELAY_INTERVAL_MS_MAX) * (random.random() < 0.5),
         )
 
     def schedule(
@@ -255,15 +255,15 @@ class Swarm:
                 fault_types=self.fault_types,
             )
         links = self._degraded_links(random, [*servers, *clients], clients)
-        found: Schedule = [(0.0, link) for link in links]
+        schedule: Schedule = [(0.0, link) for link in links]
         for at_ms, fault in faults:
-            found.append((at_ms, fault))
+            schedule.append((at_ms, fault))
             if isinstance(fault, Heal):
-                found += [(at_ms, link) for link in links]
-        return found
+                schedule += [(at_ms, link) for link in links]
+        return schedule
 
     def _degraded_links(
-        self, random: Random, everyone: Sequence[NodeId], clients: Sequence[NodeId]
+        self, random: Random, nodes: Sequence[NodeId], clients: Sequence[NodeId]
     ) -> list[Link]:
         """Pick random conditions for every link, if any link faults are enabled."""
         if not (self.loss or self.duplicate or self.reorder or self.delay_ms):
@@ -277,13 +277,13 @@ class Swarm:
                 reorder=random.uniform(0, self.reorder),
                 delay_ms=(5.0, 15.0 + random.uniform(0, self.delay_ms)) if self.delay_ms else None,
             )
-            for src in everyone
-            for dst in everyone
+            for src in nodes
+            for dst in nodes
             if src != dst and not (src in clients and dst in clients)
         ]
 
 
-def draw_rates(random: Random, servers: Sequence[NodeId], ratio: float) -> Schedule:
+def draw_clock_drift(random: Random, servers: Sequence[NodeId], ratio: float) -> Schedule:
     """Generate clock drift, with the fastest clock running `ratio` times as fast as the slowest.
 
     The drift starts at time 0, and the clocks never jump. A lease must tolerate this, even during a
@@ -296,20 +296,22 @@ def draw_rates(random: Random, servers: Sequence[NodeId], ratio: float) -> Sched
     return [(0.0, Skew(name, 0, rate)) for name, rate in zip(servers, rates, strict=True)]
 
 
-def draw_errors(
+def draw_clock_errors(
     random: Random, servers: Sequence[NodeId], error_ms: int, *, until_ms: float
 ) -> Schedule:
     """Generate repeated clock adjustments that keep each clock within `error_ms` of true time."""
     schedule: Schedule = []
     for name in servers:
-        at = 0.0
-        while at < until_ms:
-            schedule.append((at, Skew(name, random.randint(-error_ms, error_ms))))
-            at += random.uniform(100, until_ms)
+        at_ms = 0.0
+        while at_ms < until_ms:
+            schedule.append((at_ms, Skew(name, random.randint(-error_ms, error_ms))))
+            at_ms += random.uniform(100, until_ms)
     return schedule
 
 
-def draw_half_cuts(random: Random, servers: Sequence[NodeId], *, until_ms: float) -> Schedule:
+def draw_partial_partitions(
+    random: Random, servers: Sequence[NodeId], *, until_ms: float
+) -> Schedule:
     """Generate partial partitions: two servers can reach all other servers, but not each other.
 
     Jepsen calls this a bridge. A server that can't reach the leader then requests votes from
@@ -319,18 +321,18 @@ def draw_half_cuts(random: Random, servers: Sequence[NodeId], *, until_ms: float
     schedule: Schedule = []
     if len(servers) < 3 or random.random() < 0.5:
         return schedule
-    at, every_ms = 0.0, random.uniform(300, until_ms)
-    while (at := at + random.uniform(0, every_ms)) < until_ms:
+    at_ms, every_ms = 0.0, random.uniform(300, until_ms)
+    while (at_ms := at_ms + random.uniform(0, every_ms)) < until_ms:
         pair = random.sample(servers, 2)
-        both = (pair, pair[::-1])
-        schedule += [(at, Link(src, dst, block=True)) for src, dst in both]
-        at += random.uniform(100, 400)
+        directions = (pair, pair[::-1])
+        schedule += [(at_ms, Link(src, dst, block=True)) for src, dst in directions]
+        at_ms += random.uniform(100, 400)
         if random.random() < 0.5:
             rest = tuple(name for name in servers if name != pair[0])
-            schedule.append((at, Partition((tuple(pair[:1]), rest))))
-            at += random.uniform(50, 400)
-            schedule.append((at, Partition((tuple(servers),))))
-        schedule += [(at, Link(src, dst)) for src, dst in both]
+            schedule.append((at_ms, Partition((tuple(pair[:1]), rest))))
+            at_ms += random.uniform(50, 400)
+            schedule.append((at_ms, Partition((tuple(servers),))))
+        schedule += [(at_ms, Link(src, dst)) for src, dst in directions]
     return schedule
 
 

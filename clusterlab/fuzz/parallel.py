@@ -26,20 +26,20 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
-from clusterlab.fuzz.line_coverage import EVERY, WatchedLines
+from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage
 from clusterlab.fuzz.run import SeedVerdict, runner_for
 from clusterlab.fuzz.trial import ModelLike, as_model
 
 M = TypeVar("M", bound=ModelLike)
-AHEAD = 2
+TASKS_PER_WORKER = 2
 """The number of tasks to queue per worker, so that workers are never idle."""
 
 
 @aliases(trials="models")
-def one_by_one(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedVerdict]:
+def run_in_process(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedVerdict]:
     """Run the seeds in this process."""
     for seed in seeds:
-        yield verdict_of(models, seed)
+        yield run_and_measure(models, seed)
 
 
 @aliases(trials="models")
@@ -49,30 +49,30 @@ def model_for_seed(models: Sequence[M], seed: int) -> M:
 
 
 @skipping_breakpoints()
-@aliases(trials="models")
-def verdict_of(models: Sequence[Model], seed: int, place: str = "") -> SeedVerdict:
+@aliases(trials="models", place="worker")
+def run_and_measure(models: Sequence[Model], seed: int, worker: str = "") -> SeedVerdict:
     """Run a seed.
 
     Line coverage is measured for every tenth seed, unless a debugger is already tracing.
     """
-    model, begun_s = as_model(model_for_seed(models, seed)), time.process_time()
-    if (abs(seed) // len(models) + 1) % EVERY or sys.gettrace() is not None:
+    model, start_s = as_model(model_for_seed(models, seed)), time.process_time()
+    if (abs(seed) // len(models) + 1) % SAMPLE_EVERY or sys.gettrace() is not None:
         verdict = runner_for(model).run(seed).verdict()
     else:
-        with WatchedLines(model.servers()) as lines:
+        with LineCoverage(model.servers()) as coverage:
             verdict = runner_for(model).run(seed).verdict()
-        verdict.lines = lines.ran()
-    verdict.work_s, verdict.place = time.process_time() - begun_s, place
+        verdict.lines = coverage.executed()
+    verdict.work_s, verdict.place = time.process_time() - start_s, worker
     return verdict
 
 
 @aliases(trials="models")
-def pack(models: Sequence[Model]) -> bytes:
+def serialize(models: Sequence[Model]) -> bytes:
     """Serialize the models for another process."""
     try:
-        packed = pickle.dumps(tuple(models))
-        if b"__main__" not in packed:
-            return packed
+        serialized = pickle.dumps(tuple(models))
+        if b"__main__" not in serialized:
+            return serialized
     except (pickle.PicklingError, AttributeError, TypeError):
         pass  # a lambda, or a class defined inside a function
     # Classes defined in a notebook exist only in its kernel, so their code must be sent too.
@@ -90,34 +90,37 @@ def pack(models: Sequence[Model]) -> bytes:
 
 
 @lru_cache(maxsize=1)
-def unpack(packed: bytes) -> tuple[Model, ...]:
-    """Deserialize the result of `pack`."""
-    found: tuple[Model, ...] = pickle.loads(packed)  # noqa: S301 - our own bytes
-    return found
+def deserialize(serialized: bytes) -> tuple[Model, ...]:
+    """Deserialize the result of `serialize`."""
+    models: tuple[Model, ...] = pickle.loads(serialized)  # noqa: S301 - our own bytes
+    return models
 
 
-def _run_some(packed: bytes, seeds: Sequence[int], machine: str = "") -> list[SeedVerdict]:
-    place = machine or f"worker {os.getpid()}"
-    return [verdict_of(unpack(packed), seed, place) for seed in seeds]
+def _run_batch(serialized: bytes, seeds: Sequence[int], machine: str = "") -> list[SeedVerdict]:
+    worker = machine or f"worker {os.getpid()}"
+    return [run_and_measure(deserialize(serialized), seed, worker) for seed in seeds]
 
 
 @aliases(trials="models")
-def by_processes(
+def run_in_workers(
     models: Sequence[Model], seeds: Iterable[int], workers: int
 ) -> Generator[SeedVerdict]:
     """Run the seeds in worker processes, which exit when this generator is closed."""
-    packed, left = pack(models), iter(seeds)
+    serialized, remaining = serialize(models), iter(seeds)
     spawn = get_context("spawn")  # a fork would copy Ray's threads
-    pool = ProcessPoolExecutor(workers, spawn, _end_with_parent)
+    pool = ProcessPoolExecutor(workers, spawn, _exit_with_parent)
     try:
         with _ignoring_ctrl_c():  # the first seeds start the processes
             pending = deque(
-                pool.submit(_run_some, packed, [s]) for s in islice(left, AHEAD * workers)
+                pool.submit(_run_batch, serialized, [seed])
+                for seed in islice(remaining, TASKS_PER_WORKER * workers)
             )
         while pending:
-            found = pending.popleft().result()
-            pending.extend(pool.submit(_run_some, packed, [seed]) for seed in islice(left, 1))
-            yield from found
+            results = pending.popleft().result()
+            pending.extend(
+                pool.submit(_run_batch, serialized, [seed]) for seed in islice(remaining, 1)
+            )
+            yield from results
     except ClusterlabError as error:
         raise error from None
     except BrokenProcessPool as error:
@@ -133,16 +136,16 @@ def by_processes(
         pool.shutdown(cancel_futures=True)
 
 
-def _end_with_parent() -> None:
+def _exit_with_parent() -> None:
     """Exit this worker when its parent process exits for any reason."""
     parent = parent_process()
     assert parent is not None, "a worker has a parent"
 
-    def watch() -> None:
+    def wait_for_parent() -> None:
         parent.join()
         os._exit(1)
 
-    threading.Thread(target=watch, daemon=True).start()
+    threading.Thread(target=wait_for_parent, daemon=True).start()
 
 
 @contextlib.contextmanager
@@ -151,19 +154,19 @@ def _ignoring_ctrl_c() -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    previous_handler = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)
 
 
-TASK_SEEDS = 8
+SEEDS_PER_TASK = 8
 """The number of seeds per Ray task. A task costs about 1 ms, and a seed takes tens of ms."""
 
 
 @aliases(trials="models")
-def by_ray(
+def run_on_ray(
     models: Sequence[Model], seeds: Iterable[int], address: str, say: Callable[[str], None]
 ) -> Generator[SeedVerdict]:
     """Run the seeds on a Ray cluster. A cluster started here shuts down when this process exits."""
@@ -171,19 +174,20 @@ def by_ray(
     from clusterlab.live.session import session  # noqa: PLC0415 - Ray loads when used
 
     with session.used(None if address == "local" else address, say) as ray:
-        packed, left = ray.put(pack(models)), iter(seeds)
+        serialized, remaining = ray.put(serialize(models)), iter(seeds)
         task = ray.remote(num_cpus=1)(_run_on_machine)
-        tasks_max = AHEAD * max(1, int(ray.cluster_resources().get("CPU", 1)))
+        tasks_max = TASKS_PER_WORKER * max(1, int(ray.cluster_resources().get("CPU", 1)))
         tasks = (
-            task.remote(packed, some) for some in iter(lambda: [*islice(left, TASK_SEEDS)], [])
+            task.remote(serialized, batch)
+            for batch in iter(lambda: [*islice(remaining, SEEDS_PER_TASK)], [])
         )
         pending = deque(islice(tasks, tasks_max))
         try:
             while pending:
-                found = result_of(pending[0])
+                results = result_of(pending[0])
                 pending.popleft()
                 pending.extend(islice(tasks, 1))
-                yield from found
+                yield from results
         except ray.exceptions.RayTaskError as error:
             if isinstance(error.cause, ClusterlabError):
                 raise error.cause from None
@@ -198,6 +202,6 @@ def by_ray(
                     ray.cancel(ref, force=True)
 
 
-def _run_on_machine(packed: bytes, seeds: list[int]) -> list[SeedVerdict]:
+def _run_on_machine(serialized: bytes, seeds: list[int]) -> list[SeedVerdict]:
     ray = importlib.import_module("ray")
-    return _run_some(packed, seeds, f"machine {ray.get_runtime_context().get_node_id()}")
+    return _run_batch(serialized, seeds, f"machine {ray.get_runtime_context().get_node_id()}")

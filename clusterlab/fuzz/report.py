@@ -22,7 +22,7 @@ from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
 from clusterlab.fuzz.effort import Effort
-from clusterlab.fuzz.line_coverage import Line, told
+from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
 from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.trial import ModelLike, as_model
@@ -399,7 +399,7 @@ class ReportBuilder:
         self._progress.finish()
         fired, operations, reached = Counter[str](), Counter[str](), Counter[str]()
         met = Counter[tuple[str, str]]()
-        ran: dict[Line, bool] = {}
+        ran: dict[SourceLine, bool] = {}
         names = set(self._features)
         broken: dict[str, Broken] = {}
         for verdict in self._verdicts:
@@ -427,7 +427,7 @@ class ReportBuilder:
             seconds=seconds,
             names=tuple(sorted(names)),
             met=dict(sorted(met.items())),
-            unrun=told(ran),
+            unrun=unexecuted_ranges(ran),
             determinism_problems=tuple(hygiene),
             work_s=sum(verdict.work_s for verdict in self._verdicts),
             places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),

@@ -27,17 +27,17 @@ from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import FAULT_KINDS, Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.fuzz.fault_plan import plan_faults
-from clusterlab.fuzz.guided.adversary import Adversary, Limits
+from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
 from clusterlab.fuzz.guided.run import GuidedRun
 from clusterlab.fuzz.guided.seeds import root_of
-from clusterlab.fuzz.line_coverage import Line
+from clusterlab.fuzz.line_coverage import SourceLine
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.fuzz.nemesis import (
-    Swarm,
+    SwarmConfig,
     fault_name,
     heal_all,
 )
-from clusterlab.fuzz.targeted_faults import LOOK_MS, DelayedMessages, LeaderIsolation
+from clusterlab.fuzz.targeted_faults import POLL_INTERVAL_MS, DelayedMessages, LeaderIsolation
 from clusterlab.histories.linearizability import check_linearizability
 
 RECOVERY_PHASE_MS = 500.0
@@ -68,7 +68,7 @@ class SeedVerdict(Result):
     events: int
     duration_ms: float
     undecided: bool = False
-    lines: dict[Line, bool] = field(default_factory=dict, repr=False)
+    lines: dict[SourceLine, bool] = field(default_factory=dict, repr=False)
     """If this seed was sampled for line coverage, whether each line of the protocol ran."""
     work_s: float = 0.0
     place: str = ""
@@ -168,7 +168,7 @@ class SeedRunner:
 
     def fault_schedule(
         self, seed: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
-    ) -> tuple[Swarm, Schedule]:
+    ) -> tuple[SwarmConfig, Schedule]:
         """Generate a seed's fault schedule, except for the faults that react to the run itself."""
         crashable = self.crashable_nodes(seed, servers)
         return plan_faults(self.model.faults, self.allows, seed, servers, clients, crashable)
@@ -208,7 +208,7 @@ class _Run:
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
         """The faults injected so far, as a schedule that reproduces them."""
-        self.watch: PropertyMonitor | None = None
+        self.monitor: PropertyMonitor | None = None
         self.sim: MonitoredSimulation | None = None
 
     def run(self) -> SeedRun:
@@ -226,13 +226,13 @@ class _Run:
                 undecided = verdict.inconclusive
                 if verdict.violation:
                     violations.append(Violation(LINEARIZABLE, verdict.explain(), sim.now_ms))
-        except ViolationError as broken:
-            violations = broken.violations
+        except ViolationError as error:
+            violations = error.violations
         except NodeError as error:
             violations = [
                 Violation(HANDLERS_SUCCEED, str(error), self.sim.now_ms if self.sim else 0.0)
             ]
-        return self._verdict(violations, undecided)
+        return self._result(violations, undecided)
 
     def _cluster(self) -> MonitoredSimulation:
         servers, clients = self.runner.cluster(self.seed)
@@ -244,16 +244,16 @@ class _Run:
             self._start_guided_run(sim)
         elif self.schedule is None:
             swarm, self.schedule = self.runner.fault_schedule(self.seed, sim.servers, sim.clients)
-            if swarm.late_every_ms:
+            if swarm.delay_interval_ms:
                 kinds = [shown_by for _, shown_by in self.model.features]
                 random = Random(f"late {self.seed}")
                 self.injector = DelayedMessages(
-                    random, sim, swarm.late_every_ms, kinds, may_block=self.runner.allows(Link)
+                    random, sim, swarm.delay_interval_ms, kinds, may_block=self.runner.allows(Link)
                 )
             elif swarm.isolates_leaders:
                 crashable = self.runner.crashable_nodes(self.seed, sim.servers)
                 self.injector = LeaderIsolation(Random(f"mutiny {self.seed}"), sim, crashable)
-        self.watch = sim.watch = PropertyMonitor(sim, self.model.properties)
+        self.monitor = sim.monitor = PropertyMonitor(sim, self.model.properties)
         return sim
 
     def _start_guided_run(self, sim: MonitoredSimulation) -> None:
@@ -263,7 +263,7 @@ class _Run:
         if has_clock_bounds:
             _, planned = runner.fault_schedule(self.root, sim.servers, sim.clients)
             self.schedule = [(at_ms, fault) for at_ms, fault in planned if isinstance(fault, Skew)]
-        limits = Limits(
+        limits = AllowedFaults(
             runner.allows, runner.crashable_nodes(self.seed, sim.servers), not has_clock_bounds
         )
         adversary = Adversary(sim, lambda fault: self._inject(sim, fault), limits)
@@ -276,16 +276,20 @@ class _Run:
         calls = [(random.uniform(0, last), pair) for pair in self.model.invoke]
         todo: list[tuple[float, Fault | tuple[NodeId, Message]]] = [*calls, *(self.schedule or ())]
         self.injected = []
-        for at_ms, what in sorted(todo, key=lambda item: item[0]):
+        for at_ms, action in sorted(todo, key=lambda item: item[0]):
             self._advance(sim, at_ms)
-            if isinstance(what, Fault):
-                if isinstance(self.injector, LeaderIsolation) and self.injector.is_spoilt_by(what):
+            if isinstance(action, Fault):
+                if isinstance(self.injector, LeaderIsolation) and self.injector.conflicts_with(
+                    action
+                ):
                     continue
-                self._inject(sim, what)
-                for fault in self.injector.after(what) if self.injector is not None else ():
+                self._inject(sim, action)
+                for fault in (
+                    self.injector.faults_after(action) if self.injector is not None else ()
+                ):
                     self._inject(sim, fault)
             else:
-                name, operation = what
+                name, operation = action
                 leader = (
                     sim.leader() if self.model.invoke_on_leader and random.random() < 0.5 else None
                 )
@@ -298,11 +302,13 @@ class _Run:
             self.guided.adversary.advance(until_ms)
         injector = self.injector
         while isinstance(injector, LeaderIsolation) and sim.now_ms < until_ms:
-            sim.advance_until(injector.comes, min(sim.now_ms + LOOK_MS, until_ms))
+            sim.advance_until(
+                injector.is_message_sent, min(sim.now_ms + POLL_INTERVAL_MS, until_ms)
+            )
             for fault in injector.faults():
                 self._inject(sim, fault)
-        while isinstance(injector, DelayedMessages) and sim.now_ms + LOOK_MS < until_ms:
-            sim.run(until_ms=sim.now_ms + LOOK_MS)
+        while isinstance(injector, DelayedMessages) and sim.now_ms + POLL_INTERVAL_MS < until_ms:
+            sim.run(until_ms=sim.now_ms + POLL_INTERVAL_MS)
             for fault in injector.faults():
                 self._inject(sim, fault)
         if until_ms > sim.now_ms:  # no steps run between simultaneous faults
@@ -319,7 +325,7 @@ class _Run:
 
     def _recovery_phase(self, sim: MonitoredSimulation) -> list[Violation]:
         """Heal all but the tolerated failures, and wait for the liveness properties."""
-        assert self.watch is not None
+        assert self.monitor is not None
         random = Random(f"peace {self.root}")
         crashable = self.runner.crashable_nodes(self.seed, sim.servers)
         dead = random.sample(
@@ -341,16 +347,18 @@ class _Run:
             sim.run(RECOVERY_PHASE_MS / 2)
             if any(_is_success(event) for event in sim.trace.events[first:]):
                 return []
-        self.watch.start_liveness_checks()
-        while (pending := self.watch.pending_liveness()) or sim.now_ms < begin + RECOVERY_PHASE_MS:
+        self.monitor.start_liveness_checks()
+        while (
+            pending := self.monitor.pending_liveness()
+        ) or sim.now_ms < begin + RECOVERY_PHASE_MS:
             passed = sim.now_ms - begin
             if any(passed >= (prop.within_ms or 0.0) for prop in pending):
-                return self.watch.liveness_violations(begin)
+                return self.monitor.liveness_violations(begin)
             sim.run(SLICE_MS)
             # A crash that was scheduled for a node's next step may have only just happened.
             if any(sim.health(node) == "dead" for node in sim.servers if node not in dead):
                 self._heal(sim, except_for=dead)
-        return self.watch.stability_violations()
+        return self.monitor.stability_violations()
 
     def _heal(self, sim: MonitoredSimulation, except_for: Sequence[NodeId]) -> None:
         """End all faults, and restart the crashed servers in the way that the model allows."""
@@ -363,21 +371,21 @@ class _Run:
             sim.apply(Restart(node, "lose"))
         heal_all(sim, except_for=except_for, set_clocks=self.faults.clock_ratio is None)
 
-    def _verdict(self, violations: list[Violation], undecided: bool) -> SeedRun:
+    def _result(self, violations: list[Violation], undecided: bool) -> SeedRun:
         trace = self.sim.trace if self.sim is not None else Trace()
         operations = Counter(op.outcome for op in History.of(trace))
         return SeedRun(
             seed=self.seed,
             violations=violations,
-            reached=dict(self.watch.reached) if self.watch is not None else {},
+            reached=dict(self.monitor.reached) if self.monitor is not None else {},
             fired=trace.fault_counts(),
             operations={name: operations[name] for name in ("ok", "fail", "info")},
-            happened=self._happened(trace),
+            happened=self._faults_and_features(trace),
             events=len(trace),
             duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
             undecided=undecided,
-            unmet_preconditions=self.watch.unmet_preconditions()
-            if self.watch is not None
+            unmet_preconditions=self.monitor.unmet_preconditions()
+            if self.monitor is not None
             else frozenset(),
             elections=_elections(trace),
             states=self.guided.reached if self.guided is not None else {},
@@ -385,10 +393,10 @@ class _Run:
             trace=trace,
         )
 
-    def _happened(self, trace: Trace) -> tuple[str, ...]:
+    def _faults_and_features(self, trace: Trace) -> tuple[str, ...]:
         faults = {fault_name(e.kind, e.data) for e in trace.events if e.kind in FAULT_KINDS}
         arrived = {type(e.data["msg"]).__name__ for e in trace.events if e.kind == "deliver"}
         features = {name for name, shown_by in self.model.features if shown_by in arrived}
-        reached = self.watch.reached if self.watch is not None else {}
+        reached = self.monitor.reached if self.monitor is not None else {}
         features |= {name for name in self.runner.feature_names if name in reached}
         return tuple(sorted({*(name for name in faults if name), *features}))

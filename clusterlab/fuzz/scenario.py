@@ -37,24 +37,30 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.files.text import read_text
-from clusterlab.core.naming.aliases import class_names
+from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.naming.lookup import LISTED_NAMES_MAX, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.shrinker.step_replay import Letter, Step, StepReplayer, guarded, retold
+from clusterlab.fuzz.shrinker.step_replay import (
+    MessageId,
+    ReplayStep,
+    StepReplayer,
+    run_monitored,
+    trace_of_steps,
+)
 from clusterlab.histories.verdict import pluralize
 
-INPUTS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")
+MOVE_COMMANDS = ("deliver", "fire", "invoke", "kill", "restart", "corrupt")
 """The kinds of moves that a scenario lists. A lost message is simply never delivered."""
 
-VERBS = (*INPUTS, "copy", "choose", "clock", "settle", "lose")
+COMMANDS = (*MOVE_COMMANDS, "copy", "choose", "clock", "settle", "lose")
 """The commands that may follow the `nodes` line."""
 
 SETTLE_MAX = 10_000
 """The maximum number of messages that one `settle` command delivers."""
 
-_CODE = re.compile(r"""(?:'[^']*'|"[^"]*"|[^#'"])*""")
+_BEFORE_COMMENT = re.compile(r"""(?:'[^']*'|"[^"]*"|[^#'"])*""")
 """Matches a line up to its comment, allowing for `#` inside strings."""
 
 
@@ -62,7 +68,7 @@ _CODE = re.compile(r"""(?:'[^']*'|"[^"]*"|[^#'"])*""")
 class Scenario(Result):
     """The result of playing a scenario."""
 
-    steps: tuple[Step, ...]
+    steps: tuple[ReplayStep, ...]
     violation: Violation | None
     trace: Trace = field(repr=False)
     """The run as a trace, which you can replay or open in the player."""
@@ -112,20 +118,21 @@ def play_scenario(
                 f"Cannot read {name} ({error}). Pass the path of a scenario file."
             ) from error
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    player = _Player(name, list(nodes))
+    player = _ScenarioPlayer(name, list(nodes))
     lines = [
-        (at, _words(line)) for at, line in enumerate(text.removeprefix("\ufeff").splitlines(), 1)
+        (line_number, _split_line(line))
+        for line_number, line in enumerate(text.removeprefix("\ufeff").splitlines(), 1)
     ]
-    lines = [(at, words) for at, words in lines if words]
-    sim = player.begin(*lines[0]) if lines else player.begin(1, [])
+    lines = [(line_number, words) for line_number, words in lines if words]
+    sim = player.start(*lines[0]) if lines else player.start(1, [])
 
     def play() -> None:
-        for at, words in lines[1:]:
-            player.run_line(at, words)
+        for line_number, words in lines[1:]:
+            player.run_line(line_number, words)
 
-    violation = guarded(sim, properties, play)
-    steps = tuple(sim.done)
-    trace = retold(player.nodes, steps, clock=sim.env.looked)
+    violation = run_monitored(sim, properties, play)
+    steps = tuple(sim.executed)
+    trace = trace_of_steps(player.nodes, steps, clock=sim.env.clock_was_read)
     return Scenario(steps, violation, trace)
 
 
@@ -134,28 +141,28 @@ def node_names(text: str) -> tuple[NodeId, ...]:
 
     The result is empty if the scenario doesn't begin with such a line.
     """
-    lines = map(_words, text.removeprefix("\ufeff").splitlines())
+    lines = map(_split_line, text.removeprefix("\ufeff").splitlines())
     first = next(filter(None, lines), [])
     return tuple(dict.fromkeys(first[1:])) if first[:1] == ["nodes"] else ()
 
 
-def _words(line: str) -> list[str]:
+def _split_line(line: str) -> list[str]:
     """Split a line into words, dropping any comment. The operation in `invoke` is one word."""
-    found = _CODE.match(line)
-    if found is None or not found[0].strip():
+    code = _BEFORE_COMMENT.match(line)
+    if code is None or not code[0].strip():
         return []
-    verb = found[0].split()[0].lower()
-    return [verb, *found[0].split(maxsplit=2 if verb == "invoke" else -1)[1:]]
+    command = code[0].split()[0].lower()
+    return [command, *code[0].split(maxsplit=2 if command == "invoke" else -1)[1:]]
 
 
-def _known(word: str, names: Iterable[str]) -> str:
+def _match_case(word: str, names: Iterable[str]) -> str:
     """If exactly one name differs from `word` only in case, return that name."""
     names = list(names)
-    alike = [name for name in names if name.lower() == word.lower()]
-    return alike[0] if len(alike) == 1 and word not in names else word
+    matches = [name for name in names if name.lower() == word.lower()]
+    return matches[0] if len(matches) == 1 and word not in names else word
 
 
-class _Player:
+class _ScenarioPlayer:
     def __init__(self, name: str, nodes: Sequence[Node]) -> None:
         self.name = name
         self.nodes = nodes
@@ -164,109 +171,114 @@ class _Player:
         self.clock_ms = 0
         self.crash_after: dict[NodeId, int] = {}
 
-    def begin(self, at: int, words: Sequence[str]) -> StepReplayer:
+    def start(self, line_number: int, words: Sequence[str]) -> StepReplayer:
         """Create the cluster from the first line, which lists the nodes."""
         if words[:1] != ["nodes"] or len(words) < 2:
-            raise self._error(at, "a scenario must begin with a line such as `nodes n1 n2`")
-        given = {node.id: node for node in self.nodes}
-        names = [_known(name, given) for name in words[1:]]
+            raise self._error(
+                line_number, "a scenario must begin with a line such as `nodes n1 n2`"
+            )
+        by_name = {node.id: node for node in self.nodes}
+        names = [_match_case(name, by_name) for name in words[1:]]
         for name in names:
-            check_name(name, given)
-        self.nodes = [given[name] for name in names]
+            check_name(name, by_name)
+        self.nodes = [by_name[name] for name in names]
         self.sim = StepReplayer(self.nodes)
         return self.sim
 
-    def run_line(self, at: int, words: Sequence[str]) -> None:
+    def run_line(self, line_number: int, words: Sequence[str]) -> None:
         """Carry out one line."""
-        verb, *rest = words
-        names = [_known(name, self.sim.servers) for name in rest]
-        if verb in ("settle", "lose"):
+        command, *arguments = words
+        names = [_match_case(name, self.sim.servers) for name in arguments]
+        if command in ("settle", "lose"):
             for name in names:
                 check_name(name, self.sim.servers)
-            (self._settle if verb == "settle" else self._lose)(at, names)
+            (self._settle if command == "settle" else self._lose)(line_number, names)
             return
-        rest = [*names[:2], *rest[2:]]
+        arguments = [*names[:2], *arguments[2:]]
         try:
-            move = self._move(verb, rest)
+            move = self._parse_move(command, arguments)
         except (ValueError, IndexError, SyntaxError) as error:
-            why = "an argument is missing" if isinstance(error, IndexError) else error
-            raise self._error(at, f"`{' '.join(words)}` is not valid ({why})") from None
+            problem = "an argument is missing" if isinstance(error, IndexError) else error
+            raise self._error(
+                line_number, f"`{' '.join(words)}` is not valid ({problem})"
+            ) from None
         if move is None:
             return
-        letter = None
+        message_id = None
         if move.kind == "deliver":
-            letter = self._letter(at, rest)
-            move = move._replace(msg=self.sim.flying[letter][1])
-        if not self._do(move, letter):
-            now = f"{move.node} is {self.sim.health(move.node)}"
-            raise self._error(at, f"`{' '.join(words)}` is not possible, because {now}")
+            message_id = self._find_message(line_number, arguments)
+            move = move._replace(msg=self.sim.undelivered[message_id][1])
+        if not self._run_move(move, message_id):
+            health = f"{move.node} is {self.sim.health(move.node)}"
+            raise self._error(line_number, f"`{' '.join(words)}` is not possible, because {health}")
 
-    def _do(self, move: Move, letter: Letter | None) -> bool:
+    def _run_move(self, move: Move, message_id: MessageId | None) -> bool:
         """Run a move, applying any pending `choose`, `kill` and `clock` commands.
 
         Return False if the move isn't possible.
         """
         move = move._replace(choices=self.choices, effects=self.crash_after.pop(move.node, None))
         self.number, self.choices = self.number + 1, ()
-        return self.sim.do(Step(self.number, move, letter, self.clock_ms))
+        return self.sim.try_step(ReplayStep(self.number, move, message_id, self.clock_ms))
 
-    def _settle(self, at: int, names: Sequence[NodeId]) -> None:
+    def _settle(self, line_number: int, names: Sequence[NodeId]) -> None:
         """Deliver messages between these nodes (by default, all nodes) until none are left."""
-        among = set(names or self.sim.servers)
+        nodes = set(names or self.sim.servers)
         for _ in range(SETTLE_MAX):
-            for letter, (src, msg) in self.sim.flying.items():
-                if {src, letter.dst} <= among and self.sim.health(letter.dst) != "dead":
-                    self._do(Move("deliver", letter.dst, src, msg), letter)
+            for message_id, (src, msg) in self.sim.undelivered.items():
+                if {src, message_id.dst} <= nodes and self.sim.health(message_id.dst) != "dead":
+                    self._run_move(Move("deliver", message_id.dst, src, msg), message_id)
                     break
             else:
                 return
         raise self._error(
-            at, "these nodes never stop sending messages, so use `deliver` instead of `settle`"
+            line_number,
+            "these nodes never stop sending messages, so use `deliver` instead of `settle`",
         )
 
-    def _lose(self, at: int, names: Sequence[NodeId]) -> None:
+    def _lose(self, line_number: int, names: Sequence[NodeId]) -> None:
         """Drop the messages in flight from the first node to the others (by default, to all)."""
         if not names:
-            raise self._error(at, "`lose` needs a sender, as in `lose n1`")
+            raise self._error(line_number, "`lose` needs a sender, as in `lose n1`")
         for dst in names[1:] or self.sim.servers:
-            for letter in self.sim.on_the_way(names[0], dst, None):
-                lost = Move("drop", dst, names[0], self.sim.flying[letter][1])
-                self.sim.done.append(Step(self.number, lost, letter, self.clock_ms))
-                self.sim.discard(letter)
+            for message_id in self.sim.undelivered_between(names[0], dst, None):
+                lost = Move("drop", dst, names[0], self.sim.undelivered[message_id][1])
+                self.sim.executed.append(ReplayStep(self.number, lost, message_id, self.clock_ms))
+                self.sim.discard(message_id)
 
-    def _move(self, verb: str, rest: Sequence[str]) -> Move | None:
+    def _parse_move(self, command: str, arguments: Sequence[str]) -> Move | None:
         """Parse a line into a move. Return None if the line only affects a later move."""
-        if verb not in VERBS:
-            raise ValueError(f"the commands are nodes, {', '.join(VERBS)}")
-        if verb == "choose":
-            self.choices = tuple(int(word) - 1 for word in rest)
+        if command not in COMMANDS:
+            raise ValueError(f"the commands are nodes, {', '.join(COMMANDS)}")
+        if command == "choose":
+            self.choices = tuple(int(word) - 1 for word in arguments)
             return None
-        if verb == "clock":
-            self.clock_ms = int(rest[0])
+        if command == "clock":
+            self.clock_ms = int(arguments[0])
             return None
-        check_name(rest[0], self.sim.servers)
-        node = rest[0]
-        match verb:
-            case "kill" if len(rest) > 1:
-                self.crash_after[node] = int(rest[1])
+        check_name(arguments[0], self.sim.servers)
+        node = arguments[0]
+        match command:
+            case "kill" if len(arguments) > 1:
+                self.crash_after[node] = int(arguments[1])
                 return None
             case "kill":
                 return Move("kill", node)
             case "restart":
-                if rest[1:] not in ([], ["lose"]):
+                if arguments[1:] not in ([], ["lose"]):
                     raise ValueError(f"write `restart {node}` or `restart {node} lose`")
-                return Move("restart", node, disk="lose" if rest[1:] else "keep")
+                return Move("restart", node, disk="lose" if arguments[1:] else "keep")
             case "corrupt":
-                return Move("corrupt", node, bit=(rest[1], int(rest[2])))
+                return Move("corrupt", node, bit=(arguments[1], int(arguments[2])))
             case "fire":
-                return Move("fire", node, msg=self._timer(node, " ".join(rest[1:])))
+                return Move("fire", node, msg=self._find_timer(node, " ".join(arguments[1:])))
             case "invoke":
-                operation = read_message(" ".join(rest[1:]), self.nodes)
+                operation = read_message(" ".join(arguments[1:]), self.nodes)
                 return Move("invoke", node, msg=operation)
-        check_name(rest[1], self.sim.servers)
-        return Move("deliver", rest[1], node, copy=verb == "copy")
+        check_name(arguments[1], self.sim.servers)
+        return Move("deliver", arguments[1], node, copy=command == "copy")
 
-    def _timer(self, node: NodeId, text: str) -> Message:
+    def _find_timer(self, node: NodeId, text: str) -> Message:
         pending = self.sim.timers_of(node)
         wanted = (text if "(" in text else f"{text}(").lower()
         for timer in pending:
@@ -276,31 +288,36 @@ class _Player:
         names = ", ".join(map(repr, pending)) or "none"
         raise ValueError(f"{node} has no such timer; its pending timers are: {names}")
 
-    def _letter(self, at: int, rest: Sequence[str]) -> Letter:
-        src, dst, kind = rest[0], rest[1], rest[2] if len(rest) > 2 else None
-        place = int(rest[3]) if len(rest) > 3 else 1
-        found = self.sim.on_the_way(src, dst, kind)
-        if not 0 < place <= len(found):
-            flying = [
-                f"{by} {message.dst} {message.kind}" for message, (by, _) in self.sim.flying.items()
+    def _find_message(self, index: int, arguments: Sequence[str]) -> MessageId:
+        src, dst, kind = arguments[0], arguments[1], arguments[2] if len(arguments) > 2 else None
+        position = int(arguments[3]) if len(arguments) > 3 else 1
+        matching = self.sim.undelivered_between(src, dst, kind)
+        if not 0 < position <= len(matching):
+            in_flight = [
+                f"{sender} {message.dst} {message.kind}"
+                for message, (sender, _) in self.sim.undelivered.items()
             ]
             raise self._error(
-                at,
-                f"found {pluralize(len(found), 'matching message')} in flight from {src} to {dst} "
-                f"(all messages in flight: {', '.join(flying[:LISTED_NAMES_MAX]) or 'none'})",
+                index,
+                f"found {pluralize(len(matching), 'matching message')} in flight from {src} to "
+                f"{dst} (all messages in flight: "
+                f"{', '.join(in_flight[:LISTED_NAMES_MAX]) or 'none'})",
             )
-        return found[place - 1]
+        return matching[position - 1]
 
-    def _error(self, at: int, why: str) -> ScenarioError:
-        return ScenarioError(f"Error in line {at} of {self.name}: {why}. Fix or remove that line.")
+    def _error(self, line_number: int, problem: str) -> ScenarioError:
+        return ScenarioError(
+            f"Error in line {line_number} of {self.name}: {problem}. Fix or remove that line."
+        )
 
 
+@aliases(remarks="comments")
 def scenario_text(
     nodes: Sequence[Node],
     moves: Iterable[Move],
     *,
     clocks: Sequence[int] = (),
-    remarks: Iterable[str] = (),
+    comments: Iterable[str] = (),
 ) -> str:
     """Write moves as a scenario.
 
@@ -308,19 +325,19 @@ def scenario_text(
     more often than it was sent, as the model checker's default network allows, its earlier
     deliveries are written as `copy`.
     """
-    lines = [f"# {remark}".rstrip() for remark in remarks]
+    lines = [f"# {comment}".rstrip() for comment in comments]
     lines += ["", f"nodes {' '.join(node.id for node in nodes)}"]
     moves = list(moves)
     while True:
         try:
             return "\n".join([*lines, *_commands(nodes, moves, clocks)]).strip() + "\n"
-        except _UsedUpError as error:
+        except _AlreadyDeliveredError as error:
             # Start over, because keeping a message in flight changes the numbers of later ones.
             moves[error.delivered_at] = moves[error.delivered_at]._replace(copy=True)
 
 
 @dataclass
-class _UsedUpError(Exception):
+class _AlreadyDeliveredError(Exception):
     """A move needs a message that an earlier move took off the network."""
 
     delivered_at: int
@@ -328,38 +345,40 @@ class _UsedUpError(Exception):
 
 def _commands(nodes: Sequence[Node], moves: Sequence[Move], clocks: Sequence[int]) -> Iterator[str]:
     sim = StepReplayer(nodes)
-    now = 0
-    for at, move in enumerate(moves):
-        if move.kind not in INPUTS:
+    clock_ms = 0
+    for index, move in enumerate(moves):
+        if move.kind not in MOVE_COMMANDS:
             continue
-        before, now = now, clocks[at] if clocks else now
-        if now != before:
-            yield f"clock {now}"
-        letter = _letter(sim, move, moves[:at]) if move.kind == "deliver" else None
-        yield from _lines(sim, move, letter)
-        done = False
+        before, clock_ms = clock_ms, clocks[index] if clocks else clock_ms
+        if clock_ms != before:
+            yield f"clock {clock_ms}"
+        message_id = _find_message(sim, move, moves[:index]) if move.kind == "deliver" else None
+        yield from _command_lines(sim, move, message_id)
+        is_possible = False
         with suppress(NodeError):  # the exception may be what the scenario demonstrates
-            done = True
-            done = sim.do(Step(at, move, letter, now))
-        if not done:
+            is_possible = True
+            is_possible = sim.try_step(ReplayStep(index, move, message_id, clock_ms))
+        if not is_possible:
             raise ScenarioError(
                 f"The move `{move}` is not possible with these nodes. Pass the nodes of the "
                 "original run."
             )
 
 
-def _lines(sim: StepReplayer, move: Move, letter: Letter | None) -> Iterator[str]:
+def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) -> Iterator[str]:
     if any(move.choices):
         yield f"choose {' '.join(str(option + 1) for option in move.choices)}"
     if move.effects is not None:
         yield f"kill {move.node} {move.effects}"
     match move.kind:
         case "deliver":
-            assert letter is not None
-            verb = "copy" if move.copy else "deliver"
+            assert message_id is not None
+            command = "copy" if move.copy else "deliver"
             kind = type(move.msg).__name__
-            place = sim.on_the_way(move.src, move.node, kind).index(letter) + 1
-            yield f"{verb} {move.src} {move.node} {kind}" + (f" {place}" if place > 1 else "")
+            position = sim.undelivered_between(move.src, move.node, kind).index(message_id) + 1
+            yield f"{command} {move.src} {move.node} {kind}" + (
+                f" {position}" if position > 1 else ""
+            )
         case "fire":
             yield f"fire {move.node} {repr(move.msg).removesuffix('()')}"
         case "invoke":
@@ -372,15 +391,15 @@ def _lines(sim: StepReplayer, move: Move, letter: Letter | None) -> Iterator[str
             yield f"kill {move.node}"
 
 
-def _letter(sim: StepReplayer, move: Move, earlier: Sequence[Move]) -> Letter:
+def _find_message(sim: StepReplayer, move: Move, earlier: Sequence[Move]) -> MessageId:
     """Return the oldest message in flight that matches the move."""
     kind = type(move.msg).__name__
-    for letter in sim.on_the_way(move.src, move.node, kind):
-        if sim.flying[letter][1] == move.msg:
-            return letter
-    for at, other in reversed(list(enumerate(earlier))):
+    for message_id in sim.undelivered_between(move.src, move.node, kind):
+        if sim.undelivered[message_id][1] == move.msg:
+            return message_id
+    for index, other in reversed(list(enumerate(earlier))):
         if not other.copy and other[:4] == move[:4]:  # the same kind, nodes and message
-            raise _UsedUpError(at)
+            raise _AlreadyDeliveredError(index)
     raise ScenarioError(
         f"The message `{move}` is not in flight at that point. Pass the nodes of the original run."
     )
@@ -403,10 +422,10 @@ def read_message(text: str, nodes: Sequence[Node] = ()) -> Message:
     if not isinstance(tree, ast.Call):
         raise ValueError(f"{text!r} is not a message such as Put('x', 1)")  # noqa: TRY004
     modules = [sys.modules.get(cls.__module__) for node in nodes for cls in type(node).__mro__]
-    return cast("Message", _value(tree, modules))
+    return cast("Message", _evaluate_literal(tree, modules))
 
 
-def _value(tree: ast.expr, modules: Sequence[object]) -> Any:
+def _evaluate_literal(tree: ast.expr, modules: Sequence[object]) -> Any:
     if not isinstance(tree, ast.Call):
         return ast.literal_eval(tree)
     if not isinstance(tree.func, ast.Name):
@@ -415,13 +434,17 @@ def _value(tree: ast.expr, modules: Sequence[object]) -> Any:
     kinds = [cls for cls in reversed(message_classes()) if cls.__name__ == name]
     if not kinds:
         raise ValueError(f"there is no message class {name}")
-    own = [kind for module in modules for kind in kinds if getattr(module, name, None) is kind]
-    given = [_value(argument, modules) for argument in tree.args]
-    named = {word.arg or "": _value(word.value, modules) for word in tree.keywords}
+    preferred = [
+        kind for module in modules for kind in kinds if getattr(module, name, None) is kind
+    ]
+    positional = [_evaluate_literal(argument, modules) for argument in tree.args]
+    keywords = {
+        keyword.arg or "": _evaluate_literal(keyword.value, modules) for keyword in tree.keywords
+    }
     errors = []
-    for kind in own or kinds:
+    for kind in preferred or kinds:
         try:
-            return kind(*given, **named)
+            return kind(*positional, **keywords)
         except TypeError as error:
             errors.append(str(error))
     raise ValueError(errors[0])

@@ -37,31 +37,32 @@ from clusterlab.core.faults import (
     ReleaseMessage,
     Restart,
 )
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.sim import InFlight, Simulation
 
-REST_MS = (50, 500)
+ATTACK_INTERVAL_MS = (50, 500)
 """The range of delays between two attacks on the leader."""
-PATIENCE_MS = 600
+WAIT_TIMEOUT_MS = 600
 """The timeout when waiting for a message or an election."""
-SOON_MS, SETTLED_MS, LATER_MS = (0, 20), (20, 60), (50, 300)
-RECENT = 1_000
+SHORT_WAIT_MS, SETTLE_MS, LONG_WAIT_MS = (0, 20), (20, 60), (50, 300)
+RECENT_EVENTS = 1_000
 """How many recent events to search for messages that the leader received."""
 
-Fits: TypeAlias = Callable[[NodeId, NodeId, str], bool]
+MessageFilter: TypeAlias = Callable[[NodeId, NodeId, str], bool]
 """A predicate on a message's sender, receiver and class name."""
 
 
-def _epoch(sim: Simulation, names: Sequence[NodeId] = ()) -> int:
-    shown = (sim.status(name).get("epoch", 0) for name in names or sim.servers)
-    return max((epoch for epoch in shown if isinstance(epoch, int)), default=0)
+def _highest_epoch(sim: Simulation, names: Sequence[NodeId] = ()) -> int:
+    epochs = (sim.status(name).get("epoch", 0) for name in names or sim.servers)
+    return max((epoch for epoch in epochs if isinstance(epoch, int)), default=0)
 
 
 class _Wait(NamedTuple):
     """What a plan is waiting for: a deadline, a matching message or an election."""
 
     until_ms: float
-    fits: Fits | None = None
+    matches: MessageFilter | None = None
     since: int = 0
     """Only messages with at least this sequence number can match."""
     epoch: int | None = None
@@ -71,93 +72,98 @@ class _Wait(NamedTuple):
 Plan: TypeAlias = Generator[Fault | _Wait, InFlight | None, None]
 
 
+@aliases(comes="is_message_sent", is_spoilt_by="conflicts_with", after="faults_after")
 class LeaderIsolation:
     """Repeatedly injects faults around the current leader during a fuzz run.
 
     Args:
         random: The random number generator.
         sim: The running simulation.
-        mortals: The servers that may be crashed, or None for all.
+        crashable: The servers that may be crashed, or None for all.
     """
 
     def __init__(
-        self, random: Random, sim: Simulation, mortals: Sequence[NodeId] | None = None
+        self, random: Random, sim: Simulation, crashable: Sequence[NodeId] | None = None
     ) -> None:
-        self._mortals = sim.servers if mortals is None else mortals
+        self._crashable = sim.servers if crashable is None else crashable
         self._random = random
         self._sim = sim
         self._events = sim.trace.events
-        self._heard = 0
-        self._cut: set[tuple[NodeId, NodeId]] = set()
+        self._next_event = 0
+        self._blocked: set[tuple[NodeId, NodeId]] = set()
         self._held: set[int] = set()
         self._wait = _Wait(0.0)
         self._plan = self._plans()
-        self._is_alone = random.random() < 0.75
+        self._is_exclusive = random.random() < 0.75
         self._has_begun = False
 
     # --- methods called by the fuzz loop ---
 
-    def comes(self) -> bool:
+    def is_message_sent(self) -> bool:
         """Return whether the awaited message has been sent since the last call."""
-        new, self._heard = self._events[self._heard :], len(self._events)
-        fits = self._wait.fits
-        return fits is not None and any(
+        new, self._next_event = self._events[self._next_event :], len(self._events)
+        matches = self._wait.matches
+        return matches is not None and any(
             event.kind == "send"
-            and fits(event.node or "", event.data["dst"], type(event.data["msg"]).__name__)
+            and matches(event.node or "", event.data["dst"], type(event.data["msg"]).__name__)
             for event in new
         )
 
     def faults(self) -> Iterator[Fault]:
         """Yield the faults that are due now. Apply each one before requesting the next."""
-        while (found := self._found()) or self._is_over():
-            step = self._plan.send(found)
+        while (awaited := self._awaited_message()) or self._is_wait_over():
+            step = self._plan.send(awaited)
             while isinstance(step, Fault):
                 yield step
                 step = next(self._plan)
             self._wait = step
 
-    def is_spoilt_by(self, fault: Fault) -> bool:
+    def conflicts_with(self, fault: Fault) -> bool:
         """Return whether to skip a scheduled fault because it would interfere with the plan."""
         is_disruptive = isinstance(fault, Kill | Pause | LinkFault)
-        return is_disruptive and self._is_alone and self._has_begun
+        return is_disruptive and self._is_exclusive and self._has_begun
 
-    def after(self, fault: Fault) -> Iterator[Fault]:
+    def faults_after(self, fault: Fault) -> Iterator[Fault]:
         """If `fault` is a Heal, yield the faults that restore blocked links and held messages."""
         if isinstance(fault, Heal):
-            yield from (Link(src, dst, block=True) for src, dst in sorted(self._cut))
+            yield from (Link(src, dst, block=True) for src, dst in sorted(self._blocked))
             yield from (HoldMessage(seq) for seq in sorted(self._held))
 
-    def _found(self) -> InFlight | None:
-        fits, since = self._wait.fits, self._wait.since
-        if fits is None:
+    def _awaited_message(self) -> InFlight | None:
+        matches, since = self._wait.matches, self._wait.since
+        if matches is None:
             return None
-        found = [
+        candidates = [
             message
             for message in self._sim.pending()[0]
             if (message.seq or 0) >= since
-            and fits(message.src, message.dst, type(message.msg).__name__)
+            and matches(message.src, message.dst, type(message.msg).__name__)
         ]
-        return self._random.choice(found) if found else None
+        return self._random.choice(candidates) if candidates else None
 
-    def _is_over(self) -> bool:
+    def _is_wait_over(self) -> bool:
         until_ms, epoch = self._wait.until_ms, self._wait.epoch
-        return self._sim.now_ms >= until_ms or (epoch is not None and _epoch(self._sim) > epoch)
+        return self._sim.now_ms >= until_ms or (
+            epoch is not None and _highest_epoch(self._sim) > epoch
+        )
 
     # --- attack plans ---
 
     def _plans(self) -> Plan:
         while True:
-            yield self._for(REST_MS)
+            yield self._wait_random_time(ATTACK_INTERVAL_MS)
             leader = self._sim.leader()
             if leader in self._sim.servers:
-                if self._is_alone and not self._has_begun:
+                if self._is_exclusive and not self._has_begun:
                     yield Heal()
                 self._has_begun = True
                 if self._sim.clients and self._random.random() < 0.85:
                     # A server that missed a write can't win, and a lone client might only read.
-                    left = self._random.choice(self._sim.clients)
-                    yield from self._block(leader, [c for c in self._sim.clients if c != left])
-                yield self._for(SETTLED_MS)
+                    connected_client = self._random.choice(self._sim.clients)
+                    yield from self._block(
+                        leader, [c for c in self._sim.clients if c != connected_client]
+                    )
+                yield self._wait_random_time(SETTLE_MS)
                 plans = (self._restart_voters, self._delay_election_message, self._replay_old_reply)
                 yield from self._random.choice(plans)(leader)
                 yield from self._unblock()
@@ -169,109 +175,110 @@ class LeaderIsolation:
         candidate = self._random.choice(self._others(leader))
         voters = self._others(leader, candidate)
         yield from self._block(leader, [candidate])
-        if (yield self._until(lambda src, dst, _: src == candidate and dst in voters)):
+        if (yield self._wait_for_message(lambda src, dst, _: src == candidate and dst in voters)):
             for name in voters:
-                if name in self._mortals:
+                if name in self._crashable:
                     yield from (Kill(name), Restart(name))
                 yield from self._block(name, self._others(name, candidate))
-            yield self._for(LATER_MS)
+            yield self._wait_random_time(LONG_WAIT_MS)
 
     def _delay_election_message(self, leader: NodeId) -> Plan:
         """Isolate the leader until an election starts, and then delay an election message."""
         others = self._others(leader)
         yield from self._block(leader, others)
-        epoch = _epoch(self._sim) if self._random.random() < 0.7 else -1
-        found = yield self._until(
-            lambda src, dst, _: {src, dst} <= {*others} and _epoch(self._sim, [src]) > epoch
+        epoch = _highest_epoch(self._sim) if self._random.random() < 0.7 else -1
+        awaited = yield self._wait_for_message(
+            lambda src, dst, _: {src, dst} <= {*others} and _highest_epoch(self._sim, [src]) > epoch
         )
-        if found is not None:
-            yield from self._hold(found)
+        if awaited is not None:
+            yield from self._hold(awaited)
             yield from self._unblock(*((leader, other) for other in others))
-            yield from self._block(found.src, self._others(found.src))
-            yield self._for(LATER_MS)
-            yield from self._let_through(found)
-            yield self._for(LATER_MS)
+            yield from self._block(awaited.src, self._others(awaited.src))
+            yield self._wait_random_time(LONG_WAIT_MS)
+            yield from self._release(awaited)
+            yield self._wait_random_time(LONG_WAIT_MS)
 
     def _replay_old_reply(self, leader: NodeId) -> Plan:
         """Deliver a duplicate of an old reply to the leader after a new leader has been elected."""
         others = self._others(leader)
         received = {
             type(event.data["msg"]).__name__
-            for event in self._events[-RECENT:]
+            for event in self._events[-RECENT_EVENTS:]
             if event.kind == "deliver" and event.node == leader and event.data["src"] in others
         }
         kind = self._random.choice(sorted(received)) if received else ""
-        found = yield self._until(
+        awaited = yield self._wait_for_message(
             lambda src, dst, name: (dst, name) == (leader, kind) and src in others
         )
-        if found is not None and found.seq is not None:
-            yield DuplicateMessage(found.seq)
-            again = found._replace(seq=self._events[-1].seq)
-            yield from self._hold(again)
-            yield self._for(SOON_MS)
+        if awaited is not None and awaited.seq is not None:
+            yield DuplicateMessage(awaited.seq)
+            duplicate = awaited._replace(seq=self._events[-1].seq)
+            yield from self._hold(duplicate)
+            yield self._wait_random_time(SHORT_WAIT_MS)
             yield from self._block(leader, others)
-            yield _Wait(self._sim.now_ms + PATIENCE_MS, epoch=_epoch(self._sim))
-            yield self._for(SOON_MS)
-            yield from self._let_through(again)
-            yield self._for(LATER_MS)
+            yield _Wait(self._sim.now_ms + WAIT_TIMEOUT_MS, epoch=_highest_epoch(self._sim))
+            yield self._wait_random_time(SHORT_WAIT_MS)
+            yield from self._release(duplicate)
+            yield self._wait_random_time(LONG_WAIT_MS)
 
-    def _others(self, *but: NodeId) -> list[NodeId]:
-        return [name for name in self._sim.servers if name not in but]
+    def _others(self, *excluded: NodeId) -> list[NodeId]:
+        return [name for name in self._sim.servers if name not in excluded]
 
-    def _for(self, range_ms: tuple[int, int]) -> _Wait:
+    def _wait_random_time(self, range_ms: tuple[int, int]) -> _Wait:
         return _Wait(self._sim.now_ms + self._random.uniform(*range_ms))
 
-    def _until(self, fits: Fits) -> _Wait:
-        return _Wait(self._sim.now_ms + PATIENCE_MS, fits, since=len(self._events))
+    def _wait_for_message(self, matches: MessageFilter) -> _Wait:
+        return _Wait(self._sim.now_ms + WAIT_TIMEOUT_MS, matches, since=len(self._events))
 
     def _block(self, name: NodeId, others: Iterable[NodeId]) -> Plan:
         new = {pair for other in others for pair in ((name, other), (other, name))}
-        self._cut |= new
+        self._blocked |= new
         yield from (Link(src, dst, block=True) for src, dst in sorted(new))
 
     def _unblock(self, *pairs: tuple[NodeId, NodeId]) -> Plan:
         """Heal the links between these pairs of nodes, or all links if no pairs are given."""
-        good = self._cut & {both for a, b in pairs for both in ((a, b), (b, a))}
-        good = good if pairs else set(self._cut)
-        self._cut -= good
-        yield from (Link(src, dst) for src, dst in sorted(good))
+        healed = self._blocked & {both for a, b in pairs for both in ((a, b), (b, a))}
+        healed = healed if pairs else set(self._blocked)
+        self._blocked -= healed
+        yield from (Link(src, dst) for src, dst in sorted(healed))
 
-    def _hold(self, letter: InFlight) -> Plan:
-        assert letter.seq is not None
-        self._held.add(letter.seq)
-        yield HoldMessage(letter.seq)
+    def _hold(self, message: InFlight) -> Plan:
+        assert message.seq is not None
+        self._held.add(message.seq)
+        yield HoldMessage(message.seq)
 
-    def _let_through(self, letter: InFlight) -> Plan:
-        assert letter.seq is not None
-        self._held.discard(letter.seq)
-        self._cut.discard((letter.src, letter.dst))
-        yield Link(letter.src, letter.dst)
-        yield ReleaseMessage(letter.seq)
+    def _release(self, message: InFlight) -> Plan:
+        assert message.seq is not None
+        self._held.discard(message.seq)
+        self._blocked.discard((message.src, message.dst))
+        yield Link(message.src, message.dst)
+        yield ReleaseMessage(message.seq)
 
 
 # --- delayed messages ---------------------------------------------------------------------------
 
-LOOK_MS = 10.0
+POLL_INTERVAL_MS = 10.0
 """How often to check whether held messages are due for release."""
 HELD_MAX = 6
-LEAST_MS, MOST_MS = 50, 2_000
+HOLD_MS_MIN, HOLD_MS_MAX = 50, 2_000
 """The range from which a message's maximum hold time is chosen."""
-LINGER_MS = 300
+RELEASE_DELAY_MS = 300
 """A message that is held until an election is released at most this long afterward."""
-DEAF_MS = (50, 300)
+BLOCK_SENDER_MS = (50, 300)
 """After a message is released, the links to its sender stay blocked for a time in this range."""
 
 
-class _Held(NamedTuple):
+class _HeldMessage(NamedTuple):
     seq: int
     src: NodeId
     epoch: int
     """The highest epoch of any node when the message was held."""
-    waits: bool
+    ends_at_election: bool
     """Whether an election that occurs before `until_ms` causes the message to be released."""
     until_ms: float
 
 
+@aliases(after="faults_after")
 class DelayedMessages:
     """Delays or duplicates individual messages during a fuzz run.
 
@@ -279,17 +286,18 @@ class DelayedMessages:
         random: The random number generator.
         sim: The running simulation.
         every_ms: The average time between delayed messages, in milliseconds.
-        telling: Names of message classes that indicate a protocol feature. These are picked as
-            often as all other classes combined.
+        feature_messages: Names of message classes that indicate a protocol feature. These are
+            picked as often as all other classes combined.
         may_block: Whether the links to the sender of a delayed message may also be blocked.
     """
 
+    @aliases(telling="feature_messages")
     def __init__(
         self,
         random: Random,
         sim: Simulation,
         every_ms: float,
-        telling: Sequence[str] = (),
+        feature_messages: Sequence[str] = (),
         *,
         may_block: bool = True,
     ) -> None:
@@ -298,45 +306,47 @@ class DelayedMessages:
         self._sim = sim
         self._every_ms = every_ms
         self._next_ms = random.uniform(0, 2 * every_ms)
-        self._held: list[_Held] = []
+        self._held: list[_HeldMessage] = []
         self._kinds: set[str] = set()
-        self._telling = telling
+        self._feature_messages = feature_messages
         self._blocked_until: dict[NodeId, float] = {}
         """For each node whose incoming links are blocked, the time at which the links heal."""
-        self._heard = 0
-        self._wanted: list[str] = []
+        self._next_event = 0
+        self._awaited_kinds: list[str] = []
         """The classes whose next message will be held.
 
-        Those in `telling` come first, and stay in the list until such a message appears.
+        Those in `feature_messages` come first, and stay in the list until such a message appears.
         """
 
     def faults(self) -> Iterator[Fault]:
         """Yield the faults that are due now. Apply each one before requesting the next."""
-        now, epoch = self._sim.now_ms, _epoch(self._sim)
+        now, epoch = self._sim.now_ms, _highest_epoch(self._sim)
         for held in list(self._held):
-            if held.waits and epoch > held.epoch:
-                later = now + self._random.uniform(0, LINGER_MS)
-                again = held._replace(waits=False, until_ms=min(held.until_ms, later))
-                self._held[self._held.index(held)] = again
+            if held.ends_at_election and epoch > held.epoch:
+                release_ms = now + self._random.uniform(0, RELEASE_DELAY_MS)
+                updated = held._replace(
+                    ends_at_election=False, until_ms=min(held.until_ms, release_ms)
+                )
+                self._held[self._held.index(held)] = updated
             elif now >= held.until_ms:
                 self._held.remove(held)
                 yield ReleaseMessage(held.seq)
                 may_block = self._may_block and held.src in self._sim.servers
-                if self._telling and may_block and self._random.random() < 0.5:
-                    self._blocked_until[held.src] = now + self._random.uniform(*DEAF_MS)
+                if self._feature_messages and may_block and self._random.random() < 0.5:
+                    self._blocked_until[held.src] = now + self._random.uniform(*BLOCK_SENDER_MS)
                     yield from self._links_to(held.src, block=True)
         for name in [name for name, until_ms in self._blocked_until.items() if now >= until_ms]:
             del self._blocked_until[name]
             yield from self._links_to(name, block=False)
         if now >= self._next_ms:
             self._next_ms = now + self._random.uniform(0, 2 * self._every_ms)
-            awaited = [kind for kind in self._wanted if kind in self._telling]
+            awaited = [kind for kind in self._awaited_kinds if kind in self._feature_messages]
             drawn = self._draw_kind() if len(self._held) < HELD_MAX else []
-            self._wanted = [*dict.fromkeys((*awaited, *drawn))]
-        for kind in list(self._wanted):
-            yield from self._take(kind, now, epoch)
+            self._awaited_kinds = [*dict.fromkeys((*awaited, *drawn))]
+        for kind in list(self._awaited_kinds):
+            yield from self._hold_next(kind, now, epoch)
 
-    def after(self, fault: Fault) -> Iterator[Fault]:
+    def faults_after(self, fault: Fault) -> Iterator[Fault]:
         """If `fault` is a Heal, yield the faults that put the held messages on hold again."""
         if isinstance(fault, Heal):
             yield from (HoldMessage(held.seq) for held in self._held)
@@ -348,31 +358,33 @@ class DelayedMessages:
     def _draw_kind(self) -> list[str]:
         """Choose a message class at random, regardless of how often it occurs."""
         events = self._sim.trace.events
-        for event in events[self._heard :]:
+        for event in events[self._next_event :]:
             if event.kind == "send":
                 self._kinds.add(type(event.data["msg"]).__name__)
-        self._heard = len(events)
-        if self._telling and self._random.random() < 0.5:
-            return [self._random.choice(self._telling)]
+        self._next_event = len(events)
+        if self._feature_messages and self._random.random() < 0.5:
+            return [self._random.choice(self._feature_messages)]
         return [self._random.choice(sorted(self._kinds))] if self._kinds else []
 
-    def _take(self, kind: str, now: float, epoch: int) -> Iterator[Fault]:
+    def _hold_next(self, kind: str, now: float, epoch: int) -> Iterator[Fault]:
         """If a message of this class is in flight, hold back either the message or a duplicate."""
         letters = [
-            letter
-            for letter in self._sim.pending()[0]
-            if letter.seq is not None and type(letter.msg).__name__ == kind
+            message
+            for message in self._sim.pending()[0]
+            if message.seq is not None and type(message.msg).__name__ == kind
         ]
         if not letters:
             return
-        self._wanted.remove(kind)
-        letter = self._random.choice(letters)
-        assert letter.seq is not None
-        seq = letter.seq
-        is_request = letter.src in self._sim.clients
+        self._awaited_kinds.remove(kind)
+        message = self._random.choice(letters)
+        assert message.seq is not None
+        seq = message.seq
+        is_request = message.src in self._sim.clients
         if is_request or self._random.random() < 0.5:  # a client would just retry a held request
             yield DuplicateMessage(seq)
             seq = self._sim.trace.events[-1].seq
-        until_ms = now + self._random.uniform(LEAST_MS, MOST_MS)
-        self._held.append(_Held(seq, letter.src, epoch, self._random.random() < 0.7, until_ms))
+        until_ms = now + self._random.uniform(HOLD_MS_MIN, HOLD_MS_MAX)
+        self._held.append(
+            _HeldMessage(seq, message.src, epoch, self._random.random() < 0.7, until_ms)
+        )
         yield HoldMessage(seq)

@@ -18,7 +18,7 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.monitor import MonitoredSimulation
 from clusterlab.fuzz.nemesis import (
-    Swarm,
+    SwarmConfig,
 )
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner
 
@@ -129,7 +129,7 @@ class Trial:
 
     def storm(
         self, seed: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
-    ) -> tuple[Swarm, Schedule]:
+    ) -> tuple[SwarmConfig, Schedule]:
         """Generate a seed's fault schedule, except for the faults that react to the run itself."""
         return SeedRunner.fault_schedule(_TrialRunner(self), seed, servers, clients)
 
@@ -267,5 +267,5 @@ class _TrialRunner(SeedRunner):
 
     def fault_schedule(
         self, seed: int, servers: Sequence[NodeId], clients: Sequence[NodeId]
-    ) -> tuple[Swarm, Schedule]:
+    ) -> tuple[SwarmConfig, Schedule]:
         return self._trial.storm(seed, servers, clients)

@@ -22,7 +22,7 @@ from typing import TypeVar
 from clusterlab._runtime.waiting import ProgressLine
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import save_text
-from clusterlab.fuzz.shrinker.delta_debugging import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
 from clusterlab.histories.verdict import pluralize
 from clusterlab.maelstrom import simplification
 from clusterlab.maelstrom import store as files
@@ -291,7 +291,7 @@ class PlanShrinker:
             fewest = len(part)
             return True
 
-        shrink(items, fails)
+        delta_debug(items, fails)
 
     # --- reruns ---
 

@@ -222,10 +222,10 @@ class NetworkGame(Game[NetworkMove]):
             self._setup(sim)
         if self._goal is not None:
             try:
-                sim.watch = PropertyMonitor(sim, [self._goal])
-                sim.watch.start_liveness_checks()
+                sim.monitor = PropertyMonitor(sim, [self._goal])
+                sim.monitor.start_liveness_checks()
             except ViolationError as broken:
-                self.violation, sim.watch = broken.violations[0], None
+                self.violation, sim.monitor = broken.violations[0], None
         self._check_goal()
         for move in moves:
             self._make(move)
@@ -234,18 +234,18 @@ class NetworkGame(Game[NetworkMove]):
         outcome = self._describe_move(move)
         try:
             self._sim.make(move)
-            if self._sim.watch is not None and move.action in ("drop", "duplicate"):
+            if self._sim.monitor is not None and move.action in ("drop", "duplicate"):
                 # No node took a step, but the goal may depend on messages.
-                self._sim.watch.start_liveness_checks()
+                self._sim.monitor.start_liveness_checks()
         except ViolationError as broken:
-            self.violation, self._sim.watch = broken.violations[0], None
+            self.violation, self._sim.monitor = broken.violations[0], None
         except NodeError as error:  # the node has crashed, and the learner can undo that
             outcome = str(error)
         self.moves, self.outcome = [*self.moves, move], outcome
         self._check_goal()
 
     def _check_goal(self) -> None:
-        watch = self._sim.watch
+        watch = self._sim.monitor
         self.reached = self.violation is not None or bool(watch and watch.reached)
         # Number new events now, so that a replay assigns the same numbers.
         for timers in (True, False):

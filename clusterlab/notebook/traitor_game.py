@@ -95,7 +95,7 @@ class _TurnSimulation(MonitoredSimulation):
         try:
             super()._run_step(host, src, m, cause)
         except ViolationError as broken:
-            self.violation, self.watch = broken.violations[0], None
+            self.violation, self.monitor = broken.violations[0], None
         except NodeError:
             if m is None:
                 raise
@@ -278,7 +278,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
                 sim.force_deliver(WORLD, name, Defect(), None)
         sim.settle()
         try:
-            sim.watch = PropertyMonitor(sim, self._goals)
+            sim.monitor = PropertyMonitor(sim, self._goals)
         except ViolationError as broken:
             sim.violation = broken.violations[0]
         self._check_goal()
@@ -307,7 +307,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
         self._check_goal()
 
     def _check_goal(self) -> None:
-        watch = self._sim.watch
+        watch = self._sim.monitor
         self.violation = self._sim.violation
         self.reached = self.violation is not None or bool(watch and watch.reached)
 

@@ -84,7 +84,7 @@ class Run:
         self._operations: Iterator[Message] = (
             system.workload(Random(f"workload {seed}")) if system.workload else iter(())
         )
-        self.sim.watch = PropertyMonitor(self.sim, self.properties)
+        self.sim.monitor = PropertyMonitor(self.sim, self.properties)
 
     # --- Expectations ---
 

@@ -15,10 +15,10 @@ from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import no_garbage_collection
-from clusterlab.fuzz.diagnosis import diagnose, diagnose_minimal
+from clusterlab.fuzz.diagnosis import diagnose, diagnose_counterexample
 from clusterlab.fuzz.guided.search import GuidedSeeds
 from clusterlab.fuzz.monitor import ViolationError
-from clusterlab.fuzz.shrinker.pipeline import minimize_trace
+from clusterlab.fuzz.shrinker.pipeline import shrink_trace
 from clusterlab.fuzz.trial import Trial, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
@@ -104,10 +104,10 @@ def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
 def _shrink(run: Run, name: str) -> Diagnosis:
     properties = [prop for prop in run.properties if prop.name == name]
     spec = run.system.spec if name == LINEARIZABLE else None
-    small = minimize_trace(
+    small = shrink_trace(
         run.sim.trace, run.nodes, properties, spec=spec, search_s=0, steps_max=SHRINK_STEPS_MAX
     )
-    return diagnose_minimal(small, run.nodes, spec, run.sim.seed)
+    return diagnose_counterexample(small, run.nodes, spec, run.sim.seed)
 
 
 def _describe(run: Run, error: ExpectationError) -> Diagnosis:
@@ -189,7 +189,7 @@ def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) ->
     trial = _trial(system)
     run = trial.run(seed)
     if search is not None:
-        search.learn(run.verdict())
+        search.record_result(run.verdict())
     if run.undecided:
         return Outcome("The history was too complex to check for linearizability.")
     if run.violation is None:

@@ -17,7 +17,7 @@ from clusterlab.core.node import Deliver, Message, Node, Timer, restart, step, v
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.fork import fork
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.fuzz.shrinker.pipeline import minimize_trace
+from clusterlab.fuzz.shrinker.pipeline import shrink_trace
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 
@@ -371,7 +371,7 @@ def test_an_old_trace_can_be_forked(old_lines):
 
 def test_an_old_trace_can_be_minimized(old_lines):
     small = always("Small", lambda w: w["a"].new_total < 2)
-    assert minimize_trace(Trace.parse(old_lines), pair(), [small]).property == "Small"
+    assert shrink_trace(Trace.parse(old_lines), pair(), [small]).property == "Small"
 
 
 def test_an_old_scenario_plays():

@@ -4,7 +4,7 @@ from collections import Counter
 from functools import partial
 from inspect import getsourcelines
 
-from clusterlab.fuzz.fuzzer import SteeredSeeds, fuzz, fuzz_model
+from clusterlab.fuzz.fuzzer import CoverageSeeds, fuzz, fuzz_model
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.report import pairs_of
 from clusterlab.fuzz.targets import TARGETS
@@ -39,13 +39,13 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     def counted(seeds: list[int]) -> Counter[tuple[str, str]]:
         return Counter(pair for seed in seeds for pair in pairs_of(planned(seed)))
 
-    steered = SteeredSeeds(TRIALS, 0, 60.0)
+    steered = CoverageSeeds(TRIALS, 0, 60.0)
     chosen = []
     for seed in steered:
         chosen.append(seed)
         run = TRIALS[seed % len(TRIALS)].run(seed)
         run.happened = tuple(planned(seed))
-        steered.learn(run)
+        steered.record_result(run)
         if len(chosen) == 24:
             break
     assert [seed % len(TRIALS) for seed in chosen] == [0, 1] * 12
@@ -64,8 +64,8 @@ def test_a_timed_run_stops_and_its_seeds_can_be_rerun() -> None:
 
 
 def test_the_minimum_number_of_seeds_overrides_the_time_limit():
-    assert len(list(SteeredSeeds(TRIALS, 0, 0.0, least=5))) == 5
-    assert list(SteeredSeeds(TRIALS, 0, 0.0)) == []
+    assert len(list(CoverageSeeds(TRIALS, 0, 0.0, least=5))) == 5
+    assert list(CoverageSeeds(TRIALS, 0, 0.0)) == []
 
 
 class Shy(Swim):

@@ -18,8 +18,8 @@ from clusterlab.core.faults import Kill, Partition, Restart, Skew, check_fault
 from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
-from clusterlab.fuzz.nemesis import Swarm, heal_all
-from clusterlab.fuzz.parallel import pack, unpack
+from clusterlab.fuzz.nemesis import SwarmConfig, heal_all
+from clusterlab.fuzz.parallel import deserialize, serialize
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import Trial
 from clusterlab.sim import Simulation
@@ -136,13 +136,13 @@ def test_locally_defined_code_can_be_sent_to_workers():
 
     few = always("Few", lambda world: all(node.beats < 5 for node in world.nodes))
     trial = Trial(lambda: [Odd("a", friend="b"), Odd("b", friend="a")], properties=(few,))
-    (there,) = unpack(pack([trial]))
+    (there,) = deserialize(serialize([trial]))
     assert there.run(1).violations == trial.run(1).violations != []
-    (there,) = unpack(pack([Trial(hearts, properties=(raft_invariants.LEADER_ELECTED,))]))
+    (there,) = deserialize(serialize([Trial(hearts, properties=(raft_invariants.LEADER_ELECTED,))]))
     assert there.properties[0] is raft_invariants.LEADER_ELECTED, "by its name in the module"
     generator = (n for n in ())
     with pytest.raises(ScenarioError, match="can't be sent to another process"):
-        pack([Trial(lambda: [generator])])
+        serialize([Trial(lambda: [generator])])
 
 
 def test_an_error_in_a_worker_propagates():
@@ -337,7 +337,7 @@ def test_a_swarm_generates_valid_faults_and_omits_some_types():
     kinds = []
     for seed in range(60):
         random = Random(seed)
-        swarm = Swarm.draw(random)
+        swarm = SwarmConfig.draw(random)
         schedule = swarm.schedule(random, servers, clients, until_ms=2_000)
         assert [at for at, _ in schedule] == sorted(at for at, _ in schedule)
         for _, fault in schedule:
@@ -349,7 +349,7 @@ def test_a_swarm_generates_valid_faults_and_omits_some_types():
 
 
 def test_degraded_links_are_reapplied_after_a_heal():
-    swarm = Swarm(("partition",), (50, 100), loss=0.3)
+    swarm = SwarmConfig(("partition",), (50, 100), loss=0.3)
     schedule = swarm.schedule(Random(1), ("n1", "n2", "n3"), until_ms=1_000)
     kinds = [fault.kind for _, fault in schedule]
     assert kinds.count("heal") > 0

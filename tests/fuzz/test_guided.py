@@ -25,11 +25,11 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.cli import FAILED, USAGE
 from clusterlab.core.faults import Kill, Restart, Skew
-from clusterlab.fuzz import shortest
+from clusterlab.fuzz import shrink_run
 from clusterlab.fuzz.bounded import check_models
 from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
-from clusterlab.fuzz.guided.search import LAG, GuidedSeeds
+from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
 from clusterlab.fuzz.run import SeedVerdict
 from clusterlab.fuzz.trial import as_model
@@ -78,10 +78,10 @@ def test_a_branch_repeats_its_parent_and_then_differs():
 def test_a_branch_runs_the_same_trial_as_its_parent():
     seeds = GuidedSeeds([as_model(FORGETFUL)] * 3, runs=100, seconds=0)
     chosen = []
-    for seed in islice(seeds, 3 * LAG):
+    for seed in islice(seeds, 3 * FEEDBACK_LAG):
         chosen.append(seed)
         states = {seed: 123} if seed < 0 else {}
-        seeds.learn(SeedVerdict(seed, [], {}, {}, {}, (), 0, 0.0, states=states))
+        seeds.record_result(SeedVerdict(seed, [], {}, {}, {}, (), 0, 0.0, states=states))
     branches = [seed for seed in chosen if branches_of(seed)]
     assert branches
     assert all(seed % 3 == -root_of(seed) % 3 for seed in branches)
@@ -230,7 +230,7 @@ def test_shrinking_does_not_exceed_down_max():
     once = always("OneRestart", lambda world: sum(node.starts for node in world.nodes) <= 4)
     trial = replace(RECOVERS, properties=(once,), down_max=1)
     run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b")), (501, Restart("b"))])
-    path = shortest(trial, run).path
+    path = shrink_run(trial, run).path
     crashed = {move.node for move in path if move.kind == "kill"}
     assert len(crashed) == 1 or "fire" in [move.kind for move in path]  # the first one recovers
 

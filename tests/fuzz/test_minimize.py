@@ -17,14 +17,14 @@ from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.fuzz.shrinker.passes import by_node
+from clusterlab.fuzz.shrinker.passes import sort_by_owner
 from clusterlab.fuzz.shrinker.pipeline import (
     Counterexample,
-    FewestFaults,
-    minimize,
-    minimize_schedule,
-    minimize_trace,
-    shortest,
+    ShrunkSchedule,
+    shrink_run,
+    shrink_schedule,
+    shrink_to_counterexample,
+    shrink_trace,
 )
 from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.client import Client, Reply, Request, mixed_workload
@@ -53,7 +53,7 @@ def vote_given_twice() -> Counterexample:
         )
         for n in (1, 2, 3)
     ]
-    return minimize_trace(
+    return shrink_trace(
         trace,
         [*experiment.nodes(), *clients],
         raft.ELECTION_SAFETY,
@@ -68,7 +68,7 @@ def vote_given_twice() -> Counterexample:
 def test_a_double_vote_shrinks_to_a_dozen_events() -> None:
     """Two elections among five, of five events each, and a death and a return between them."""
     found = vote_given_twice()
-    assert found.of > 3_000
+    assert found.original_steps > 3_000
     assert len(found.path) <= 12
     assert found.events == len(found.path) - 1 == 11
     assert found.property == "ElectionSafety"
@@ -100,7 +100,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
 @pytest.mark.slow
 def test_a_search_of_a_smaller_cluster_finishes_the_job() -> None:
     five = vote_given_twice()
-    found = minimize_trace(
+    found = shrink_trace(
         five.trace,
         five.nodes,
         raft.ELECTION_SAFETY,
@@ -109,10 +109,10 @@ def test_a_search_of_a_smaller_cluster_finishes_the_job() -> None:
     )
     assert len(found.path) == 8
     assert found.events == 7, "as published: seven events with one restart"
-    assert found.shortest
+    assert found.is_proved_shortest
     assert len(found.nodes) == 3
     assert not replay(found.trace, found.nodes)
-    assert "found a shortest counterexample, with 8 events." in found.how[-1]
+    assert "found a shortest counterexample, with 8 events." in found.shrink_log[-1]
 
 
 class Truncates(Raft):
@@ -144,7 +144,7 @@ def test_shrinking_preserves_a_handlers_exception() -> None:
     nodes = [*Truncates.group(3), Client("c1", servers=("n1", "n2", "n3"))]
     played = play_scenario(LATE_HEARTBEAT, nodes)
     assert played.violation is not None
-    found = minimize_trace(played.trace, nodes, [], search_s=0)
+    found = shrink_trace(played.trace, nodes, [], search_s=0)
     assert found.property == HANDLERS_SUCCEED
     assert "(can't delete committed entry 1)" in found.explanation
     assert len(found.path) < len(played.path)
@@ -192,7 +192,7 @@ SMALL = always("StaysSmall", lambda world: all(node.total < 4 for node in world.
 def test_clocks_and_choices_are_kept_as_they_were() -> None:
     trial = Trial(adders, properties=(SMALL,), fault_phase_ms=400)
     run = trial.run(3, [])
-    found = minimize(trial, run)
+    found = shrink_to_counterexample(trial, run)
     arrivals = [move for move in found.path if move.kind == "deliver"]
     assert len(arrivals) == 2, "two odd moments"
     assert len({move.node for move in arrivals}) == 1
@@ -229,7 +229,7 @@ def test_a_nonlinearizable_history_shrinks_to_two_operations() -> None:
         fault_phase_ms=300,
     )
     run = trial.run(1, [])
-    found = minimize(trial, run)
+    found = shrink_to_counterexample(trial, run)
     assert found.property == "linearizable"
     operations = [event.data["operation"] for event in found.trace.of("invoke")]
     assert 1 <= len(operations) <= 4 < len(run.history)
@@ -249,11 +249,11 @@ def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
     faults: Schedule = [(20.0, Kill("a")), (50.0, Kill("b")), (80.0, Heal()), (90.0, Restart("b"))]
     run = trial.run(1, faults)
     assert [violation.property for violation in run.violations] == ["Heals"]
-    small = minimize_schedule(trial, run)
+    small = shrink_schedule(trial, run)
     assert small.schedule == [(50.0, Kill("b"))]
     assert small.violations
-    found = shortest(trial, run)
-    assert isinstance(found, FewestFaults)
+    found = shrink_run(trial, run)
+    assert isinstance(found, ShrunkSchedule)
     title, fault, explanation = found.story().splitlines()
     assert title == "The violation needs only 1 of the 4 faults:"
     assert "Kill(node='b'" in fault
@@ -264,17 +264,17 @@ def test_invalid_arguments_get_a_clear_error() -> None:
     quiet = Trial(lambda: Raft.group(3), properties=(raft.ELECTION_SAFETY,), fault_phase_ms=100)
     run = quiet.run(1, [])
     with pytest.raises(ScenarioError, match="Seed 1 violates no property"):
-        minimize(quiet, run)
+        shrink_to_counterexample(quiet, run)
     with pytest.raises(ScenarioError, match="doesn't violate any property"):
-        minimize_trace(run.trace, Raft.group(3), raft.ELECTION_SAFETY)
+        shrink_trace(run.trace, Raft.group(3), raft.ELECTION_SAFETY)
     with pytest.raises(ScenarioError, match="trace also involves n3"):
-        minimize_trace(run.trace, Raft.group(3)[:2], raft.ELECTION_SAFETY)
+        shrink_trace(run.trace, Raft.group(3)[:2], raft.ELECTION_SAFETY)
     never = eventually("Never", lambda world: False, within_ms=100)
     hopeless = Trial(lambda: Raft.group(3), properties=(never,), fault_phase_ms=100)
     broken = hopeless.run(1, [])
     assert isinstance(broken, SeedRun)
     with pytest.raises(ScenarioError, match="is a liveness property"):
-        minimize(hopeless, broken)
+        shrink_to_counterexample(hopeless, broken)
 
 
 class WriteDue(Timer):
@@ -301,7 +301,7 @@ def test_a_run_with_a_damaged_disk_is_shrunk_to_the_bit_that_matters(tmp_path: P
     )
     trial = Trial(lambda: [Diary("a"), Diary("b")], properties=(readable,), damaged=1)
     run = next(run for seed in range(20) if not (run := trial.run(seed)).ok)
-    found = minimize(trial, run)
+    found = shrink_to_counterexample(trial, run)
     assert sorted(move.kind for move in found.path) == ["corrupt", "fire", "kill", "restart"]
     assert "A bit flip corrupts" in str(found.story())
     scenario, trace = found.save(tmp_path, "diary")
@@ -314,4 +314,4 @@ def test_a_run_with_a_damaged_disk_is_shrunk_to_the_bit_that_matters(tmp_path: P
 def test_the_order_follows_the_newest_cause() -> None:
     needs: dict[int, set[int]] = {1: set(), 2: set(), 3: {1}, 4: {2}, 5: {3}}
     owners = {1: "a", 2: "b", 3: "c", 4: "c", 5: "a"}
-    assert by_node(needs, owners) == [1, 3, 5, 2, 4]
+    assert sort_by_owner(needs, owners) == [1, 3, 5, 2, 4]

@@ -89,7 +89,7 @@ def test_only_scripted_events_happen() -> None:
 def test_a_scenario_survives_a_round_trip(text: str, nodes: list[Node]) -> None:
     played = play_scenario(text, nodes)
     clocks = [step.clock_ms for step in played.steps]
-    again = scenario_text(nodes, played.path, clocks=clocks, remarks=["A remark.", ""])
+    again = scenario_text(nodes, played.path, clocks=clocks, comments=["A remark.", ""])
     assert again.startswith("# A remark.\n#\n\nnodes ")
     assert play_scenario(again, nodes).trace.digest() == played.trace.digest()
     lines = [line.split("#")[0].strip() for line in text.splitlines()]

@@ -7,12 +7,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.fuzz.shrinker.delta_debugging import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
 
 
 @given(st.sets(st.integers(0, 60), max_size=6), st.integers(61, 90))
 def test_exactly_the_needed_items_are_kept(needed: set[int], size: int) -> None:
-    assert shrink(range(size), lambda part: needed <= set(part)) == tuple(sorted(needed))
+    assert delta_debug(range(size), lambda part: needed <= set(part)) == tuple(sorted(needed))
 
 
 @given(st.lists(st.integers(0, 9), min_size=1, max_size=30), st.integers(1, 40))
@@ -22,9 +22,9 @@ def test_no_single_item_of_the_result_can_be_left_out(items: list[int], least: i
 
     if not fails(items):
         with pytest.raises(ScenarioError, match="does not fail, so there is nothing to shrink"):
-            shrink(items, fails)
+            delta_debug(items, fails)
         return
-    kept = list(shrink(items, fails))
+    kept = list(delta_debug(items, fails))
     assert fails(kept)
     assert all(not fails(kept[:i] + kept[i + 1 :]) for i in range(len(kept)))
     rest = iter(items)
@@ -39,7 +39,7 @@ def test_items_that_the_oracle_did_not_use_are_dropped_at_once() -> None:
         asked.append(part)
         return needed if {*needed} <= {*part} else False
 
-    assert shrink(items, used) == tuple(needed)
+    assert delta_debug(items, used) == tuple(needed)
     assert len(asked) <= 7
 
 
@@ -53,7 +53,7 @@ def test_dependent_items_are_removed_together(together: int, left: int) -> None:
             {"x", "y"} <= kept and len(kept & set("ab")) != 1 and len(kept & set("def")) in (0, 3)
         )
 
-    assert len(shrink("xadebfy", fails, together=together, tries_max=500)) == left
+    assert len(delta_debug("xadebfy", fails, group_size_max=together, tries_max=500)) == left
 
 
 def test_only_the_result_is_tested_twice() -> None:
@@ -63,7 +63,7 @@ def test_only_the_result_is_tested_twice() -> None:
         asked.append(tuple(part))
         return {3, 77, 78} <= set(part)
 
-    found = shrink(range(100), fails)
+    found = delta_debug(range(100), fails)
     assert asked.count(found) == 2
     assert len(set(asked)) == len(asked) - 1 < 100
 
@@ -78,7 +78,7 @@ def test_an_early_end_keeps_the_best_so_far(tries_max: int) -> None:
             raise KeyboardInterrupt
         return {1, 998} <= set(part)
 
-    found = shrink(range(1000), fails, tries_max=tries_max)
+    found = delta_debug(range(1000), fails, tries_max=tries_max)
     assert {1, 998} <= set(found)
     assert 2 < len(found) < 1000
     assert next(tries) == (21 if tries_max == 20 else 27)
@@ -90,10 +90,10 @@ def test_a_list_that_cannot_run_counts_as_passing() -> None:
             raise UnknownName("there is no node 5 without 2.")
         return 5 in part
 
-    assert shrink(range(10), fails) == (2, 5)
+    assert delta_debug(range(10), fails) == (2, 5)
 
 
 def test_an_inconsistent_oracle_is_reported() -> None:
     answers = iter([True, False, True, False, False, False])
     with pytest.raises(ScenarioError, match="passed when run again"):
-        shrink("ab", lambda _: next(answers))
+        delta_debug("ab", lambda _: next(answers))

@@ -16,7 +16,7 @@ from clusterlab.course.planted_bugs.raft_reads import ObeysOldLeaders
 from clusterlab.fuzz.builtin_models import target
 from clusterlab.fuzz.builtin_models.raft import lease_read_model
 from clusterlab.fuzz.fuzzer import fuzz_model
-from clusterlab.fuzz.parallel import pack, unpack
+from clusterlab.fuzz.parallel import deserialize, serialize
 from clusterlab.fuzz.targets import TARGETS, find_models
 from clusterlab.fuzz.trial import Trial
 from clusterlab.protocols.lease import Leased
@@ -82,7 +82,7 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr("clusterlab.live.ray_start.load_ray", refuse)
     for one in TARGETS.values():
-        assert len(unpack(pack(one.trials()))) == len(one.trials())
+        assert len(deserialize(serialize(one.trials()))) == len(one.trials())
 
 
 @pytest.mark.slow

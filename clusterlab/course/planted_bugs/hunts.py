@@ -32,7 +32,7 @@ from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner, runner_for
-from clusterlab.fuzz.shrinker.delta_debugging import shrink
+from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
@@ -227,7 +227,7 @@ def _without_detours(found: Report, model: Model, *, allow_vacuous: bool) -> Rep
         bounds = replace(model.bounds, after=tuple(part), depth_max=1)
         return explore(replace(model, bounds=bounds), allow_vacuous=allow_vacuous)
 
-    small = shrink(found.path[:-1], lambda part: follow(part).property == found.property)
+    small = delta_debug(found.path[:-1], lambda part: follow(part).property == found.property)
     return replace(follow(small), states=found.states)
 
 
@@ -393,7 +393,7 @@ def _with_fewer_faults(model: Model, run: SeedRun, tries_max: int) -> SeedRun:
         same = again.violations and again.violations[0].property == run.violations[0].property
         return again if same else None
 
-    small = shrink(run.schedule, lambda part: breaks(part) is not None, tries_max=tries_max)
+    small = delta_debug(run.schedule, lambda part: breaks(part) is not None, tries_max=tries_max)
     found = breaks(small)
     assert found is not None, "shrink only returns schedules that reproduce the violation"
     check_replay(found.trace, runner_for(model).nodes(run.seed))

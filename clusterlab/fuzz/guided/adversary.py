@@ -25,28 +25,28 @@ from clusterlab.core.faults import (
     Skew,
 )
 from clusterlab.core.node import NodeId
-from clusterlab.fuzz.guided.observer import Observer, Sent, Step
+from clusterlab.fuzz.guided.observer import ObservedStep, Observer, SentMessage
 from clusterlab.fuzz.monitor import MonitoredSimulation
 
 INSTANT_MS = 0.01
 """The minimum time between two groups of faults. A replay runs no steps within a group."""
-FAST_CLOCK = 8.0
+FAST_CLOCK_RATE = 8.0
 """The clock rate that makes a chosen server time out first."""
 
-Pair: TypeAlias = tuple[NodeId, NodeId]
+LinkId: TypeAlias = tuple[NodeId, NodeId]
 
 
 class Wait(NamedTuple):
     """Suspends a plan for at most `ms`, or until a step passes `test`."""
 
     ms: float = inf
-    test: Callable[[Step], bool] | None = None
+    test: Callable[[ObservedStep], bool] | None = None
 
 
-Plan: TypeAlias = Generator[Wait, Step | None, None]
+Plan: TypeAlias = Generator[Wait, ObservedStep | None, None]
 
 
-class Limits(NamedTuple):
+class AllowedFaults(NamedTuple):
     """The faults that a model allows."""
 
     allows: Callable[..., bool]
@@ -58,8 +58,8 @@ class Limits(NamedTuple):
 class _Task:
     plan: Plan
     until_ms: float
-    test: Callable[[Step], bool] | None = None
-    step: Step | None = None
+    test: Callable[[ObservedStep], bool] | None = None
+    step: ObservedStep | None = None
 
 
 class Adversary:
@@ -69,18 +69,18 @@ class Adversary:
     """
 
     def __init__(
-        self, sim: MonitoredSimulation, inject: Callable[[Fault], bool], limits: Limits
+        self, sim: MonitoredSimulation, inject: Callable[[Fault], bool], allowed: AllowedFaults
     ) -> None:
         self.sim = sim
         self.observer = Observer(sim)
-        self.on_step: Callable[[Step], None] = lambda _: None
+        self.on_step: Callable[[ObservedStep], None] = lambda _: None
         self._inject = inject
-        self._limits = limits
-        self.may_block = limits.allows(Link, Partition, Isolate)
-        self._may_hold = limits.allows(Link, HoldMessage, ReleaseMessage)
+        self._allowed = allowed
+        self.may_block = allowed.allows(Link, Partition, Isolate)
+        self._may_hold = allowed.allows(Link, HoldMessage, ReleaseMessage)
         self._tasks: list[_Task] = []
-        self._blocked: set[Pair] = set()
-        self._delays: dict[Pair, Range] = {}
+        self._blocked: set[LinkId] = set()
+        self._delays: dict[LinkId, Range] = {}
         self._resumed_ms = 0.0
 
     # --- running plans ---
@@ -127,11 +127,11 @@ class Adversary:
 
     def inject(self, fault: Fault) -> bool:
         """Inject a fault if the model allows it, and return whether it does."""
-        return self._limits.allows(type(fault)) and self._inject(fault)
+        return self._allowed.allows(type(fault)) and self._inject(fault)
 
     def crash(self, node: NodeId, effects: int | None = None) -> bool:
         """Crash a server, now or partway through its next step. Return whether that is allowed."""
-        may_crash = node in self._limits.crashable and self._limits.allows(Restart)
+        may_crash = node in self._allowed.crashable and self._allowed.allows(Restart)
         return may_crash and self.sim.health(node) != "dead" and self.inject(Kill(node, effects))
 
     def restart(self, *nodes: NodeId) -> None:
@@ -145,55 +145,57 @@ class Adversary:
         if self.crash(node):
             self.restart(node)
 
-    def hurry(self, node: NodeId) -> Plan:
+    def force_timeout(self, node: NodeId) -> Plan:
         """Speed up a server's clock until the server starts a campaign."""
-        if self._limits.may_skew and self.inject(Skew(node, 0, FAST_CLOCK)):
-            yield Wait(150, lambda step: step.node == node and (step.campaigns or step.is_elected))
+        if self._allowed.may_skew and self.inject(Skew(node, 0, FAST_CLOCK_RATE)):
+            yield Wait(
+                150, lambda step: step.node == node and (step.starts_election or step.is_elected)
+            )
             self.inject(Skew(node))
 
     # --- links ---
 
-    def block_only(self, links: Iterable[Pair]) -> None:
+    def block_only(self, links: Iterable[LinkId]) -> None:
         """Block these one-way links, and unblock all others."""
         if self.may_block:
             before, self._blocked = self._blocked, set(links)
             for link in sorted(before ^ self._blocked):
                 self._set_link(link)
 
-    def block(self, links: Iterable[Pair]) -> None:
+    def block(self, links: Iterable[LinkId]) -> None:
         """Block these one-way links too."""
         self.block_only(self._blocked.union(links))
 
-    def unblock(self, links: Iterable[Pair]) -> None:
+    def unblock(self, links: Iterable[LinkId]) -> None:
         """Unblock these one-way links."""
         self.block_only(self._blocked.difference(links))
 
-    def slow_down(self, link: Pair, delay_ms: Range) -> None:
+    def slow_down(self, link: LinkId, delay_ms: Range) -> None:
         """Change the delay of a link for the rest of the fault phase."""
         self._delays[link] = delay_ms
         self._set_link(link)
 
-    def _set_link(self, link: Pair) -> None:
+    def _set_link(self, link: LinkId) -> None:
         self.inject(Link(*link, block=link in self._blocked, delay_ms=self._delays.get(link)))
 
     # --- messages ---
 
-    def drop(self, message: Sent) -> None:
+    def drop(self, message: SentMessage) -> None:
         """Lose a message."""
         if self.may_block:
             self.inject(DropMessage(message.seq))
 
-    def hold(self, message: Sent) -> bool:
+    def hold(self, message: SentMessage) -> bool:
         """Hold a message back. Return whether it was still in flight."""
         return self._may_hold and self.inject(HoldMessage(message.seq))
 
-    def duplicate(self, message: Sent) -> Sent | None:
+    def duplicate(self, message: SentMessage) -> SentMessage | None:
         """Duplicate a message. Return the copy, or None if the message wasn't in flight."""
         if not (self._may_hold and self.inject(DuplicateMessage(message.seq))):
             return None
         return message._replace(seq=self.sim.trace.events[-1].seq)
 
-    def release(self, messages: Iterable[Sent]) -> Plan:
+    def release(self, messages: Iterable[SentMessage]) -> Plan:
         """Deliver held messages, briefly opening their links if those are blocked."""
         messages = list(messages)
         opened = sorted(self._blocked & {(message.src, message.dst) for message in messages})
@@ -206,6 +208,6 @@ class Adversary:
             self._set_link(link)
 
 
-def between(some: Iterable[NodeId], others: Collection[NodeId]) -> set[Pair]:
+def links_between(nodes: Iterable[NodeId], others: Collection[NodeId]) -> set[LinkId]:
     """Return the links between two sets of nodes, in both directions."""
-    return {link for a in some for b in others if a != b for link in ((a, b), (b, a))}
+    return {link for a in nodes for b in others if a != b for link in ((a, b), (b, a))}

@@ -12,8 +12,8 @@ from typing import TypeAlias
 
 from clusterlab.core.faults import Pause, Resume
 from clusterlab.core.node import NodeId
-from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait, between
-from clusterlab.fuzz.guided.observer import Sent, Step
+from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait, links_between
+from clusterlab.fuzz.guided.observer import ObservedStep, SentMessage
 
 ELECTION_MS = 500
 """How long to wait for a new leader before trying a different partition."""
@@ -33,38 +33,38 @@ class LeaderAttacks:
         self._clients = adversary.sim.clients
         self._minority = (len(self._servers) - 1) // 2
         self._deposed: list[NodeId] = []
-        self._last_step: Step | None = None
-        self._election: Step | None = None
-        self.draw_preferences()
+        self._last_step: ObservedStep | None = None
+        self._election: ObservedStep | None = None
+        self.draw_weights()
 
-    def draw_preferences(self) -> None:
+    def draw_weights(self) -> None:
         """Choose how often each moment and each attack is used from now on."""
         has_clients, may_block = bool(self._clients), self._adversary.may_block
-        self._moments = self._weighted(
-            (self._at_once, 3),
-            (self._after_a_few_steps, 2),
-            (self._after_a_request, 2 * has_clients),
-            (self._after_an_answer, 3 * has_clients),
-            (self._after_a_while, 2),
+        self._draw_timing = self._weighted(
+            (self._immediately, 3),
+            (self._after_steps, 2),
+            (self._after_request, 2 * has_clients),
+            (self._after_reply, 3 * has_clients),
+            (self._after_delay, 2),
         )
-        self._attacks = self._weighted(
+        self._draw_attack = self._weighted(
             (self._crash, 2),
             (self._reboot, 1),
             (self._pause, 0.5),
-            (self._start_rivals, 2),
+            (self._start_competing_elections, 2),
             (self._isolate, 4 * may_block),
-            (self._narrow, 3 * may_block),
-            (self._challenge, 1.5 * may_block),
-            (self._leave_behind, 1.5 * may_block),
-            (self._bring_back, 2 * may_block),
-            (self._echo, 2 * may_block),
-            (self._strand_a_client, 1.5 * may_block * has_clients),
-            (self._leave_a_gap, 1.5 * may_block * has_clients),
-            (self._deafen, 1.5 * may_block * has_clients),
+            (self._replicate_partially, 3 * may_block),
+            (self._separate_one_follower, 1.5 * may_block),
+            (self._isolate_minority, 1.5 * may_block),
+            (self._reelect, 2 * may_block),
+            (self._replay_old_messages, 2 * may_block),
+            (self._delay_client, 1.5 * may_block * has_clients),
+            (self._create_log_gap, 1.5 * may_block * has_clients),
+            (self._drop_replies, 1.5 * may_block * has_clients),
         )
-        self._hurry_chance = self._random.choice((0.0, 0.7, 1.0, 1.0))
-        self._comeback_chance = self._random.choice((0.0, 0.5, 0.9))
-        self._rest_ms = self._random.choice((0, 0, 0, 0, 0, 1_500))
+        self._forced_election_chance = self._random.choice((0.0, 0.7, 1.0, 1.0))
+        self._reelection_chance = self._random.choice((0.0, 0.5, 0.9))
+        self._grace_period_ms = self._random.choice((0, 0, 0, 0, 0, 1_500))
         self._heal_chance = self._random.choice((0.0, 0.3, 0.7))
 
     def _weighted(self, *options: tuple[Tactic, float]) -> Callable[[], Tactic]:
@@ -86,70 +86,76 @@ class LeaderAttacks:
             self._election = elected
             if self._chance(self._heal_chance):
                 self._reconnect()
-            if self._rest_ms:  # some bugs need a leader that lasts
-                yield Wait(self._random.uniform(0, self._rest_ms))
-            moment = self._moments()
-            yield from moment(leader)
-            if moment == self._after_an_answer and self._last_step is None:
-                yield from self._wait_out_a_stall()
+            if self._grace_period_ms:  # some bugs need a leader that lasts
+                yield Wait(self._random.uniform(0, self._grace_period_ms))
+            timing = self._draw_timing()
+            yield from timing(leader)
+            if timing == self._after_reply and self._last_step is None:
+                yield from self._wait_for_progress()
             attacked = leader = observer.leader or leader
-            attack = self._attacks()
+            attack = self._draw_attack()
             yield from attack(leader)
             self._deposed.append(leader)
-            if attack in (self._leave_behind, self._start_rivals, self._deafen):
+            if attack in (
+                self._isolate_minority,
+                self._start_competing_elections,
+                self._drop_replies,
+            ):
                 attacked = None
 
     # --- moments ---
 
-    def _at_once(self, _: NodeId) -> Plan:
+    def _immediately(self, _: NodeId) -> Plan:
         yield Wait(0)
 
-    def _after_a_few_steps(self, leader: NodeId) -> Plan:
+    def _after_steps(self, leader: NodeId) -> Plan:
         for _ in range(1 + int(self._random.expovariate(0.4))):
             self._last_step = yield Wait(EVENT_MS, lambda step: step.node == leader)
 
-    def _after_a_request(self, leader: NodeId) -> Plan:
+    def _after_request(self, leader: NodeId) -> Plan:
         yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
 
-    def _after_an_answer(self, leader: NodeId) -> Plan:
-        self._last_step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.answers)
+    def _after_reply(self, leader: NodeId) -> Plan:
+        self._last_step = yield Wait(
+            EVENT_MS, lambda step: step.node == leader and step.replies_to_client
+        )
 
-    def _after_a_while(self, leader: NodeId) -> Plan:
+    def _after_delay(self, leader: NodeId) -> Plan:
         yield Wait(self._random.uniform(30, EVENT_MS))
         if self._clients:
-            yield from self._random.choice((self._after_a_request, self._after_an_answer))(leader)
+            yield from self._random.choice((self._after_request, self._after_reply))(leader)
 
     # --- attacks ---
 
     def _isolate(self, leader: NodeId) -> Plan:
         """Put the leader in a minority. Clients can end up on either side, or reach both."""
-        side = [leader, *self._some(self._others(leader), 0, self._minority - 1)]
+        side = [leader, *self._sample(self._others(leader), 0, self._minority - 1)]
         self._partition(side)
         yield from self._choose_successor(self._others(*side))
 
-    def _narrow(self, leader: NodeId) -> Plan:
+    def _replicate_partially(self, leader: NodeId) -> Plan:
         """Let the leader's entries reach some servers without being committed, then isolate it."""
         others = self._others(leader)
-        hearing = self._some(others, 0, max(1, self._minority))
-        blocked = between([leader], [name for name in others if name not in hearing])
-        if len(hearing) >= self._minority:
-            blocked |= {(name, leader) for name in hearing}
+        receivers = self._sample(others, 0, max(1, self._minority))
+        blocked = links_between([leader], [name for name in others if name not in receivers])
+        if len(receivers) >= self._minority:
+            blocked |= {(name, leader) for name in receivers}
         self._reconnect()
         self._adversary.block(blocked)
         yield Wait(self._random.choice((20, 60, 150)))
         yield from self._isolate(leader)
 
-    def _leave_a_gap(self, leader: NodeId) -> Plan:
+    def _create_log_gap(self, leader: NodeId) -> Plan:
         """Lose everything that the leader sends for one request, but not for the next one."""
         self._reconnect()
         step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.src in self._clients)
         for message in step.sent if step is not None else ():
             self._adversary.drop(message)
-        yield from self._after_a_request(leader)
+        yield from self._after_request(leader)
         yield Wait(self._random.uniform(5, 20))
         yield from self._isolate(leader)
 
-    def _deafen(self, leader: NodeId) -> Plan:
+    def _drop_replies(self, leader: NodeId) -> Plan:
         """Lose the replies to this leader and maybe the next, so that clients have to retry."""
         self._reconnect()
         self._adversary.block((name, leader) for name in self._others(leader))
@@ -163,7 +169,7 @@ class LeaderAttacks:
         self._reconnect()
         if self._chance(0.6):  # the first answers get lost too
             self._adversary.block((leader, client) for client in self._clients)
-            yield from self._after_an_answer(leader)
+            yield from self._after_reply(leader)
             yield Wait(30)
             self._reconnect()
         yield Wait(self._random.uniform(50, EVENT_MS))
@@ -171,7 +177,7 @@ class LeaderAttacks:
     def _crash(self, leader: NodeId) -> Plan:
         """Crash the leader, and lose some of the messages that it has just sent."""
         self._reconnect()
-        self._adversary.block((leader, name) for name in self._some(self._others(leader), 0))
+        self._adversary.block((leader, name) for name in self._sample(self._others(leader), 0))
         if not self._adversary.crash(leader):
             self._partition([leader])
         yield from self._choose_successor(self._others(leader))
@@ -179,26 +185,30 @@ class LeaderAttacks:
     def _reboot(self, leader: NodeId) -> Plan:
         """Restart the leader and other servers at once, so that only their disks survive."""
         if self._chance(0.5):
-            self._partition(self._some(self._servers, 0, self._minority))
-        for name in (leader, *self._some(self._others(leader), 0)):
+            self._partition(self._sample(self._servers, 0, self._minority))
+        for name in (leader, *self._sample(self._others(leader), 0)):
             self._adversary.reboot(name)
         yield from self._choose_successor(self._servers)
 
-    def _strand_a_client(self, leader: NodeId) -> Plan:
+    def _delay_client(self, leader: NodeId) -> Plan:
         """Make a client send its next request to this leader after another one has taken over."""
         step = self._last_step
-        if step is None or not step.answers:
-            step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.answers)
+        if step is None or not step.replies_to_client:
+            step = yield Wait(EVENT_MS, lambda step: step.node == leader and step.replies_to_client)
         sent = step.sent if step is not None else []
-        held = [one for one in sent if one.dst in self._clients and self._adversary.hold(one)]
+        held = [
+            message
+            for message in sent
+            if message.dst in self._clients and self._adversary.hold(message)
+        ]
         stranded = [message.dst for message in held]
-        side = [leader, *self._some(self._others(leader), 0, self._minority - 1)]
+        side = [leader, *self._sample(self._others(leader), 0, self._minority - 1)]
         self._reconnect()
-        self._adversary.block(between(side, [*self._others(*side), *self._clients]))
-        self._adversary.block(between(stranded, self._servers))
+        self._adversary.block(links_between(side, [*self._others(*side), *self._clients]))
+        self._adversary.block(links_between(stranded, self._servers))
         yield from self._choose_successor(self._others(*side))
-        yield from self._await_answers(leader)
-        self._adversary.unblock(between(stranded, [leader]))
+        yield from self._wait_for_replies(leader)
+        self._adversary.unblock(links_between(stranded, [leader]))
         yield from self._adversary.release(held)
         yield Wait(self._random.uniform(50, 200))
 
@@ -207,33 +217,37 @@ class LeaderAttacks:
         self._reconnect()
         self._adversary.inject(Pause(leader))
         yield from self._choose_successor(self._others(leader))
-        yield from self._await_answers(leader)
+        yield from self._wait_for_replies(leader)
         if self._chance(0.5):
             self._partition([leader])
         self._adversary.inject(Resume(leader))
 
-    def _start_rivals(self, leader: NodeId) -> Plan:
+    def _start_competing_elections(self, leader: NodeId) -> Plan:
         """Make two servers that can't reach each other ask the same voters at the same time."""
         if len(self._servers) < 3:
             return
         self._reconnect()
         self._adversary.reboot(leader)
         first, second, *voters = self._random.sample(self._servers, len(self._servers))
-        loyal = self._random.choice((0, (len(voters) - 1) // 2))
-        blocked = between([first, *voters[:loyal]], [second, *voters[loyal : 2 * loyal]])
+        exclusive_voters = self._random.choice((0, (len(voters) - 1) // 2))
+        blocked = links_between(
+            [first, *voters[:exclusive_voters]],
+            [second, *voters[exclusive_voters : 2 * exclusive_voters]],
+        )
         self._adversary.block(blocked)
-        repeats = self._chance(0.3)
-        requests: dict[NodeId, list[Sent]] = {}
+        duplicates = self._chance(0.3)
+        requests: dict[NodeId, list[SentMessage]] = {}
         for name in (first, second):
-            self._adversary.start(self._adversary.hurry(name))
+            self._adversary.start(self._adversary.force_timeout(name))
         while len(requests) < 2:
             step = yield Wait(
-                EVENT_MS, lambda step: step.campaigns and step.node in {first, second} - {*requests}
+                EVENT_MS,
+                lambda step: step.starts_election and step.node in {first, second} - {*requests},
             )
             if step is None:
                 break
             sent = [message for message in step.sent if message.dst in voters]
-            if repeats:
+            if duplicates:
                 sent += filter(None, [self._adversary.duplicate(message) for message in sent])
             requests[step.node] = [message for message in sent if self._adversary.hold(message)]
         yield Wait(20)
@@ -242,27 +256,27 @@ class LeaderAttacks:
             yield from self._adversary.release(
                 message for message in requests[name] if (name, message.dst) not in blocked
             )
-            for voter in voters[2 * loyal :] if reboots else ():
+            for voter in voters[2 * exclusive_voters :] if reboots else ():
                 self._adversary.reboot(voter)
             yield Wait(self._random.choice((0, 0, 0, 20, 50)))
         yield Wait(self._random.choice((30, 150, EVENT_MS)))
 
-    def _challenge(self, leader: NodeId) -> Plan:
+    def _separate_one_follower(self, leader: NodeId) -> Plan:
         """Separate one server from the leader only, so that both can reach the others."""
         challenger = self._random.choice(self._others(leader) or [leader])
         self._reconnect()
-        self._adversary.block(between([leader], [challenger]))
+        self._adversary.block(links_between([leader], [challenger]))
         yield from self._choose_successor([challenger])
 
-    def _leave_behind(self, leader: NodeId) -> Plan:
+    def _isolate_minority(self, leader: NodeId) -> Plan:
         """Cut off a minority, so that it falls behind and the leader has no vote to spare."""
-        behind = self._some(self._others(leader), self._minority, self._minority)
+        behind = self._sample(self._others(leader), self._minority, self._minority)
         self._reconnect()
-        self._adversary.block(between(behind, self._others(*behind)))
+        self._adversary.block(links_between(behind, self._others(*behind)))
         yield Wait(self._random.uniform(30, 2 * EVENT_MS))
         self._deposed += behind[:1]
 
-    def _echo(self, leader: NodeId) -> Plan:
+    def _replay_old_messages(self, leader: NodeId) -> Plan:
         """Isolate the leader, and let copies of its older messages arrive after the newer ones."""
         self._reconnect()
         peers, copies = self._others(leader), []
@@ -274,55 +288,65 @@ class LeaderAttacks:
                     copies.append(copy)
             step = yield Wait(EVENT_MS, lambda step: step.node == leader and bool(step.sent))
         for _ in range(self._random.randint(1, 3) if self._clients else 0):
-            yield from self._after_an_answer(leader)
+            yield from self._after_reply(leader)
         self._partition([leader])
         yield from self._adversary.release(reversed(copies))
         yield from self._choose_successor(peers)
 
-    def _bring_back(self, leader: NodeId) -> Plan:
+    def _reelect(self, leader: NodeId) -> Plan:
         """Depose and reelect the leader, and then confront it with replies from its earlier term.
 
         Its uncommitted entries are overwritten in between, so anything that it remembers about
         them is now wrong. It is then left one server short of a majority.
         """
-        allies = self._some(self._others(leader), self._minority - 1, self._minority - 1)
-        witnesses = allies or self._some(self._others(leader), 1, 1)
+        same_side = self._sample(self._others(leader), self._minority - 1, self._minority - 1)
+        reachable = same_side or self._sample(self._others(leader), 1, 1)
         self._reconnect()
-        self._adversary.block(between([leader], self._others(*witnesses)))
-        replies: list[Sent] = []
-        yield from self._collect_replies(leader, witnesses, replies, deliver=bool(allies))
-        absent = between(self._clients if self._chance(0.7) else (), self._servers)
-        side = [leader, *allies]
-        self._adversary.block_only(between(side, self._others(*side)) | absent)
-        self._adversary.start(self._urge(self._random.choice(self._others(*side) or side)))
+        self._adversary.block(links_between([leader], self._others(*reachable)))
+        replies: list[SentMessage] = []
+        yield from self._collect_replies(leader, reachable, replies, deliver=bool(same_side))
+        client_links = links_between(self._clients if self._chance(0.7) else (), self._servers)
+        side = [leader, *same_side]
+        self._adversary.block_only(links_between(side, self._others(*side)) | client_links)
+        self._adversary.start(
+            self._force_election(self._random.choice(self._others(*side) or side))
+        )
         elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
-        self._adversary.block_only(absent)
+        self._adversary.block_only(client_links)
         yield Wait(self._random.uniform(60, 120))
         for _ in self._servers:  # where leaders take turns, the others must go first
             if elected is None or elected.node == leader:
                 break
-            self._adversary.block_only(between([elected.node], self._servers) | absent)
-            self._adversary.start(self._urge(leader))
+            self._adversary.block_only(links_between([elected.node], self._servers) | client_links)
+            self._adversary.start(self._force_election(leader))
             elected = yield Wait(ELECTION_MS, lambda step: step.is_elected)
         yield Wait(self._random.choice((0, 16, 16, 50)))
-        side = [leader, *self._some(self._others(leader, *witnesses), len(allies), len(allies))]
-        self._adversary.block_only(between(side, self._others(*side)))
+        side = [
+            leader,
+            *self._sample(self._others(leader, *reachable), len(same_side), len(same_side)),
+        ]
+        self._adversary.block_only(links_between(side, self._others(*side)))
         for _ in range(self._random.randint(0, 2)):
-            yield from self._after_a_request(leader)
+            yield from self._after_request(leader)
         yield from self._adversary.release(replies)
-        yield from self._after_an_answer(leader)
+        yield from self._after_reply(leader)
         yield from self._choose_successor(self._others(*side))
 
     # --- building blocks ---
 
-    def _wait_out_a_stall(self) -> Plan:
+    def _wait_for_progress(self) -> Plan:
         """Stop attacking a leader that serves nobody, since another election could hide a stall."""
         if self._chance(0.7):
             self._reconnect()
-            yield Wait(test=lambda step: step.answers)
+            yield Wait(test=lambda step: step.replies_to_client)
 
     def _collect_replies(
-        self, leader: NodeId, senders: Sequence[NodeId], replies: list[Sent], *, deliver: bool
+        self,
+        leader: NodeId,
+        senders: Sequence[NodeId],
+        replies: list[SentMessage],
+        *,
+        deliver: bool,
     ) -> Plan:
         """For a while, hold the replies to the leader or, with `deliver`, copies of them."""
         end_ms = self._adversary.sim.now_ms + self._random.uniform(80, 200)
@@ -337,29 +361,33 @@ class LeaderAttacks:
     def _choose_successor(self, candidates: Sequence[NodeId]) -> Plan:
         """Make one server time out early. Former leaders are favored, since their logs differ."""
         former = [name for name in self._deposed[-2:] if name in candidates]
-        if candidates and self._chance(self._hurry_chance):
-            favored = former if former and self._chance(self._comeback_chance) else candidates
-            self._adversary.start(self._urge(self._random.choice(favored)))
+        if candidates and self._chance(self._forced_election_chance):
+            favored = former if former and self._chance(self._reelection_chance) else candidates
+            self._adversary.start(self._force_election(self._random.choice(favored)))
         yield Wait(0)
 
-    def _urge(self, name: NodeId) -> Plan:
+    def _force_election(self, name: NodeId) -> Plan:
         """Hurry a server again if it loses, as it does when its epoch is out of date."""
         for _ in range(3):
-            yield from self._adversary.hurry(name)
+            yield from self._adversary.force_timeout(name)
             if (yield Wait(50, lambda step: step.is_elected)):
                 return
 
-    def _await_answers(self, old_leader: NodeId) -> Plan:
+    def _wait_for_replies(self, old_leader: NodeId) -> Plan:
         for _ in range(self._random.randint(2, 6)):
-            if not (yield Wait(ELECTION_MS, lambda step: step.answers and step.node != old_leader)):
+            if not (
+                yield Wait(
+                    ELECTION_MS, lambda step: step.replies_to_client and step.node != old_leader
+                )
+            ):
                 return
 
     def _partition(self, side: Sequence[NodeId]) -> None:
         """Replace all earlier faults with a partition between `side` and the other servers."""
         others = self._others(*side)
-        blocked = between(side, others)
+        blocked = links_between(side, others)
         for client in self._clients if side and self._chance(0.3) else ():
-            blocked |= between([client], self._random.choice((side, others)))
+            blocked |= links_between([client], self._random.choice((side, others)))
         self._adversary.block_only(blocked)
         self._adversary.restart(*self._servers)
 
@@ -369,10 +397,12 @@ class LeaderAttacks:
     def _others(self, *excluded: NodeId) -> list[NodeId]:
         return [name for name in self._servers if name not in excluded]
 
-    def _some(self, names: Sequence[NodeId], least: int, most: int | None = None) -> list[NodeId]:
-        most = len(names) if most is None else max(0, least, most)
+    def _sample(
+        self, names: Sequence[NodeId], count_min: int, count_max: int | None = None
+    ) -> list[NodeId]:
+        count_max = len(names) if count_max is None else max(0, count_min, count_max)
         return self._random.sample(
-            names, min(len(names), self._random.randint(max(0, least), most))
+            names, min(len(names), self._random.randint(max(0, count_min), count_max))
         )
 
     def _chance(self, probability: float) -> bool:

@@ -15,7 +15,7 @@ from clusterlab.core.trace_events import StateEvent
 from clusterlab.sim import Simulation
 
 
-class Sent(NamedTuple):
+class SentMessage(NamedTuple):
     """A message that a step put on the network."""
 
     seq: int
@@ -25,7 +25,7 @@ class Sent(NamedTuple):
 
 
 @dataclass(slots=True)
-class Step:
+class ObservedStep:
     """One handler call, described without any knowledge of the protocol."""
 
     node: NodeId
@@ -33,17 +33,17 @@ class Step:
     """The sender of the message, or None for a timer or a start."""
     kind: str
     """The class name of the message or timer, or "start"."""
-    sent: list[Sent] = field(default_factory=list)
+    sent: list[SentMessage] = field(default_factory=list)
     saved: tuple[str, ...] = ()
     """The names of the durable fields that changed."""
-    shape: tuple[str, ...] = ()
+    signature: tuple[str, ...] = ()
     """`kind`, followed by the classes that were sent. It approximates a handler's path."""
-    quiet_ms: float = 0.0
-    """How long ago this node last took a step of the same shape."""
-    campaigns: bool = False
+    since_last_ms: float = 0.0
+    """How long ago this node last took a step of the same signature."""
+    starts_election: bool = False
     """Whether a timer made a server other than the leader contact its peers."""
     is_elected: bool = False
-    answers: bool = False
+    replies_to_client: bool = False
     """Whether a leader sent something to a client."""
 
 
@@ -62,7 +62,7 @@ class Observer:
         self.leader: NodeId | None = None
         """The server that was elected last, unless it is known to have stepped down."""
 
-    def new_steps(self) -> Iterator[Step]:
+    def new_steps(self) -> Iterator[ObservedStep]:
         """Yield the steps that have happened since the last call."""
         events, step = self._events[self._position :], None
         self._position += len(events)
@@ -72,18 +72,18 @@ class Observer:
                     yield self._complete(step)
                 if event.kind == "deliver":
                     name = type(event.data["msg"]).__name__
-                    step = Step(event.node or "", event.data["src"], name)
+                    step = ObservedStep(event.node or "", event.data["src"], name)
                 elif event.kind == "fire":
-                    step = Step(event.node or "", None, type(event.data["timer"]).__name__)
+                    step = ObservedStep(event.node or "", None, type(event.data["timer"]).__name__)
                 else:
-                    step = Step(event.node or "", None, "start")
+                    step = ObservedStep(event.node or "", None, "start")
             elif event.kind == "kill":
-                self._steps_down(event.node)
+                self._step_down(event.node)
             elif step is None:
                 continue
             elif event.kind == "send":
                 name = type(event.data["msg"]).__name__
-                step.sent.append(Sent(event.seq, step.node, event.data["dst"], name))
+                step.sent.append(SentMessage(event.seq, step.node, event.data["dst"], name))
             elif event.kind == "save":
                 step.saved = tuple(event.data["values"])
             elif event.kind == "state" and step.node in self._servers:
@@ -91,45 +91,45 @@ class Observer:
         if step is not None:
             yield self._complete(step)
 
-    def _read_status(self, step: Step, event: StateEvent) -> None:
+    def _read_status(self, step: ObservedStep, event: StateEvent) -> None:
         epoch = event.data.get("epoch", 0)
         if event.data.get("role") not in LEADER_ROLES:
             if self._has_roles:
-                self._steps_down(step.node)
+                self._step_down(step.node)
         elif self._leading.get(step.node) != epoch:
-            self._elect(step, epoch)
+            self._record_election(step, epoch)
 
-    def _elect(self, step: Step, epoch: object) -> None:
+    def _record_election(self, step: ObservedStep, epoch: object) -> None:
         self._leading[step.node], self.leader, step.is_elected = epoch, step.node, True
 
-    def _steps_down(self, node: NodeId | None) -> None:
+    def _step_down(self, node: NodeId | None) -> None:
         self._leading.pop(node or "", None)
         if self.leader == node:
             self.leader = None
 
-    def _complete(self, step: Step) -> Step:
-        step.shape = (step.kind, *dict.fromkeys(sent.kind for sent in step.sent))
-        now, key = self._sim.now_ms, (step.node, step.shape)
-        step.quiet_ms = now - self._last_ms.get(key, float("-inf"))
+    def _complete(self, step: ObservedStep) -> ObservedStep:
+        step.signature = (step.kind, *dict.fromkeys(sent.kind for sent in step.sent))
+        now, key = self._sim.now_ms, (step.node, step.signature)
+        step.since_last_ms = now - self._last_ms.get(key, float("-inf"))
         self._last_ms[key] = now
         if step.sent and step.node in self._servers:
             to_peers = [sent for sent in step.sent if sent.dst in self._servers]
             if not self._has_roles:
                 self._infer_role(step, to_peers)
             leads = step.node in self._leading
-            step.campaigns = step.src is None and bool(to_peers) and not leads
-            step.answers = leads and len(to_peers) < len(step.sent)
+            step.starts_election = step.src is None and bool(to_peers) and not leads
+            step.replies_to_client = leads and len(to_peers) < len(step.sent)
         return step
 
-    def _infer_role(self, step: Step, to_peers: list[Sent]) -> None:
+    def _infer_role(self, step: ObservedStep, to_peers: list[SentMessage]) -> None:
         if len({sent.dst for sent in to_peers}) < 2:
             return
         kind, before = to_peers[-1].kind, self._last_broadcast.get(step.node)
         self._last_broadcast[step.node] = kind
         if step.src is None and self._last_broadcast.setdefault("", kind) == kind:
-            self._steps_down(step.node)  # the first timeout of a run shows how a campaign starts
+            self._step_down(step.node)  # the first timeout of a run shows how a campaign starts
         elif step.src in self._servers and kind not in (before, step.kind):
             if before in (None, self._last_broadcast.get("")) or step.node not in self._leading:
-                self._elect(step, 0)
+                self._record_election(step, 0)
         elif step.src is not None and step.src not in self._servers and self.leader is None:
-            self._elect(step, 0)  # it replicates a client's request, so it is in charge
+            self._record_election(step, 0)  # it replicates a client's request, so it is in charge

@@ -15,9 +15,9 @@ from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
 from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
-from clusterlab.fuzz.guided.observer import Step
-from clusterlab.fuzz.guided.reflexes import Reflexes
+from clusterlab.fuzz.guided.observer import ObservedStep
 from clusterlab.fuzz.guided.seeds import POSITIONS, branches_of, root_of
+from clusterlab.fuzz.guided.step_triggers import StepTriggers
 
 SLOW_LINK_MS = (5.0, 60.0)
 
@@ -33,9 +33,9 @@ class GuidedRun:
         self._seed = seed
         self._random = Random(f"guided {root_of(seed)}")
         self._attacks = LeaderAttacks(adversary, self._random)
-        self._reflexes = Reflexes(adversary, self._random)
+        self._triggers = StepTriggers(adversary, self._random)
         adversary.on_step = self._record
-        plans = self._branch(), self._slow_links(), self._attacks.plan(), self._reflexes.plan()
+        plans = self._branch(), self._slow_links(), self._attacks.plan(), self._triggers.plan()
         for plan in plans:
             adversary.start(plan)
 
@@ -43,9 +43,9 @@ class GuidedRun:
         for position, variant in branches_of(self._seed):
             yield Wait(position * self._position_ms - self.adversary.sim.now_ms)
             self._random.seed(f"branch {root_of(self._seed)} {position} {variant}")
-            for tactics in (self._attacks, self._reflexes):
+            for strategy in (self._attacks, self._triggers):
                 if self._random.random() < 0.5:
-                    tactics.draw_preferences()
+                    strategy.draw_weights()
 
     def _slow_links(self) -> Plan:
         yield Wait(0)
@@ -55,31 +55,31 @@ class GuidedRun:
             for link in self._random.sample(links, len(links) // 2):
                 self.adversary.slow_down(link, SLOW_LINK_MS)
 
-    def _record(self, step: Step) -> None:
+    def _record(self, step: ObservedStep) -> None:
         sim = self.adversary.sim
         if step.node not in sim.servers:
             return
         position = int(sim.now_ms / self._position_ms) + 1
         role = sim.status(step.node).get("role")
-        self.reached.setdefault((role, step.shape, step.saved), position)
-        if step.is_elected or (step.answers and step.quiet_ms > 200):
+        self.reached.setdefault((role, step.signature, step.saved), position)
+        if step.is_elected or (step.replies_to_client and step.since_last_ms > 200):
             self.reached.setdefault(self._abstract_state(step), position)
 
-    def _abstract_state(self, step: Step) -> Hashable:
+    def _abstract_state(self, step: ObservedStep) -> Hashable:
         """Describe every server by how it compares with the leader that took this step."""
         sim = self.adversary.sim
-        measures = {name: self._measures(sim.node(name)) for name in sim.servers}
-        own = measures.pop(step.node)
+        metrics = {name: self._progress_metrics(sim.node(name)) for name in sim.servers}
+        own = metrics.pop(step.node)
         others = {
             (
                 sim.status(name).get("role") in LEADER_ROLES,
                 *((a > b) - (a < b) for a, b in zip(theirs, own, strict=False)),
             )
-            for name, theirs in measures.items()
+            for name, theirs in metrics.items()
         }
         return step.is_elected, frozenset(others)
 
-    def _measures(self, node: Node) -> list[int]:
+    def _progress_metrics(self, node: Node) -> list[int]:
         replica = snapshot_replica(node)
         if replica is None:
             return list(_sizes(getattr(node, name) for name in node._durable))

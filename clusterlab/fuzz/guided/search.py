@@ -13,14 +13,21 @@ from itertools import count
 from random import Random
 
 from clusterlab.check.model.model import Model
-from clusterlab.fuzz.guided.seeds import GROUP, POSITIONS, VARIANTS, Branch, branched, branches_of
+from clusterlab.fuzz.guided.seeds import (
+    BRANCH_BASE,
+    POSITIONS,
+    VARIANTS,
+    Branch,
+    branched,
+    branches_of,
+)
 from clusterlab.fuzz.run import SeedVerdict
 
-LAG = 16
+FEEDBACK_LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
-SCHEDULE = "gggbrggb"
+RUN_ROTATION = "gggbrggb"
 """The rotation of runs: guided (g), branched from an earlier run (b), and random faults (r)."""
-LATEST = POSITIONS * 4 // 5
+BRANCH_POSITION_MAX = POSITIONS * 4 // 5
 """The latest position at which a branch still has enough time to do something."""
 BRANCHES_MAX = 4
 
@@ -36,47 +43,49 @@ class GuidedSeeds:
     ) -> None:
         self._models = len(models)
         # Nearly every event-triggered fault loses a message, which a reliable network rules out.
-        self._schedule = "r" if all(model.faults.reliable for model in models) else SCHEDULE
+        self._rotation = "r" if all(model.faults.reliable for model in models) else RUN_ROTATION
         self._runs = runs
         self._end = time.monotonic() + seconds
         self._first = abs(first)
         self._random = Random(f"search {first}")
         self._finished: deque[SeedVerdict] = deque()
         self._visits: Counter[Hashable] = Counter()
-        self._starts: dict[Hashable, tuple[int, int]] = {}  # state -> a seed and its position
+        self._branch_points: dict[
+            Hashable, tuple[int, int]
+        ] = {}  # state -> a seed and its position
 
-    def learn(self, verdict: SeedVerdict) -> None:
+    def record_result(self, verdict: SeedVerdict) -> None:
         """Record the result of the oldest unfinished run."""
         self._finished.append(verdict)
 
     def __iter__(self) -> Iterator[int]:
         random_seeds, roots = count(self._first), count(self._first)
-        for turn in count() if self._runs is None else range(self._runs):
-            if self._runs is None and turn and time.monotonic() > self._end:
+        for run_number in count() if self._runs is None else range(self._runs):
+            if self._runs is None and run_number and time.monotonic() > self._end:
                 return
-            if turn >= LAG:
-                self._absorb(self._finished.popleft())
-            kind = self._schedule[turn % len(self._schedule)]
+            if run_number >= FEEDBACK_LAG:
+                self._count_states(self._finished.popleft())
+            kind = self._rotation[run_number % len(self._rotation)]
             if kind == "r":
                 yield next(random_seeds)
-            elif kind == "b" and self._starts:
+            elif kind == "b" and self._branch_points:
                 yield self._branch()
             else:
-                yield -(next(roots) % (GROUP - 1) + 1)
+                yield -(next(roots) % (BRANCH_BASE - 1) + 1)
 
-    def _absorb(self, verdict: SeedVerdict) -> None:
+    def _count_states(self, verdict: SeedVerdict) -> None:
         branches = branches_of(verdict.seed)
         for state, position in verdict.states.items():
             self._visits[state] += 1
-            is_earlier = position < self._starts.get(state, (0, LATEST))[1]
+            is_earlier = position < self._branch_points.get(state, (0, BRANCH_POSITION_MAX))[1]
             if is_earlier and sum(old.position < position for old in branches) < BRANCHES_MAX:
-                self._starts[state] = verdict.seed, position
+                self._branch_points[state] = verdict.seed, position
 
     def _branch(self) -> int:
-        states = list(self._starts)
+        states = list(self._branch_points)
         (state,) = self._random.choices(states, [self._visits[state] ** -2 for state in states])
         self._visits[state] += 1
-        seed, position = self._starts[state]
+        seed, position = self._branch_points[state]
         # The variant is chosen so that `seed % models`, which selects the model, stays the same.
         variants = range(-position * VARIANTS % self._models, VARIANTS, self._models)
         return branched(seed, Branch(position, self._random.choice(variants or [0])))

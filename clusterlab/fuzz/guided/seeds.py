@@ -13,7 +13,7 @@ digits for its position in the fault phase, in thousandths, and three for its va
 from typing import NamedTuple
 
 POSITIONS = VARIANTS = 1_000
-GROUP = POSITIONS * VARIANTS
+BRANCH_BASE = POSITIONS * VARIANTS
 
 
 class Branch(NamedTuple):
@@ -25,14 +25,14 @@ class Branch(NamedTuple):
 
 def root_of(seed: int) -> int:
     """Return the seed for everything but the faults: the model, the clients and the delays."""
-    return seed if seed >= 0 else -seed % GROUP
+    return seed if seed >= 0 else -seed % BRANCH_BASE
 
 
 def branches_of(seed: int) -> list[Branch]:
     """Return the branches of a negative seed, earliest first."""
-    branches, rest = [], -seed // GROUP
+    branches, rest = [], -seed // BRANCH_BASE
     while rest > 0:
-        rest, digits = divmod(rest, GROUP)
+        rest, digits = divmod(rest, BRANCH_BASE)
         branches.append(Branch(*divmod(digits, VARIANTS)))
     return branches
 
@@ -42,5 +42,5 @@ def branched(seed: int, branch: Branch) -> int:
     earlier = [old for old in branches_of(seed) if old.position < branch.position]
     number = 0
     for position, variant in reversed([*earlier, branch]):
-        number = number * GROUP + position * VARIANTS + variant
-    return -(number * GROUP + root_of(seed))
+        number = number * BRANCH_BASE + position * VARIANTS + variant
+    return -(number * BRANCH_BASE + root_of(seed))

@@ -12,7 +12,7 @@ Differences from the paper:
 - The empty list is tried first, in case the failure doesn't depend on any item.
 - Chunks are removed from last to first, because late items are rarely the root cause.
 - The oracle may report which items it used, so that the rest can be dropped at once.
-- With `together=2`, no pair of items can be removed either.
+- With `group_size_max=2`, no pair of items can be removed either.
 """
 
 import time
@@ -23,22 +23,24 @@ from math import inf
 from typing import Generic, TypeAlias, TypeVar
 
 from clusterlab.core.errors import ClusterlabError, ScenarioError
+from clusterlab.core.naming.aliases import aliases
 
 T = TypeVar("T")
 
 TRIES_MAX = 5_000
 
 Oracle: TypeAlias = Callable[[list[T]], bool | Sequence[T]]
-_Kept: TypeAlias = tuple[int, ...]
+_Indexes: TypeAlias = tuple[int, ...]
 
 
-def shrink(
+@aliases(together="group_size_max")
+def delta_debug(
     items: Sequence[T],
     fails: Oracle[T],
     *,
     tries_max: int = TRIES_MAX,
     until_s: float = inf,
-    together: int = 1,
+    group_size_max: int = 1,
 ) -> tuple[T, ...]:
     """Find a short subsequence of `items` that still fails.
 
@@ -52,8 +54,8 @@ def shrink(
             also fail on their own.
         tries_max: The maximum number of oracle calls during the search.
         until_s: A deadline for the search, as a value of `time.process_time()`.
-        together: Also try removing up to this many items at once. The number of attempts grows as
-            the list's length raised to this power.
+        group_size_max: Also try removing up to this many items at once. The number of attempts
+            grows as the list's length raised to this power.
 
     Returns:
         The shortest failing subsequence found, confirmed by one more call of the oracle.
@@ -61,21 +63,21 @@ def shrink(
     Raises:
         ScenarioError: If `items` doesn't fail, or the oracle gives inconsistent results.
 
-    >>> shrink(range(100), lambda part: 7 in part and 42 in part)
+    >>> delta_debug(range(100), lambda part: 7 in part and 42 in part)
     (7, 42)
     """
-    whole = tuple(range(len(items)))
-    search = _Search(items, fails, tries_max, until_s, whole)
-    if not search.try_(whole):
+    everything = tuple(range(len(items)))
+    search = _Search(items, fails, tries_max, until_s, everything)
+    if not search.attempt(everything):
         raise ScenarioError(
             f"This list of {len(items)} items does not fail, so there is nothing to shrink. Pass "
             "the list and the oracle from the failing run, with the same seed."
         )
-    with suppress(_EnoughError, KeyboardInterrupt):
+    with suppress(_LimitReachedError, KeyboardInterrupt):
         search.run()
-        while any(search.without(size) for size in range(2, together + 1)):
+        while any(search.remove_group(size) for size in range(2, group_size_max + 1)):
             search.run()
-    if search.ask(search.best) is None:
+    if search.call_oracle(search.best) is None:
         raise ScenarioError(
             f"The same {len(search.best)} items failed once but passed when run again, so the "
             "result depends on something else, such as a clock, a live cluster or a changing "
@@ -84,7 +86,7 @@ def shrink(
     return tuple(items[index] for index in search.best)
 
 
-class _EnoughError(Exception):
+class _LimitReachedError(Exception):
     """Raised when the search reaches its limit on attempts or time."""
 
 
@@ -92,77 +94,77 @@ class _Search(Generic[T]):
     """A search for the shortest failing sublist, represented as a tuple of indexes into `items`."""
 
     def __init__(
-        self, items: Sequence[T], fails: Oracle[T], tries_max: int, until_s: float, best: _Kept
+        self, items: Sequence[T], fails: Oracle[T], tries_max: int, until_s: float, best: _Indexes
     ) -> None:
         self._items, self._fails = items, fails
         self._tries_max, self._until_s = tries_max, until_s
-        self._known: dict[_Kept, _Kept | None] = {}
+        self._cache: dict[_Indexes, _Indexes | None] = {}
         self.best = best
 
-    def try_(self, kept: _Kept) -> bool:
+    def attempt(self, indexes: _Indexes) -> bool:
         """Return whether these items fail, and update the best result if they do."""
-        if kept not in self._known:
-            is_late = self._known and time.process_time() > self._until_s
-            if len(self._known) >= self._tries_max or is_late:
-                raise _EnoughError
-            self._known[kept] = self.ask(kept)
-        used = self._known[kept]
+        if indexes not in self._cache:
+            is_late = self._cache and time.process_time() > self._until_s
+            if len(self._cache) >= self._tries_max or is_late:
+                raise _LimitReachedError
+            self._cache[indexes] = self.call_oracle(indexes)
+        used = self._cache[indexes]
         if used is not None and len(used) < len(self.best):
             self.best = used
         return used is not None
 
-    def ask(self, kept: _Kept) -> _Kept | None:
+    def call_oracle(self, indexes: _Indexes) -> _Indexes | None:
         """Call the oracle. Return the indexes that it used, or None if these items pass."""
-        part = [self._items[index] for index in kept]
+        part = [self._items[index] for index in indexes]
         try:
-            answer = self._fails(part)
+            result = self._fails(part)
         except ClusterlabError:
             return None
-        if isinstance(answer, bool):
-            return kept if answer else None
-        used = set(map(id, answer))
-        return tuple(index for index, item in zip(kept, part, strict=True) if id(item) in used)
+        if isinstance(result, bool):
+            return indexes if result else None
+        used = set(map(id, result))
+        return tuple(index for index, item in zip(indexes, part, strict=True) if id(item) in used)
 
     def run(self) -> None:
         """Remove items until no single item can be removed."""
-        if not self.best or self.try_(()):
+        if not self.best or self.attempt(()):
             return
-        pieces = 2
+        chunk_count = 2
         while len(self.best) > 1:
-            pieces = min(pieces, len(self.best))
-            parts = _cut(self.best, pieces)
-            if any(self.try_(part) for part in parts):  # "reduce to subset"
-                pieces = 2
+            chunk_count = min(chunk_count, len(self.best))
+            chunks = _split(self.best, chunk_count)
+            if any(self.attempt(part) for part in chunks):  # "reduce to subset"
+                chunk_count = 2
                 continue
-            if self._without_one(parts):  # "reduce to complement"
-                pieces = max(pieces - 1, 2)
-            elif pieces < len(self.best):  # "increase granularity"
-                pieces = 2 * pieces
+            if self._remove_chunk(chunks):  # "reduce to complement"
+                chunk_count = max(chunk_count - 1, 2)
+            elif chunk_count < len(self.best):  # "increase granularity"
+                chunk_count = 2 * chunk_count
             else:
                 return
 
-    def without(self, size: int) -> bool:
+    def remove_group(self, size: int) -> bool:
         """Try to remove any group of `size` items, and return whether that succeeded."""
         best = self.best
         for left_out in combinations(reversed(best), size):
-            if self.try_(tuple(index for index in best if index not in left_out)):
+            if self.attempt(tuple(index for index in best if index not in left_out)):
                 return True
         return False
 
-    def _without_one(self, parts: list[_Kept]) -> bool:
+    def _remove_chunk(self, chunks: list[_Indexes]) -> bool:
         """Try to remove one chunk, and return whether that succeeded."""
-        for place in reversed(range(len(parts))):
-            rest = tuple(i for at, part in enumerate(parts) if at != place for i in part)
-            if self.try_(rest):
+        for position in reversed(range(len(chunks))):
+            rest = tuple(i for other, part in enumerate(chunks) if other != position for i in part)
+            if self.attempt(rest):
                 return True
         return False
 
 
-def _cut(kept: _Kept, pieces: int) -> list[_Kept]:
-    size, more = divmod(len(kept), pieces)
-    parts, begin = [], 0
-    for place in range(pieces):
-        end = begin + size + (place < more)
-        parts.append(kept[begin:end])
+def _split(indexes: _Indexes, chunk_count: int) -> list[_Indexes]:
+    size, remainder = divmod(len(indexes), chunk_count)
+    chunks, begin = [], 0
+    for position in range(chunk_count):
+        end = begin + size + (position < remainder)
+        chunks.append(indexes[begin:end])
         begin = end
-    return parts
+    return chunks

@@ -13,20 +13,27 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.result import Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
-from clusterlab.fuzz.shrinker.delta_debugging import shrink
-from clusterlab.fuzz.shrinker.step_profile import Profile
-from clusterlab.fuzz.shrinker.step_replay import MayCrash, Step, StepReplayer, guarded, steps_of
+from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
+from clusterlab.fuzz.shrinker.step_profile import StepProfile
+from clusterlab.fuzz.shrinker.step_replay import (
+    MayCrash,
+    ReplayStep,
+    StepReplayer,
+    run_monitored,
+    steps_of,
+)
 from clusterlab.histories.linearizability import check_linearizability
 
 EVENT_TRIES_MAX = 20_000
-TAIL_MIN = 16
+SPAN_MIN = 16
 ATTEMPT_COST = 10
 """Setting up an attempt counts as this many steps toward the limit."""
-PAIRS_UP_TO = 60
+PAIR_REMOVAL_STEPS_MAX = 60
 """Pairs of events are removed only if the run has at most this many events."""
 
 Say: TypeAlias = Callable[[str], None]
@@ -35,13 +42,24 @@ Say: TypeAlias = Callable[[str], None]
 class ReplayResult(NamedTuple):
     """The result of running a list of steps."""
 
-    steps: tuple[Step, ...]
+    steps: tuple[ReplayStep, ...]
     """The steps that were possible, up to the step that violated a property."""
     violation: Violation | None
     reads_clock: bool
 
 
-class Reduction:
+@aliases(
+    is_the_same="is_same_violation",
+    tell="log",
+    tail="keep_suffix",
+    kinds="remove_categories",
+    events="remove_single_events",
+    swaps="swap_nodes",
+    bits="simplify_corruption",
+    plain="simplify_steps",
+    in_order="reorder_by_node",
+)
+class Shrinker:
     """A failing list of steps, and the stages that shorten it."""
 
     def __init__(
@@ -58,162 +76,168 @@ class Reduction:
         self.may_crash = may_crash
         nodes = list(nodes)
         self.until_s = self.steps_left = inf  # the first replay always runs
-        self.begin, steps = steps_of(trace, nodes)
-        self.nodes = [node for node in nodes if node.id in self.begin.choices]
+        self.start, steps = steps_of(trace, nodes)
+        self.nodes = [node for node in nodes if node.id in self.start.choices]
         self.properties = properties
         self.spec = spec
         self.say = say
-        self.how: list[str] = []
-        self.of = len(steps)
+        self.shrink_log: list[str] = []
+        self.original_steps = len(steps)
         self.tries = 0
         self.timers = {type(event.data["timer"]).__name__ for event in trace.of("set_timer")}
-        first = self._rehearse(steps)
+        first = self._replay(steps)
         if first.violation is None:
             raise ScenarioError(
                 "Replaying this run doesn't violate any property. Pass the property that it "
                 "violated, and the nodes of the original run."
             )
-        self.name = first.violation.property
-        self.fault = _fault(first.violation)
+        self.property_name = first.violation.property
+        self.violation_key = _violation_key(first.violation)
         self.best = first
         self.until_s, self.steps_left = until_s, steps_max
 
-    def _rehearse(self, steps: Iterable[Step], nodes: Sequence[Node] | None = None) -> ReplayResult:
+    def _replay(
+        self, steps: Iterable[ReplayStep], nodes: Sequence[Node] | None = None
+    ) -> ReplayResult:
         """Run the steps until a property is violated, skipping any step that isn't possible."""
         if self.steps_left <= 0 or time.process_time() > self.until_s:
             raise TimeoutError
         self.tries += 1
-        sim = StepReplayer(nodes or self.nodes, self.begin)
+        sim = StepReplayer(nodes or self.nodes, self.start)
         sim.may_crash = self.may_crash
-        violation = guarded(sim, self.properties, lambda: deque(map(sim.do, steps), 0))
-        self.steps_left -= len(sim.done) + ATTEMPT_COST
+        violation = run_monitored(sim, self.properties, lambda: deque(map(sim.try_step, steps), 0))
+        self.steps_left -= len(sim.executed) + ATTEMPT_COST
         if violation is None and self.spec is not None:
             verdict = check_linearizability(sim.history, self.spec)
             if verdict.violation:
                 violation = Violation(LINEARIZABLE, verdict.explain(), sim.now_ms)
-        return ReplayResult(tuple(sim.done), violation, sim.env.looked)
+        return ReplayResult(tuple(sim.executed), violation, sim.env.clock_was_read)
 
-    def _fails(self, steps: Iterable[Step]) -> ReplayResult | None:
+    def _reproduce(self, steps: Iterable[ReplayStep]) -> ReplayResult | None:
         """Run these steps. If they violate the same property, return the result."""
-        return self._same(self._rehearse(steps))
+        return self._if_same_violation(self._replay(steps))
 
-    def _same(self, result: ReplayResult) -> ReplayResult | None:
-        return result if result.violation and self.is_the_same(result.violation) else None
+    def _if_same_violation(self, result: ReplayResult) -> ReplayResult | None:
+        return result if result.violation and self.is_same_violation(result.violation) else None
 
-    def _take(self, steps: Iterable[Step], most: int | None = None) -> bool:
-        """Adopt these steps if they cause the failure within `most` steps.
+    def _try_steps(self, steps: Iterable[ReplayStep], steps_max: int | None = None) -> bool:
+        """Adopt these steps if they cause the failure within `steps_max` steps.
 
-        By default, `most` is the length of the shortest failing run so far.
+        By default, `steps_max` is the length of the shortest failing run so far.
         """
-        result = self._fails(steps)
-        if result is None or len(result.steps) > (len(self.best.steps) if most is None else most):
+        result = self._reproduce(steps)
+        if result is None or len(result.steps) > (
+            len(self.best.steps) if steps_max is None else steps_max
+        ):
             return False
         self.best = result
         return True
 
-    def is_the_same(self, wrong: Violation) -> bool:
+    @aliases(wrong="violation")
+    def is_same_violation(self, violation: Violation) -> bool:
         """Whether a violation matches the original run's violation."""
-        return _fault(wrong) == self.fault
+        return _violation_key(violation) == self.violation_key
 
-    def tell(self, sentence: str) -> None:
+    @aliases(sentence="message")
+    def log(self, message: str) -> None:
         """Record and report a stage's progress message."""
-        self.how.append(sentence)
-        self.say(sentence)
+        self.shrink_log.append(message)
+        self.say(message)
 
     # --- the stages ---
 
-    def _profile(self) -> Profile:
-        return Profile(self.nodes, self.begin, self.best.steps)
+    def _profile(self) -> StepProfile:
+        return StepProfile(self.nodes, self.start, self.best.steps)
 
-    def bulk(self) -> None:
+    def remove_in_bulk(self) -> None:
         """Shorten a long run with few attempts, by removing many related events at a time."""
         if self.spec is not None:
-            self.head()
-        self.tail()
-        if len(self.best.steps) > PAIRS_UP_TO:
-            self._take(self._profile().without_idle_steps())
-        self.operations()
+            self.truncate_after_violation()
+        self.keep_suffix()
+        if len(self.best.steps) > PAIR_REMOVAL_STEPS_MAX:
+            self._try_steps(self._profile().without_idle_steps())
+        self.make_operations_explicit()
         before = inf
-        while PAIRS_UP_TO < len(self.best.steps) < before:
+        while PAIR_REMOVAL_STEPS_MAX < len(self.best.steps) < before:
             before = len(self.best.steps)
-            self.gaps()
-            self.kinds()
-            self._sweep(self._profile().operations())
-            self._take(self._profile().without_idle_steps())
+            self.remove_spans()
+            self.remove_categories()
+            self._remove_groups(self._profile().operations())
+            self._try_steps(self._profile().without_idle_steps())
             if len(self.best.steps) > 0.8 * before:
-                self._sweep([{step.number} for step in self.best.steps])
-        self.kinds()
-        self._sweep(self._profile().operations())
-        self._sweep([{step.number} for step in self.best.steps])
+                self._remove_groups([{step.number} for step in self.best.steps])
+        self.remove_categories()
+        self._remove_groups(self._profile().operations())
+        self._remove_groups([{step.number} for step in self.best.steps])
 
-    def operations(self) -> None:
+    def make_operations_explicit(self) -> None:
         """Turn the operations of workloads into steps of their own, so that any can be removed."""
         profile = self._profile()
-        if len(profile.begins) <= 2:
+        if len(profile.operation_starts) <= 2:
             return
         for queued in (True, False):
             explicit = profile.with_explicit_operations(queued=queued)
-            if explicit == list(self.best.steps) or self._take(explicit, len(explicit)):
+            if explicit == list(self.best.steps) or self._try_steps(explicit, len(explicit)):
                 return
 
-    def head(self) -> None:
+    def truncate_after_violation(self) -> None:
         """Cut off the events after the violation. A history is checked only when its run ends."""
         steps, passing = self.best.steps, 0
         while passing + 1 < len(self.best.steps):
             middle = (passing + len(self.best.steps)) // 2
-            if not self._take(steps[:middle]):
+            if not self._try_steps(steps[:middle]):
                 passing = middle
 
-    def gaps(self) -> None:
+    def remove_spans(self) -> None:
         """Remove long stretches of the run, as one attempt each."""
         size = len(self.best.steps) // 2
-        while size >= TAIL_MIN and size * TAIL_MIN >= len(self.best.steps):
-            at = 0
-            while at + size < len(self.best.steps):
+        while size >= SPAN_MIN and size * SPAN_MIN >= len(self.best.steps):
+            index = 0
+            while index + size < len(self.best.steps):
                 steps = self.best.steps
-                if not self._take([*steps[:at], *steps[at + size :]], len(steps) - 1):
-                    at += size // 2
+                if not self._try_steps([*steps[:index], *steps[index + size :]], len(steps) - 1):
+                    index += size // 2
             size //= 2
 
-    def _sweep(self, groups: Sequence[set[int]]) -> None:
+    def _remove_groups(self, groups: Sequence[set[int]]) -> None:
         """Remove groups of steps, first many groups at a time and finally one by one.
 
         Unlike delta debugging, this doesn't start over after a success.
         """
         size = max(len(groups) // 4, 1)
         while size:
-            for at in range(0, len(groups), size):
-                numbers = set[int]().union(*groups[at : at + size])
+            for index in range(0, len(groups), size):
+                numbers = set[int]().union(*groups[index : index + size])
                 rest = [step for step in self.best.steps if step.number not in numbers]
                 if len(rest) < len(self.best.steps):
-                    self._take(rest)
+                    self._try_steps(rest)
             present = {step.number for step in self.best.steps}
             groups, size = [group for group in groups if group & present], size // 2
 
-    def tail(self) -> None:
+    def keep_suffix(self) -> None:
         """Try to keep only a short suffix of the run. Double the suffix until it fails too."""
-        size = TAIL_MIN
-        while size < len(self.best.steps) and not self._take(self.best.steps[-size:]):
+        size = SPAN_MIN
+        while size < len(self.best.steps) and not self._try_steps(self.best.steps[-size:]):
             size *= 2
 
-    def kinds(self) -> None:
+    def remove_categories(self) -> None:
         """Remove whole kinds of events, for as long as the run still fails."""
-        better = True
-        while better:
-            better = False
-            kinds = Counter(kind for step in self.best.steps for kind in _kinds(step))
-            for kind, _ in kinds.most_common():
-                rest = [step for step in self.best.steps if kind not in _kinds(step)]
-                better |= self._take(rest, len(self.best.steps) - 1)
+        has_improved = True
+        while has_improved:
+            has_improved = False
+            counts = Counter(category for step in self.best.steps for category in _categories(step))
+            for category, _ in counts.most_common():
+                rest = [step for step in self.best.steps if category not in _categories(step)]
+                has_improved |= self._try_steps(rest, len(self.best.steps) - 1)
 
-    def events(self) -> None:
+    def remove_single_events(self) -> None:
         """Remove single events by delta debugging, until no more can be removed."""
-        before = self.of
+        before = self.original_steps
         while len(self.best.steps) < before:
             before = len(self.best.steps)
 
-            def used(part: list[Step]) -> list[Step] | bool:
-                result = self._fails(part)
+            def used(part: list[ReplayStep]) -> list[ReplayStep] | bool:
+                result = self._reproduce(part)
                 if result is None:
                     return False
                 if len(result.steps) < len(self.best.steps):
@@ -221,73 +245,79 @@ class Reduction:
                 numbers = {step.number for step in result.steps}
                 return [step for step in part if step.number in numbers]
 
-            together = 2 if before <= PAIRS_UP_TO else 1
-            found = shrink(self.best.steps, used, together=together, tries_max=EVENT_TRIES_MAX)
-            result = self._fails(found)
+            group_size_max = 2 if before <= PAIR_REMOVAL_STEPS_MAX else 1
+            shrunk = delta_debug(
+                self.best.steps, used, group_size_max=group_size_max, tries_max=EVENT_TRIES_MAX
+            )
+            result = self._reproduce(shrunk)
             assert result is not None, "shrink has verified it"
             self.best = result
-            self.swaps()
-        self._drop_bystanders()
-        self.tell(f"Kept {len(self.best.steps)} of {self.of} events.")
+            self.swap_nodes()
+        self._remove_idle_nodes()
+        self.log(f"Kept {len(self.best.steps)} of {self.original_steps} events.")
 
-    def swaps(self) -> None:
+    def swap_nodes(self) -> None:
         """Swap two nodes from some event onward, if that allows other events to be removed.
 
         Removing events alone can get stuck. For example, if two voters each vote twice, one double
         vote would be enough, but only if a fourth node casts one of the other votes.
         """
-        if len(self.best.steps) > PAIRS_UP_TO:
+        if len(self.best.steps) > PAIR_REMOVAL_STEPS_MAX:
             return
-        nodes, better = self.nodes, True
-        while better:
+        nodes, has_improved = self.nodes, True
+        while has_improved:
             before = len(self.best.steps)
-            better = any(self._swap(at, other) for at in range(before) for other in nodes)
+            has_improved = any(
+                self._swap(index, other) for index in range(before) for other in nodes
+            )
 
-    def _swap(self, at: int, other: Node) -> bool:
-        """Try swapping the node of step `at` with `other`, from that step onward."""
+    def _swap(self, index: int, other: Node) -> bool:
+        """Try swapping the node of step `index` with `other`, from that step onward."""
         steps = self.best.steps
-        if at >= len(steps) or steps[at].move.node == other.id:
+        if index >= len(steps) or steps[index].move.node == other.id:
             return False
-        names = {steps[at].move.node: other.id, other.id: steps[at].move.node}
-        result = self._fails([*steps[:at], *(step.renamed(names) for step in steps[at:])])
+        names = {steps[index].move.node: other.id, other.id: steps[index].move.node}
+        result = self._reproduce([*steps[:index], *(step.renamed(names) for step in steps[index:])])
         if result is None or len(result.steps) > len(steps):
             return False
-        shorter = self._without_crashes(result)
+        shorter = self._remove_steps_and_crashes(result)
         if len(shorter.steps) == len(steps):
             return False
         self.best = shorter
         return True
 
-    def _without_crashes(self, run: ReplayResult) -> ReplayResult:
+    def _remove_steps_and_crashes(self, run: ReplayResult) -> ReplayResult:
         """Remove single steps, and crashes with their restarts, as long as the run still fails."""
-        at = len(run.steps)
-        while at > 0:
-            at = min(at, len(run.steps)) - 1
-            rest = [*run.steps[:at], *run.steps[at + 1 :]]
-            if run.steps[at].move.kind == "kill":
-                node = run.steps[at].move.node
-                back = [s for s in run.steps[at:] if s.move == Move("restart", node, disk="keep")]
-                rest = [step for step in rest if step not in back[:1]]
-            result = self._fails(rest)
+        index = len(run.steps)
+        while index > 0:
+            index = min(index, len(run.steps)) - 1
+            rest = [*run.steps[:index], *run.steps[index + 1 :]]
+            if run.steps[index].move.kind == "kill":
+                node = run.steps[index].move.node
+                restarts = [
+                    s for s in run.steps[index:] if s.move == Move("restart", node, disk="keep")
+                ]
+                rest = [step for step in rest if step not in restarts[:1]]
+            result = self._reproduce(rest)
             run = result or run
         return run
 
-    def _drop_bystanders(self) -> None:
+    def _remove_idle_nodes(self) -> None:
         """Remove nodes that take no steps, provided that the run still fails."""
         active = {step.move.node for step in self.best.steps}
         kept = [node for node in self.nodes if node.id in active]
-        result = self._same(self._rehearse(self.best.steps, kept)) if kept else None
+        result = self._if_same_violation(self._replay(self.best.steps, kept)) if kept else None
         if result is not None:
             self.nodes, self.best = kept, result
             return
         for node in self.nodes:
             rest = [other for other in self.nodes if other is not node]
             if node.id not in active and rest:
-                result = self._same(self._rehearse(self.best.steps, rest))
+                result = self._if_same_violation(self._replay(self.best.steps, rest))
                 if result is not None:
                     self.nodes, self.best = rest, result
 
-    def bits(self) -> None:
+    def simplify_corruption(self) -> None:
         """Move all disk corruption to the last item of its field, if the run still fails."""
         steps = [
             step._replace(move=step.move._replace(bit=(step.move.bit[0], -1)))
@@ -296,42 +326,44 @@ class Reduction:
             for step in self.best.steps
         ]
         if steps != list(self.best.steps):
-            self._take(steps)
+            self._try_steps(steps)
 
-    def plain(self) -> None:
+    def simplify_steps(self) -> None:
         """Simplify each step, provided that the run still fails."""
 
-        def plainer() -> Iterator[list[Step]]:
+        def candidates() -> Iterator[list[ReplayStep]]:
             steps = self.best.steps
-            for at, step in enumerate(steps):
-                for move in _plainer(step.move):
-                    yield [*steps[:at], step._replace(move=move), *steps[at + 1 :]]
+            for index, step in enumerate(steps):
+                for move in _simpler_moves(step.move):
+                    yield [*steps[:index], step._replace(move=move), *steps[index + 1 :]]
 
-        while any(map(self._take, plainer())):
+        while any(map(self._try_steps, candidates())):
             pass
 
-    def in_order(self) -> None:
+    def reorder_by_node(self) -> None:
         """Reorder the steps to group each node's steps together, as far as causality allows."""
-        needs: dict[int, set[int]] = {}
+        dependencies: dict[int, set[int]] = {}
         last: dict[NodeId, int] = {}
         for step in self.best.steps:
-            sender = step.letter.sent_by if step.letter is not None else ""
-            before = {one for one in (sender, last.get(step.move.node)) if one in needs}
-            needs[step.number] = before
+            sender = step.message_id.sent_by if step.message_id is not None else ""
+            before = {
+                other for other in (sender, last.get(step.move.node)) if other in dependencies
+            }
+            dependencies[step.number] = before
             last[step.move.node] = step.number
         steps = {step.number: step for step in self.best.steps}
         owners = {number: step.move.node for number, step in steps.items()}
-        self._take(steps[number] for number in by_node(needs, owners))
+        self._try_steps(steps[number] for number in sort_by_owner(dependencies, owners))
 
 
-def _fault(violation: Violation) -> tuple[str, str]:
+def _violation_key(violation: Violation) -> tuple[str, str]:
     """Return a key for comparing violations, which ignores terms, indexes and node numbers."""
     if violation.property != HANDLERS_SUCCEED:
         return violation.property, ""
     return violation.property, re.sub(r"\d+", "#", violation.explanation.split(" while ")[0])
 
 
-def _kinds(step: Step) -> Iterator[tuple[Any, ...]]:
+def _categories(step: ReplayStep) -> Iterator[tuple[Any, ...]]:
     """Yield the categories that a step belongs to, by node, kind of move and message class."""
     move = step.move
     yield (move.kind,)
@@ -344,7 +376,7 @@ def _kinds(step: Step) -> Iterator[tuple[Any, ...]]:
         yield (name, move.src, move.node)
 
 
-def _plainer(move: Move) -> Iterator[Move]:
+def _simpler_moves(move: Move) -> Iterator[Move]:
     """Yield each version of the move that is simpler in one respect."""
     if move.effects is not None:
         yield move._replace(effects=None)
@@ -352,41 +384,45 @@ def _plainer(move: Move) -> Iterator[Move]:
         yield move._replace(disk="keep")
     if move.copy:
         yield move._replace(copy=False)
-    for at, option in enumerate(move.choices):
+    for index, option in enumerate(move.choices):
         if option:
-            yield move._replace(choices=(*move.choices[:at], 0, *move.choices[at + 1 :]))
+            yield move._replace(choices=(*move.choices[:index], 0, *move.choices[index + 1 :]))
     if move.kind == "invoke" and move.msg is not None:
-        for msg in _smaller(move.msg):
+        for msg in _smaller_operations(move.msg):
             yield move._replace(msg=msg)
 
 
-def _smaller(operation: Message) -> Iterator[Message]:
+def _smaller_operations(operation: Message) -> Iterator[Message]:
     """Yield each version of the operation in which one field has a smaller value."""
-    given: Any = operation  # every message is a dataclass
-    for field in fields(given):
-        value = getattr(given, field.name)
-        small: Any = None
+    instance: Any = operation  # every message is a dataclass
+    for field in fields(instance):
+        value = getattr(instance, field.name)
+        smaller: Any = None
         if isinstance(value, str) and len(value) > 1:
-            small = value[0]
+            smaller = value[0]
         elif type(value) is int and value not in (0, 1):
-            small = 1
-        if small is not None:
-            yield replace(given, **{field.name: small})
+            smaller = 1
+        if smaller is not None:
+            yield replace(instance, **{field.name: smaller})
 
 
-def by_node(needs: Mapping[int, Iterable[int]], owners: Mapping[int, NodeId]) -> list[int]:
+@aliases(needs="dependencies")
+def sort_by_owner(
+    dependencies: Mapping[int, Iterable[int]], owners: Mapping[int, NodeId]
+) -> list[int]:
     """Sort topologically, keeping items near their dependencies and grouped by owner."""
-    waiting = {item: set(before) for item, before in needs.items()}
-    place: dict[int, int] = {}
+    waiting = {item: set(before) for item, before in dependencies.items()}
+    positions: dict[int, int] = {}
     last = None
     while waiting:
-        ready = [item for item, before in waiting.items() if before <= place.keys()]
-        mine = [item for item in ready if owners[item] == last]
+        ready = [item for item, before in waiting.items() if before <= positions.keys()]
+        same_owner = [item for item in ready if owners[item] == last]
         newest = {
-            item: max((place[one] for one in needs[item]), default=-1) for item in mine or ready
+            item: max((positions[other] for other in dependencies[item]), default=-1)
+            for item in same_owner or ready
         }
-        item = min(newest, key=lambda one: (-newest[one], one))
-        place[item] = len(place)
+        item = min(newest, key=lambda other: (-newest[other], other))
+        positions[item] = len(positions)
         last = owners[item]
         del waiting[item]
-    return list(place)
+    return list(positions)

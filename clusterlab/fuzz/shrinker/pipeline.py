@@ -3,8 +3,8 @@
 There are four stages, and each must preserve the violation:
 
 1. Shrink the fault schedule with delta debugging, rerunning the seed for each attempt.
-2. Split the run into events (`rerun.py`) and remove as many as possible: first long stretches,
-   whole kinds of events and client operations, then single events, and finally pairs.
+2. Split the run into events (`step_replay.py`) and remove as many as possible: first long
+   stretches, whole kinds of events and client operations, then single events, and finally pairs.
 3. Simplify the remaining events. Prefer crashes between steps, restarts that keep the disk, the
    first option of each choice, small values, and an order that groups each node's events.
 4. If few events remain, use `explore` to look for an even shorter counterexample, without
@@ -46,14 +46,17 @@ from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
-from clusterlab.fuzz.shrinker.delta_debugging import shrink
-from clusterlab.fuzz.shrinker.passes import Reduction, Say
-from clusterlab.fuzz.shrinker.step_replay import MayCrash, retold
+from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
+from clusterlab.fuzz.shrinker.passes import Say, Shrinker
+from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
 from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, explain_run
 
 
+@aliases(
+    of="original_steps", how="shrink_log", shortest="is_proved_shortest", cut_short="reached_limit"
+)
 @dataclass
 class Counterexample(Result):
     """The shortest counterexample found, and a record of how it was found."""
@@ -67,16 +70,16 @@ class Counterexample(Result):
     """The counterexample as a trace, which you can replay or open in the player."""
     nodes: tuple[Node, ...] = field(repr=False)
     """The nodes in their initial state."""
-    of: int
+    original_steps: int
     """The number of events in the original run."""
-    how: tuple[str, ...] = ()
-    shortest: bool = False
+    shrink_log: tuple[str, ...] = ()
+    is_proved_shortest: bool = False
     """Whether a search proved that no shorter run exists with the same timer and crash limits."""
     seed: int | None = None
     schedule: Schedule = field(default_factory=list, repr=False)
     clocks: tuple[int, ...] = field(default=(), repr=False)
     """The clock value at each event. Empty if no node read its clock."""
-    cut_short: bool = False
+    reached_limit: bool = False
     """Whether shrinking stopped because it reached its limit."""
 
     @builtins.property
@@ -103,26 +106,27 @@ class Counterexample(Result):
     def scenario(self) -> str:
         """Return the counterexample as the text of a scenario file (see `scenario.py`)."""
         seed = "" if self.seed is None else f"Found by seed {self.seed}. "
-        remarks = [f"{self.property}: {self.explanation}", f"{seed}{' '.join(self.how)}"]
-        remarks += ["", *self.story().lines()]
-        return scenario_text(self.nodes, self.path, clocks=self.clocks, remarks=remarks)
+        comments = [f"{self.property}: {self.explanation}", f"{seed}{' '.join(self.shrink_log)}"]
+        comments += ["", *self.story().lines()]
+        return scenario_text(self.nodes, self.path, clocks=self.clocks, comments=comments)
 
     def save(self, folder: str | Path, name: str) -> tuple[Path, Path]:
         """Save the scenario as NAME.txt and the trace as NAME.jsonl, and return both paths."""
-        return _saved(Path(folder), name, self.scenario(), self.trace)
+        return _save(Path(folder), name, self.scenario(), self.trace)
 
     def __str__(self) -> str:
         return self.explain()
 
     def explain(self) -> str:
         """Return the violation, how the run was shrunk, and the numbered moves."""
-        lines = [f"{self.property}: {self.explanation}", *self.how]
+        lines = [f"{self.property}: {self.explanation}", *self.shrink_log]
         lines += [f"{number:>4}. {move}" for number, move in enumerate(self.path, 1)]
         return "\n".join(lines)
 
 
+@aliases(of="original_faults")
 @dataclass
-class FewestFaults(Result):
+class ShrunkSchedule(Result):
     """A shrunk fault schedule that violates a liveness property.
 
     A liveness violation belongs to the whole run rather than to a single event.
@@ -131,7 +135,7 @@ class FewestFaults(Result):
     explanation: str
     schedule: Schedule
     trace: Trace = field(repr=False)
-    of: int
+    original_faults: int
     """The number of faults in the original run."""
     end_ms: float = 0.0
     """The time at which the run ended."""
@@ -156,15 +160,17 @@ class FewestFaults(Result):
     def story(self) -> str:
         """Return the fault schedule and the explanation of the violation, as text."""
         faults = (f"{at_ms:>6.0f} ms  {fault}" for at_ms, fault in self.schedule)
-        title = f"The violation needs only {len(self.schedule)} of the {self.of} faults:"
+        title = (
+            f"The violation needs only {len(self.schedule)} of the {self.original_faults} faults:"
+        )
         return "\n".join([title, *faults, self.explanation])
 
     def save(self, folder: str | Path, name: str) -> tuple[Path, Path]:
         """Save the faults as NAME.txt and the trace as NAME.jsonl, and return both paths."""
-        return _saved(Path(folder), name, self.story(), self.trace)
+        return _save(Path(folder), name, self.story(), self.trace)
 
 
-def _saved(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path]:
+def _save(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path]:
     target = folder / f"{name}.txt"
     with explain_write_errors("the scenario", folder, better="a folder"):
         folder.mkdir(parents=True, exist_ok=True)
@@ -175,7 +181,7 @@ def _saved(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path
 SCHEDULE_TRIES_MAX = 50
 """The maximum number of attempts to shrink a schedule. Each attempt reruns the whole seed."""
 STEPS_MAX = 300_000
-"""The default limit for `shortest`, as the number of steps to simulate in all attempts."""
+"""The default limit for `shrink_run`, as the number of steps to simulate in all attempts."""
 SEARCH_S = 10.0
 SEARCH_MOVES_MAX = 16
 """The longest counterexample, in moves, for which an exhaustive search is attempted."""
@@ -183,7 +189,7 @@ SEARCH_MOVES_MAX = 16
 
 @skipping_breakpoints()
 @aliases(trial="model")
-def minimize(
+def shrink_to_counterexample(
     model: ModelLike,
     run: SeedRun,
     *,
@@ -214,38 +220,45 @@ def minimize(
 
     Raises:
         ScenarioError: If the run didn't fail, or if it violated a liveness property (`eventually`).
-            Use `minimize_schedule` or `shortest` for liveness violations.
+            Use `shrink_schedule` or `shrink_run` for liveness violations.
     """
     model = as_model(model)
-    wanted = _wanted(run, name)
-    if _is_liveness(model, wanted):
+    property_name = _violated_property(run, name)
+    if _is_liveness(model, property_name):
         raise ScenarioError(
-            f"{wanted} is a liveness property, so no single event violates it. Use "
-            "minimize_schedule(model, run) to shrink the fault schedule instead."
+            f"{property_name} is a liveness property, so no single event violates it. Use "
+            "shrink_schedule(model, run) to shrink the fault schedule instead."
         )
-    begun = time.process_time()
-    again, how = _with_fewer_faults(model, run, wanted, begun + shrink_s / 3, steps_max / 10)
-    say(how)
+    start_s = time.process_time()
+    rerun, shrink_log = _shrink_faults(
+        model, run, property_name, start_s + shrink_s / 3, steps_max / 10
+    )
+    say(shrink_log)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
-    found = minimize_trace(
-        min(run, again, key=lambda one: one.events).trace,
+    counterexample = shrink_trace(
+        min(run, rerun, key=lambda one: one.events).trace,
         runner.nodes(run.seed),
-        [one for one in model.properties if one.name == wanted],
-        spec=model.spec if wanted == LINEARIZABLE else None,
+        [one for one in model.properties if one.name == property_name],
+        spec=model.spec if property_name == LINEARIZABLE else None,
         smaller=smaller,
         # The final search lets a crashed node restart with its disk.
         search_s=search_s if model.faults.restarts in ("keep", "either") else 0,
-        until_s=begun + shrink_s,
+        until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
         say=say,
     )
-    return replace(found, seed=run.seed, schedule=again.schedule, how=(how, *found.how))
+    return replace(
+        counterexample,
+        seed=run.seed,
+        schedule=rerun.schedule,
+        shrink_log=(shrink_log, *counterexample.shrink_log),
+    )
 
 
 @skipping_breakpoints()
 @aliases(trial="model")
-def shortest(
+def shrink_run(
     model: ModelLike,
     run: SeedRun,
     say: Say = lambda _: None,
@@ -253,7 +266,7 @@ def shortest(
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
     search_s: float = SEARCH_S,
-) -> Counterexample | FewestFaults:
+) -> Counterexample | ShrunkSchedule:
     """Shrink a failing fuzz run, whichever kind of property it violated.
 
     Args:
@@ -270,18 +283,25 @@ def shortest(
             property. Both have `story` and `save` methods.
     """
     model = as_model(model)
-    wanted = _wanted(run, None)
-    if not _is_liveness(model, wanted):
-        return minimize(
+    property_name = _violated_property(run, None)
+    if not _is_liveness(model, property_name):
+        return shrink_to_counterexample(
             model, run, search_s=search_s, shrink_s=shrink_s, steps_max=steps_max, say=say
         )
-    again, _ = _with_fewer_faults(model, run, wanted, time.process_time() + shrink_s, steps_max)
+    rerun, _ = _shrink_faults(model, run, property_name, time.process_time() + shrink_s, steps_max)
     explanation = next(
-        violation.explanation for violation in again.violations if violation.property == wanted
+        violation.explanation
+        for violation in rerun.violations
+        if violation.property == property_name
     )
-    summary = f"{wanted}: {explanation}"
-    return FewestFaults(
-        summary, again.schedule, again.trace, len(run.schedule), again.duration_ms, property=wanted
+    summary = f"{property_name}: {explanation}"
+    return ShrunkSchedule(
+        summary,
+        rerun.schedule,
+        rerun.trace,
+        len(run.schedule),
+        rerun.duration_ms,
+        property=property_name,
     )
 
 
@@ -291,27 +311,27 @@ def _is_liveness(model: Model, name: str) -> bool:
 
 @skipping_breakpoints()
 @aliases(trial="model")
-def minimize_schedule(model: ModelLike, run: SeedRun, *, name: str | None = None) -> SeedRun:
+def shrink_schedule(model: ModelLike, run: SeedRun, *, name: str | None = None) -> SeedRun:
     """Remove faults from a run for as long as it still violates its liveness property."""
-    return _with_fewer_faults(as_model(model), run, _wanted(run, name))[0]
+    return _shrink_faults(as_model(model), run, _violated_property(run, name))[0]
 
 
-def _wanted(run: SeedRun, name: str | None) -> str:
-    broken = [violation.property for violation in run.violations]
-    if not broken or (name is not None and name not in broken):
+def _violated_property(run: SeedRun, name: str | None) -> str:
+    violated = [violation.property for violation in run.violations]
+    if not violated or (name is not None and name not in violated):
         raise ScenarioError(
-            f"Seed {run.seed} violates {', '.join(broken) or 'no property'}. Pass a run that "
+            f"Seed {run.seed} violates {', '.join(violated) or 'no property'}. Pass a run that "
             "violates" + (f" {name}." if name else " one.")
         )
-    return name or broken[0]
+    return name or violated[0]
 
 
-def _with_fewer_faults(
-    model: Model, run: SeedRun, wanted: str, until_s: float = inf, steps_max: float = inf
+def _shrink_faults(
+    model: Model, run: SeedRun, property_name: str, until_s: float = inf, steps_max: float = inf
 ) -> tuple[SeedRun, str]:
     def fails(part: Schedule) -> bool:
         return any(
-            violation.property == wanted
+            violation.property == property_name
             for violation in runner_for(model).run(run.seed, part).violations
         )
 
@@ -320,15 +340,15 @@ def _with_fewer_faults(
     if tries < 2 or time.process_time() >= until_s:
         return run, f"Kept all {len(run.schedule)} faults."
     try:
-        small = shrink(run.schedule, fails, tries_max=tries, until_s=until_s)
+        shrunk = delta_debug(run.schedule, fails, tries_max=tries, until_s=until_s)
     except ScenarioError:  # the fault times alone don't reproduce the run
         return run, f"Kept all {len(run.schedule)} faults."
-    again = runner_for(model).run(run.seed, list(small))
-    return again, f"Kept {len(small)} of {len(run.schedule)} faults."
+    rerun = runner_for(model).run(run.seed, list(shrunk))
+    return rerun, f"Kept {len(shrunk)} of {len(run.schedule)} faults."
 
 
 @skipping_breakpoints()
-def minimize_trace(
+def shrink_trace(
     trace: Trace,
     nodes: Iterable[Node],
     properties: Property | Sequence[Property],
@@ -349,12 +369,12 @@ def minimize_trace(
         properties: The violated property. If you pass several properties, the first violation is
             preserved. An exception in a handler always counts as a violation.
         spec: A sequential specification. Pass this to shrink a linearizability violation instead.
-        smaller: See `minimize`.
-        search_s: See `minimize`.
+        smaller: See `shrink_to_counterexample`.
+        search_s: See `shrink_to_counterexample`.
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
-        steps_max: See `minimize`.
+        steps_max: See `shrink_to_counterexample`.
         may_crash: A limit on crashes that the counterexample must respect. See `Faults.down_max`.
-        say: See `minimize`.
+        say: See `shrink_to_counterexample`.
 
     Returns:
         The shortest counterexample found.
@@ -363,102 +383,110 @@ def minimize_trace(
         ScenarioError: If replaying the run doesn't violate any property.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    work = Reduction(trace, nodes, properties, spec, say, until_s, steps_max, may_crash)
+    shrinker = Shrinker(trace, nodes, properties, spec, say, until_s, steps_max, may_crash)
     try:
-        work.bulk()
-        work.bits()
-        work.events()
-        work.plain()
-        work.in_order()
+        shrinker.remove_in_bulk()
+        shrinker.simplify_corruption()
+        shrinker.remove_single_events()
+        shrinker.simplify_steps()
+        shrinker.reorder_by_node()
     except TimeoutError:
-        work.tell(
-            f"Reached the limit on shrinking, with {len(work.best.steps)} of {work.of} events left."
+        shrinker.log(
+            f"Reached the limit on shrinking, with {len(shrinker.best.steps)} of "
+            f"{shrinker.original_steps} events left."
         )
-        return replace(_result(work, smaller, search_s), cut_short=True)
-    return _result(work, smaller, search_s)
+        return replace(_final_counterexample(shrinker, smaller, search_s), reached_limit=True)
+    return _final_counterexample(shrinker, smaller, search_s)
 
 
-def _result(work: Reduction, smaller: NodeFactory | None, search_s: float) -> Counterexample:
+def _final_counterexample(
+    shrinker: Shrinker, smaller: NodeFactory | None, search_s: float
+) -> Counterexample:
     """Search for a shorter run, then verify and return the shortest run found."""
-    best = work.best
+    best = shrinker.best
     assert best.violation is not None
     clock = best.reads_clock
-    found = Counterexample(
-        work.name,
+    counterexample = Counterexample(
+        shrinker.property_name,
         best.violation.explanation,
         tuple(step.move for step in best.steps),
-        retold(work.nodes, best.steps, work.begin, clock=clock),
-        tuple(work.nodes),
-        work.of,
+        trace_of_steps(shrinker.nodes, best.steps, shrinker.start, clock=clock),
+        tuple(shrinker.nodes),
+        shrinker.original_steps,
         clocks=tuple(step.clock_ms for step in best.steps) if clock else (),
     )
-    if search_s > 0 and not clock and work.spec is None and work.may_crash is None:
-        found = _searched(
-            work, found, list(smaller()) if smaller is not None else work.nodes, search_s
+    if search_s > 0 and not clock and shrinker.spec is None and shrinker.may_crash is None:
+        counterexample = _search_for_shorter(
+            shrinker,
+            counterexample,
+            list(smaller()) if smaller is not None else shrinker.nodes,
+            search_s,
         )
-    disagreeing = replay(found.trace, found.nodes)
-    if disagreeing:
+    replayed = replay(counterexample.trace, counterexample.nodes)
+    if replayed:
         raise ScenarioError(
-            f"The counterexample does not replay ({disagreeing.disagreements[0]}), so a node "
+            f"The counterexample does not replay ({replayed.disagreements[0]}), so a node "
             "depends on something outside its state. Run check_determinism to find the cause."
         )
-    found.trace.meta.update(property=found.property, explanation=found.explanation)
-    return replace(found, how=tuple(work.how))
+    counterexample.trace.meta.update(
+        property=counterexample.property, explanation=counterexample.explanation
+    )
+    return replace(counterexample, shrink_log=tuple(shrinker.shrink_log))
 
 
-def _searched(
-    work: Reduction, found: Counterexample, nodes: Sequence[Node], search_s: float
+def _search_for_shorter(
+    shrinker: Shrinker, counterexample: Counterexample, nodes: Sequence[Node], search_s: float
 ) -> Counterexample:
     """Model-check with the run's own budgets to find a shorter counterexample.
 
-    If there is no shorter counterexample, return `found`.
+    If there is no shorter counterexample, return `counterexample`.
     """
-    path = found.path
+    path = counterexample.path
     if len(path) > SEARCH_MOVES_MAX or any(move.kind == "corrupt" for move in path):
-        return found
+        return counterexample
     names = {node.id for node in nodes}
     fired = Counter(type(move.msg).__name__ for move in path if move.kind == "fire")
-    dead = {move.node for move in path if move.kind == "kill" or move.effects is not None}
+    crashed = {move.node for move in path if move.kind == "kill" or move.effects is not None}
     disks = {move.disk for move in path if move.kind == "restart"}
     faults = Faults(
-        crashable=dead & names or None,
+        crashable=crashed & names or None,
         restarts="either" if len(disks) == 2 else "lose" if disks == {"lose"} else "keep",
     )
     bounds = Bounds(
         network="multiset",
         duplicates=sum(move.copy for move in path),
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
-        timers={name: fired[name] for name in work.timers},
+        timers={name: fired[name] for name in shrinker.timers},
         depth_max=len(path) - 1,
         seconds_max=search_s,
     )
     model = Model(
         [node.copy() for node in nodes],
         invoke=[(m.node, m.msg) for m in path if m.kind == "invoke" and m.msg and m.node in names],
-        properties=work.properties,
+        properties=shrinker.properties,
         faults=faults,
         bounds=bounds,
     )
     # The search is too shallow for most properties to apply.
     report = explore(model, allow_vacuous=True)
-    where = f"Model checking {len(nodes)} nodes with the same number of timers and crashes"
+    subject = f"Model checking {len(nodes)} nodes with the same number of timers and crashes"
     if report.verdict == "violated":
         assert report.trace is not None
-        wrong = Violation(report.property or "", report.explanation, 0.0)
-        if not work.is_the_same(wrong):
-            work.tell(f"{where} found a different violation first: {report.explanation}")
-            return found
-        work.tell(f"{where} found a shortest counterexample, with {len(report.path)} events.")
+        violation = Violation(report.property or "", report.explanation, 0.0)
+        if not shrinker.is_same_violation(violation):
+            shrinker.log(f"{subject} found a different violation first: {report.explanation}")
+            return counterexample
+        shrinker.log(f"{subject} found a shortest counterexample, with {len(report.path)} events.")
         return replace(
-            found,
+            counterexample,
             explanation=report.explanation,
             path=report.path,
             trace=report.trace,
             nodes=tuple(nodes),
-            shortest=True,
+            is_proved_shortest=True,
         )
     if report.verdict == "holds" or report.depth >= len(path) - 1:
-        work.tell(f"{where} found no shorter counterexample ({report.states:,} states).")
-        return replace(found, shortest=True)
-    work.tell(f"{where} did not finish: {report.explanation}.")
-    return found
+        shrinker.log(f"{subject} found no shorter counterexample ({report.states:,} states).")
+        return replace(counterexample, is_proved_shortest=True)
+    shrinker.log(f"{subject} did not finish: {report.explanation}.")
+    return counterexample

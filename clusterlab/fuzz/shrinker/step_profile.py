@@ -10,61 +10,68 @@ from contextlib import suppress
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import WORLD, Message, Node, NodeId
-from clusterlab.fuzz.shrinker.step_replay import Beginning, Source, Step, StepReplayer
+from clusterlab.fuzz.shrinker.step_replay import (
+    MessageSource,
+    ReplayStep,
+    StartConditions,
+    StepReplayer,
+)
 
 
-class Profile:
+class StepProfile:
     """Runs a list of steps once, and records which of them matter and which begin an operation."""
 
-    def __init__(self, nodes: Sequence[Node], begin: Beginning, steps: Sequence[Step]) -> None:
+    def __init__(
+        self, nodes: Sequence[Node], start: StartConditions, steps: Sequence[ReplayStep]
+    ) -> None:
         self.steps = steps
-        self.begins: dict[int, Message] = {}
+        self.operation_starts: dict[int, Message] = {}
         """The operation that each step begins, by step number."""
-        self._quiet: set[int] = set()
+        self._idle: set[int] = set()
         self._takes_invoke = {node.id for node in nodes if hasattr(node, "on_invoke")}
-        sim = StepReplayer(nodes, begin)
+        sim = StepReplayer(nodes, start)
         with suppress(NodeError):
             for step in steps:
-                host, seen = sim._host(step.move.node), len(sim.trace)
+                host, first_event = sim._host(step.move.node), len(sim.trace)
                 before = host.node.frozen_key()
-                sim.do(step)
-                events = sim.trace.events[seen:]
+                sim.try_step(step)
+                events = sim.trace.events[first_event:]
                 for event in events:
                     if event.kind == "invoke":
-                        self.begins[step.number] = event.data["operation"]
+                        self.operation_starts[step.number] = event.data["operation"]
                 is_silent = not any(event.kind in ("note", "invoke", "return") for event in events)
                 if is_silent and host.node.frozen_key() == before and host.alive:
-                    self._quiet.add(step.number)
+                    self._idle.add(step.number)
 
-    def without_idle_steps(self) -> list[Step]:
+    def without_idle_steps(self) -> list[ReplayStep]:
         """Drop the steps that change nothing and whose messages change nothing either."""
-        needed: set[Source] = {self.steps[-1].number} if self.steps else set()
+        needed: set[MessageSource] = {self.steps[-1].number} if self.steps else set()
         for step in reversed(self.steps):
             is_fault = step.move.kind not in ("deliver", "fire")
-            if is_fault or step.number not in self._quiet or step.number in needed:
+            if is_fault or step.number not in self._idle or step.number in needed:
                 needed.add(step.number)
-                if step.letter is not None:
-                    needed.add(step.letter.sent_by)
+                if step.message_id is not None:
+                    needed.add(step.message_id.sent_by)
         return [step for step in self.steps if step.number in needed]
 
     def operations(self) -> list[set[int]]:
         """For each operation, the numbers of its client's steps and of its requests' deliveries."""
-        found: list[set[int]] = []
+        groups: list[set[int]] = []
         current: dict[NodeId, set[int]] = {}
-        by_step: dict[Source, set[int]] = {}
+        by_step: dict[MessageSource, set[int]] = {}
         for step in self.steps:
             node = step.move.node
-            if step.number in self.begins:
+            if step.number in self.operation_starts:
                 current[node] = set()
-                found.append(current[node])
+                groups.append(current[node])
             if node in current:
                 by_step[step.number] = current[node]
                 current[node].add(step.number)
-            elif step.letter is not None and step.letter.sent_by in by_step:
-                by_step[step.letter.sent_by].add(step.number)
-        return found
+            elif step.message_id is not None and step.message_id.sent_by in by_step:
+                by_step[step.message_id.sent_by].add(step.number)
+        return groups
 
-    def with_explicit_operations(self, *, queued: bool) -> list[Step]:
+    def with_explicit_operations(self, *, queued: bool) -> list[ReplayStep]:
         """Submit each operation of a workload in an `invoke` step, if its client accepts that.
 
         A workload usually derives each operation from a counter, so removing one operation would
@@ -74,18 +81,18 @@ class Profile:
             queued: Whether to also cover an operation that begins as the previous one ends, by
                 submitting it just before that step.
         """
-        found: list[Step] = []
+        steps: list[ReplayStep] = []
         for step in self.steps:
-            move, operation = step.move, self.begins.get(step.number)
+            move, operation = step.move, self.operation_starts.get(step.number)
             if operation is None or move.kind == "invoke" or move.node not in self._takes_invoke:
-                found.append(step)
+                steps.append(step)
             elif move.kind == "fire":
-                found.append(
+                steps.append(
                     step._replace(move=move._replace(kind="invoke", src=WORLD, msg=operation))
                 )
             else:
-                submit = Step(
+                submit = ReplayStep(
                     -step.number, Move("invoke", move.node, WORLD, operation), None, step.clock_ms
                 )
-                found += [submit, step] if queued else [step]
-        return found
+                steps += [submit, step] if queued else [step]
+        return steps

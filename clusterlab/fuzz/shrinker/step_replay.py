@@ -28,7 +28,7 @@ from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
-from clusterlab.core.naming.aliases import as_current, class_names
+from clusterlab.core.naming.aliases import aliases, as_current, class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
 from clusterlab.core.result import Violation
@@ -44,89 +44,93 @@ T = TypeVar("T")
 STEP_MS = 1.0
 """The time between replayed steps. It serves only to order client operations."""
 
-Source: TypeAlias = "int | NodeId"
+MessageSource: TypeAlias = "int | NodeId"
 """The origin of a message: a step number, or a node ID for that node's initial start."""
 
 MayCrash: TypeAlias = Callable[[MonitoredSimulation, NodeId], bool]
 """A function that says whether the fault model allows a node to crash now."""
 
 
-class Letter(NamedTuple):
+@aliases(place="position")
+class MessageId(NamedTuple):
     """Identifies a message by the step that sent it, its receiver, its class and its position."""
 
-    sent_by: Source
+    sent_by: MessageSource
     dst: NodeId
     kind: str
-    place: int
+    position: int
     """The message's position among the messages of this class that the step sent to this node."""
 
 
-class Step(NamedTuple):
+@aliases(letter="message_id")
+class ReplayStep(NamedTuple):
     """One event of a run, such as a delivery, a timeout or a crash."""
 
     number: int
     move: Move
-    letter: Letter | None = None
+    message_id: MessageId | None = None
     clock_ms: int = 0
 
-    def renamed(self, names: Mapping[NodeId, NodeId]) -> Step:
+    def renamed(self, names: Mapping[NodeId, NodeId]) -> ReplayStep:
         """The same step with the nodes renamed."""
-        move, letter = self.move, self.letter
+        move, message_id = self.move, self.message_id
         src = None if move.src is None else names.get(move.src, move.src)
         move = move._replace(node=names.get(move.node, move.node), src=src)
-        if letter is not None:
-            letter = letter._replace(dst=move.node)
-        return self._replace(move=move, letter=letter)
+        if message_id is not None:
+            message_id = message_id._replace(dst=move.node)
+        return self._replace(move=move, message_id=message_id)
 
 
-class Beginning(NamedTuple):
+class StartConditions(NamedTuple):
     """The choices and the clock of each node at its first start."""
 
     choices: dict[NodeId, tuple[int, ...]]
     clock_ms: dict[NodeId, int]
 
 
-AT_ZERO = Beginning({}, {})
+DEFAULT_START = StartConditions({}, {})
 """Every choice takes the first option, and every clock shows 0."""
 
 
-def steps_of(trace: Trace, nodes: Iterable[Node]) -> tuple[Beginning, list[Step]]:
+def steps_of(trace: Trace, nodes: Iterable[Node]) -> tuple[StartConditions, list[ReplayStep]]:
     """Split a trace into steps. Raise ScenarioError if the trace doesn't match the nodes."""
-    began = {event.node for event in trace if event.kind == "start"}
-    found = replay(trace, [node for node in nodes if node.id in began])
-    if found:
+    started = {event.node for event in trace if event.kind == "start"}
+    replayed = replay(trace, [node for node in nodes if node.id in started])
+    if replayed:
         raise ScenarioError(
-            f"This trace was not produced by these nodes: {found.disagreements[0]} Pass the nodes "
-            "of the original run, including clients, with the same configuration."
+            f"This trace was not produced by these nodes: {replayed.disagreements[0]} Pass the "
+            "nodes of the original run, including clients, with the same configuration."
         )
-    if found.left_out:
+    if replayed.left_out:
         raise ScenarioError(
-            f"The trace also involves {', '.join(found.left_out)}. Pass all of its nodes, "
+            f"The trace also involves {', '.join(replayed.left_out)}. Pass all of its nodes, "
             "including clients."
         )
-    return _Reader(trace, found.choices).read()
+    return _StepExtractor(trace, replayed.choices).read()
 
 
-class _Reader:
+class _StepExtractor:
     """Turns the events of a trace into steps."""
 
     def __init__(self, trace: Trace, choices: dict[int, tuple[int, ...]]) -> None:
         self.trace = trace
         self.choices = choices
-        self.steps: dict[int, Step] = {}
-        self.source: dict[int, Source] = {}  # seq of a step's first event -> the step
-        self.letters: dict[int, Letter] = {}  # seq of a send -> the message
-        self.sent: Counter[tuple[Source, NodeId, str]] = Counter()
+        self.steps: dict[int, ReplayStep] = {}
+        self.source: dict[int, MessageSource] = {}  # seq of a step's first event -> the step
+        self.message_ids: dict[int, MessageId] = {}  # seq of a send -> the message
+        self.sent: Counter[tuple[MessageSource, NodeId, str]] = Counter()
         self.clocks: dict[NodeId, NodeClock] = {}
-        self.newest: dict[Letter, int] = {}  # the message -> the step at which it last arrived
+        self.last_delivery: dict[
+            MessageId, int
+        ] = {}  # the message -> the step at which it last arrived
 
-    def read(self) -> tuple[Beginning, list[Step]]:
-        begin = Beginning({}, {})
+    def read(self) -> tuple[StartConditions, list[ReplayStep]]:
+        start = StartConditions({}, {})
         for event in self.trace:
-            self._read_event(event, begin)
-        return begin, [self.steps[number] for number in sorted(self.steps)]
+            self._read_event(event, start)
+        return start, [self.steps[number] for number in sorted(self.steps)]
 
-    def _read_event(self, event: AnyEvent, begin: Beginning) -> None:
+    def _read_event(self, event: AnyEvent, start: StartConditions) -> None:
         node, seq = event.node, event.seq
         if node is None:
             return
@@ -135,59 +139,59 @@ class _Reader:
                 self.clocks[node] = fault_of(event, Skew).clock(event.at_ms)
             case "start" if event.cause is None:
                 self.source[seq] = node
-                begin.choices[node] = self.choices.get(seq, ())
-                begin.clock_ms[node] = self._clock(event)
+                start.choices[node] = self.choices.get(seq, ())
+                start.clock_ms[node] = self._clock(event)
             case "start":  # part of the preceding restart
                 self.source[seq] = number = event.cause or 0
-                took = self.choices.get(seq, ())
+                choices = self.choices.get(seq, ())
                 step = self.steps[number]
-                move = step.move._replace(choices=took)
+                move = step.move._replace(choices=choices)
                 self.steps[number] = step._replace(move=move, clock_ms=self._clock(event))
             case "send":
-                self._sent(event)
+                self._add_message(event)
             case "duplicate":
-                self.letters[seq] = self.letters[event.cause or 0]
+                self.message_ids[seq] = self.message_ids[event.cause or 0]
             case "fire":
-                self._step(event, Move("fire", node, msg=event.data["timer"]))
+                self._add_step(event, Move("fire", node, msg=event.data["timer"]))
             case "deliver" if event.data["src"] == WORLD:
-                self._step(event, Move("invoke", node, WORLD, event.data["msg"].operation))
+                self._add_step(event, Move("invoke", node, WORLD, event.data["msg"].operation))
             case "deliver":
-                letter = self.letters[event.cause or 0]
-                self._step(
-                    event, Move("deliver", node, event.data["src"], event.data["msg"]), letter
+                message_id = self.message_ids[event.cause or 0]
+                self._add_step(
+                    event, Move("deliver", node, event.data["src"], event.data["msg"]), message_id
                 )
             case "kill" if event.cause is not None and event.cause in self.source:
                 self._crashes_during(self.source[event.cause], fault_of(event, Kill).effects or 0)
             case "kill":
-                self._step(event, Move("kill", node))
+                self._add_step(event, Move("kill", node))
             case "restart":
-                self._step(event, Move("restart", node, disk=fault_of(event, Restart).disk))
+                self._add_step(event, Move("restart", node, disk=fault_of(event, Restart).disk))
             case "corrupt_disk":
                 corruption = fault_of(event, CorruptDisk)
-                self._step(event, Move("corrupt", node, bit=(corruption.field, corruption.item)))
+                self._add_step(event, Move("corrupt", node, bit=(corruption.field, corruption.item)))
 
     def _clock(self, event: AnyEvent) -> int:
         return clock_at(event, self.clocks.get(event.node or "", ACCURATE_CLOCK))
 
-    def _step(self, event: AnyEvent, move: Move, letter: Letter | None = None) -> None:
+    def _add_step(self, event: AnyEvent, move: Move, message_id: MessageId | None = None) -> None:
         seq = event.seq
-        if letter is not None:
-            earlier = self.newest.get(letter)
+        if message_id is not None:
+            earlier = self.last_delivery.get(message_id)
             if earlier is not None:  # the earlier delivery must have been a duplicate
                 step = self.steps[earlier]
                 self.steps[earlier] = step._replace(move=step.move._replace(copy=True))
-            self.newest[letter] = seq
+            self.last_delivery[message_id] = seq
         move = move._replace(choices=self.choices.get(seq, ()))
         self.source[seq] = seq
-        self.steps[seq] = Step(seq, move, letter, self._clock(event))
+        self.steps[seq] = ReplayStep(seq, move, message_id, self._clock(event))
 
-    def _sent(self, event: SendEvent) -> None:
+    def _add_message(self, event: SendEvent) -> None:
         source = self.source[event.cause or 0]
         key = (source, event.data["dst"], type(as_current(event.data["msg"])).__name__)
-        self.letters[event.seq] = Letter(*key, self.sent[key])
+        self.message_ids[event.seq] = MessageId(*key, self.sent[key])
         self.sent[key] += 1
 
-    def _crashes_during(self, source: Source, effects: int) -> None:
+    def _crashes_during(self, source: MessageSource, effects: int) -> None:
         if isinstance(source, int):
             step = self.steps[source]
             self.steps[source] = step._replace(move=step.move._replace(effects=effects))
@@ -196,46 +200,48 @@ class _Reader:
 class _ScriptEnv(Env):
     """An environment that takes choices and the time from a script, and records their use."""
 
-    __slots__ = ("clock_ms", "looked", "script", "took")
+    __slots__ = ("choices_made", "clock_ms", "clock_was_read", "script")
 
     def __init__(self) -> None:
         super().__init__()
-        self.looked = False
-        self.begin((), 0)
+        self.clock_was_read = False
+        self.prepare_step((), 0)
 
-    def begin(self, script: Sequence[int], clock_ms: int) -> None:
+    def prepare_step(self, script: Sequence[int], clock_ms: int) -> None:
         """Set the choices and the clock for the next step."""
         self.script, self.clock_ms = script, clock_ms
-        self.took: list[int] = []
+        self.choices_made: list[int] = []
 
     @property
     def now_ms(self) -> int:
-        self.looked = True
+        self.clock_was_read = True
         return self.clock_ms
 
     def choose(self, options: Sequence[T]) -> T:
-        at = len(self.took)
-        wanted = self.script[at] if at < len(self.script) else 0
-        self.took.append(wanted if wanted < len(options) else 0)
-        return options[self.took[-1]]
+        index = len(self.choices_made)
+        wanted = self.script[index] if index < len(self.script) else 0
+        self.choices_made.append(wanted if wanted < len(options) else 0)
+        return options[self.choices_made[-1]]
 
 
+@aliases(do="try_step", on_the_way="undelivered_between")
 class StepReplayer(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
     may_crash: MayCrash | None = None
 
-    def __init__(self, nodes: Iterable[Node], begin: Beginning = AT_ZERO) -> None:
-        self.flying: dict[Letter, tuple[NodeId, Message]] = {}
-        self.on_link: dict[tuple[NodeId, NodeId, str], dict[Letter, None]] = defaultdict(dict)
+    @aliases(begin="start")
+    def __init__(self, nodes: Iterable[Node], start: StartConditions = DEFAULT_START) -> None:
+        self.undelivered: dict[MessageId, tuple[NodeId, Message]] = {}
+        self.on_link: dict[tuple[NodeId, NodeId, str], dict[MessageId, None]] = defaultdict(dict)
         self.env = _ScriptEnv()
-        self.done: list[Step] = []
-        self._begin = begin
-        self._source: Source = ""
-        self._sent: Counter[tuple[NodeId, str]] = Counter()
+        self.executed: list[ReplayStep] = []
+        self._start_conditions = start
+        self._source: MessageSource = ""
+        self._sent_counts: Counter[tuple[NodeId, str]] = Counter()
         super().__init__(nodes, network=Network(delay_ms=(0, 0)), record=False)
 
-    def do(self, step: Step) -> bool:
+    def try_step(self, step: ReplayStep) -> bool:
         """Run one step, or return False if it is not possible. Handler exceptions propagate."""
         host = self._hosts[step.move.node]
         if step.move.kind != "corrupt" and host.alive is (step.move.kind == "restart"):
@@ -248,69 +254,72 @@ class StepReplayer(MonitoredSimulation):
             return False
         self._now += STEP_MS
         self._source = step.number
-        self._sent.clear()
-        self.env.begin(step.move.choices, step.clock_ms)
-        self.done.append(actual)
+        self._sent_counts.clear()
+        self.env.prepare_step(step.move.choices, step.clock_ms)
+        self.executed.append(actual)
         try:
-            self._carry_out(actual, host)
+            self._execute(actual, host)
         finally:
-            move = actual.move._replace(choices=tuple(self.env.took))
-            self.done[-1] = actual._replace(move=move)
+            move = actual.move._replace(choices=tuple(self.env.choices_made))
+            self.executed[-1] = actual._replace(move=move)
         return True
 
-    def _resolve(self, step: Step, host: Host) -> Step | None:
+    def _resolve(self, step: ReplayStep, host: Host) -> ReplayStep | None:
         """Match the step to a message or timer that is currently pending, if there is one."""
         move = step.move
         if move.kind == "fire":
-            timer = _pending(host, move.msg)
+            timer = _pending_timer(host, move.msg)
             return None if timer is None else step._replace(move=move._replace(msg=timer))
         if move.kind == "deliver":
-            letter = self._letter(step)
-            if letter is None:
+            message_id = self._find_message(step)
+            if message_id is None:
                 return None
-            src, msg = self.flying[letter]
-            return step._replace(move=move._replace(src=src, msg=msg), letter=letter)
+            src, msg = self.undelivered[message_id]
+            return step._replace(move=move._replace(src=src, msg=msg), message_id=message_id)
         return step
 
-    def _carry_out(self, step: Step, host: Host) -> None:
+    def _execute(self, step: ReplayStep, host: Host) -> None:
         move = step.move
         if move.kind != "corrupt":  # disk corruption doesn't run a handler
             host.crash_after = move.effects
-        if step.letter is None:
+        if step.message_id is None:
             apply_move(self, host, move)
             return
         assert move.src is not None
         assert move.msg is not None
         if not move.copy:
-            self.discard(step.letter)
+            self.discard(step.message_id)
         self._arrive(host, self._channel(move.src, host.id), move.msg, None)
 
-    def _letter(self, step: Step) -> Letter | None:
+    def _find_message(self, step: ReplayStep) -> MessageId | None:
         """Return the step's message.
 
         If that message isn't in flight, return the newest message of the same class on that link.
         """
-        letter, move = step.letter, step.move
-        if letter in self.flying:
-            return letter
-        kind = type(as_current(move.msg)).__name__ if letter is None else letter.kind
+        message_id, move = step.message_id, step.move
+        if message_id in self.undelivered:
+            return message_id
+        kind = type(as_current(move.msg)).__name__ if message_id is None else message_id.kind
         return next(reversed(self.on_link[move.src or "", move.node, kind]), None)
 
-    def discard(self, letter: Letter) -> None:
+    @aliases(letter="message_id")
+    def discard(self, message_id: MessageId) -> None:
         """Take a message off the network."""
-        src, _ = self.flying.pop(letter)
-        del self.on_link[src, letter.dst, letter.kind][letter]
+        src, _ = self.undelivered.pop(message_id)
+        del self.on_link[src, message_id.dst, message_id.kind][message_id]
 
     def timers_of(self, node: NodeId) -> tuple[Timer, ...]:
         """The pending timers of a node."""
         return tuple(self._host(node).timers)
 
-    def on_the_way(self, src: NodeId | None, dst: NodeId, kind: str | None) -> list[Letter]:
+    def undelivered_between(
+        self, src: NodeId | None, dst: NodeId, kind: str | None
+    ) -> list[MessageId]:
         """Return the messages from `src` to `dst`, oldest first. `kind` filters by class name."""
         return [
-            letter
-            for letter, (sender, msg) in self.flying.items()
-            if (sender, letter.dst) == (src, dst) and kind in (None, *class_names(type(msg)))
+            message_id
+            for message_id, (sender, msg) in self.undelivered.items()
+            if (sender, message_id.dst) == (src, dst) and kind in (None, *class_names(type(msg)))
         ]
 
     # --- hooks called by the simulator ---
@@ -319,9 +328,9 @@ class StepReplayer(MonitoredSimulation):
         host.env = self.env
         if cause is None:
             self._source = host.id
-            self._sent.clear()
-            begin = self._begin
-            self.env.begin(begin.choices.get(host.id, ()), begin.clock_ms.get(host.id, 0))
+            self._sent_counts.clear()
+            start = self._start_conditions
+            self.env.prepare_step(start.choices.get(host.id, ()), start.clock_ms.get(host.id, 0))
         super()._start(host, cause)
 
     def _push(self, *_: Any) -> int:
@@ -335,14 +344,14 @@ class StepReplayer(MonitoredSimulation):
             return self._push()
         name, dst = type(msg).__name__, host.id
         key = (dst, name)
-        letter = Letter(self._source, *key, self._sent[key])
-        self._sent[key] += 1
-        self.flying[letter] = (channel.src, msg)
-        self.on_link[channel.src, dst, name][letter] = None
+        message_id = MessageId(self._source, *key, self._sent_counts[key])
+        self._sent_counts[key] += 1
+        self.undelivered[message_id] = (channel.src, msg)
+        self.on_link[channel.src, dst, name][message_id] = None
         return self._push()
 
 
-def _pending(host: Host, wanted: Message | None) -> Timer | None:
+def _pending_timer(host: Host, wanted: Message | None) -> Timer | None:
     """Return the requested timer. If it isn't pending, return a pending timer of the same class."""
     wanted = as_current(wanted)
     if wanted in host.timers:
@@ -352,30 +361,35 @@ def _pending(host: Host, wanted: Message | None) -> Timer | None:
     return next((timer for timer in host.timers if type(timer).__name__ == name), None)
 
 
-def guarded(
-    sim: StepReplayer, properties: Sequence[Property], go: Callable[[], object]
+@aliases(go="run")
+def run_monitored(
+    sim: StepReplayer, properties: Sequence[Property], run: Callable[[], object]
 ) -> Violation | None:
-    """Call `go` while checking the properties. Return the first violation, if any."""
+    """Call `run` while checking the properties. Return the first violation, if any."""
     try:
-        sim.watch = PropertyMonitor(sim, properties)
-        go()
-    except ViolationError as broken:
-        return broken.violations[0]
+        sim.monitor = PropertyMonitor(sim, properties)
+        run()
+    except ViolationError as error:
+        return error.violations[0]
     except NodeError as error:
         return Violation(HANDLERS_SUCCEED, str(error), sim.now_ms)
     return None
 
 
-def retold(
+@aliases(begin="start")
+def trace_of_steps(
     nodes: Sequence[Node],
-    steps: Sequence[Step],
-    begin: Beginning = AT_ZERO,
+    steps: Sequence[ReplayStep],
+    start: StartConditions = DEFAULT_START,
     *,
     clock: bool = False,
 ) -> Trace:
     """Build the trace of a valid list of steps. With `clock`, record the clock values too."""
     names = [node.id for node in nodes]
-    starts = [Move("start", name, choices=begin.choices.get(name, ())) for name in names]
-    showed = [*(begin.clock_ms.get(name, 0) for name in names), *(step.clock_ms for step in steps)]
+    starts = [Move("start", name, choices=start.choices.get(name, ())) for name in names]
+    clocks_ms = [
+        *(start.clock_ms.get(name, 0) for name in names),
+        *(step.clock_ms for step in steps),
+    ]
     sim = ScriptedSimulation(nodes, BoundedClock(1, 1) if clock else BoundedClock())
-    return sim.run_moves(starts, [step.move for step in steps], showed)
+    return sim.run_moves(starts, [step.move for step in steps], clocks_ms)

@@ -21,7 +21,7 @@ from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.exercise import Exercise, Say
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import FuzzReport
-from clusterlab.fuzz.shrinker.pipeline import minimize
+from clusterlab.fuzz.shrinker.pipeline import shrink_to_counterexample
 from clusterlab.fuzz.targets import TARGETS, FuzzTarget
 from clusterlab.runner.timeouts import start_watchdog
 
@@ -89,7 +89,7 @@ def verdict_on_all(
             others = [exercise.base if at == place else item for place, item in enumerate(classes)]
             if classes[at] is not exercise.base and run_fuzzer(others)[1].run is None:
                 to_blame.append(f"{learner} (n{at + 1})")
-        short = minimize(model, report.run, search_s=3, shrink_s=5)
+        short = shrink_to_counterexample(model, report.run, search_s=3, shrink_s=5)
         message = short.explanation[:1].upper() + short.explanation[1:]
         return {
             "passed": False,
