@@ -13,7 +13,7 @@ from clusterlab.core import faults
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import UnknownName
 from clusterlab.core.trace_events import KINDS
-from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_damage, draw_schedule
+from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_disk_corruption, draw_schedule
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
 from clusterlab.views.records import record
@@ -107,7 +107,7 @@ def test_the_fuzzer_generates_every_fault():
     random, servers = Random(0), ["a", "b", "c"]
     schedule = [
         *draw_schedule(random, servers, until_ms=200_000, fault_types=ALL_FAULT_TYPES),
-        *draw_damage(random, servers, until_ms=1000),
+        *draw_disk_corruption(random, servers, until_ms=1000),
     ]
     # The fuzzer injects the parts of a compound fault, so that its limits apply to each part.
     expected = {cls.kind for cls in CLASSES if not issubclass(cls, faults.CompoundFault)}

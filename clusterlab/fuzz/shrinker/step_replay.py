@@ -168,7 +168,9 @@ class _StepExtractor:
                 self._add_step(event, Move("restart", node, disk=fault_of(event, Restart).disk))
             case "corrupt_disk":
                 corruption = fault_of(event, CorruptDisk)
-                self._add_step(event, Move("corrupt", node, bit=(corruption.field, corruption.item)))
+                self._add_step(
+                    event, Move("corrupt", node, bit=(corruption.field, corruption.item))
+                )
 
     def _clock(self, event: AnyEvent) -> int:
         return clock_at(event, self.clocks.get(event.node or "", ACCURATE_CLOCK))
