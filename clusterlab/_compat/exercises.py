@@ -4,6 +4,7 @@ from collections.abc import Collection, Sequence
 
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.history import Operation
+from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises import wants
@@ -15,7 +16,7 @@ def sends_only(*messages: Message, kinds: Collection[str]) -> wants.Want:
 
     def check(node: Node, effects: Sequence[Effect]) -> str:
         sent = [effect for effect in effects if isinstance(effect, Send)]
-        checked = [send for send in sent if type(send.msg).__name__ in kinds]
+        checked = [send for send in sent if set(kinds) & {*class_names(type(send.msg))}]
         expected = [send for send in checked if repr(send.msg) in allowed]
         return wants.sends_only(*expected)(node, checked)
 

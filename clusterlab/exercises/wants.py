@@ -7,6 +7,7 @@ from typing import Any, TypeAlias
 from clusterlab.core.delays import Delay
 from clusterlab.core.effects import CancelTimer, Effect, Send, SetTimer
 from clusterlab.core.message import Message
+from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import Node, NodeId
 from clusterlab.replay.changes import abbreviate
 
@@ -97,7 +98,7 @@ def sends_no(kind: str) -> Want:
     """Require that the node sends no message of the named class."""
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        sent = [e for e in effects if isinstance(e, Send) and type(e.msg).__name__ == kind]
+        sent = [e for e in effects if isinstance(e, Send) and kind in class_names(type(e.msg))]
         return f"{node.id} should send no {kind}, but it {_describe_sends(sent)}" if sent else ""
 
     return want
@@ -108,7 +109,7 @@ def sends_only(*allowed: Send, more: Collection[str] = ()) -> Want:
     known = set(map(repr, allowed))
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        sent = [e for e in effects if isinstance(e, Send) and type(e.msg).__name__ not in more]
+        sent = [e for e in effects if isinstance(e, Send) and set(more).isdisjoint(class_names(type(e.msg)))]
         wrong = [send for send in sent if repr(send) not in known]
         return f"{node.id} {_describe_sends(wrong)}, which it should not do" if wrong else ""
 
@@ -135,7 +136,7 @@ def sets(kind: str, after_ms: Delay | None = None) -> Want:
     """
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        timers = [e for e in effects if isinstance(e, SetTimer) and type(e.timer).__name__ == kind]
+        timers = [e for e in effects if isinstance(e, SetTimer) and kind in class_names(type(e.timer))]
         if not timers:
             return f"{node.id} should set its {kind} timer, but it doesn't"
         if after_ms not in (None, timers[-1].after_ms):
@@ -151,7 +152,7 @@ def sets_no(kind: str) -> Want:
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
         wrong = f"{node.id} should not set or reset its {kind} timer, but it does"
-        timers = [type(e.timer).__name__ for e in effects if isinstance(e, SetTimer)]
+        timers = [name for e in effects if isinstance(e, SetTimer) for name in class_names(type(e.timer))]
         return wrong if kind in timers else ""
 
     return want
@@ -162,7 +163,7 @@ def keeps(kind: str) -> Want:
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
         about = [e for e in effects if isinstance(e, SetTimer | CancelTimer)]
-        last = next((e for e in reversed(about) if type(e.timer).__name__ == kind), None)
+        last = next((e for e in reversed(about) if kind in class_names(type(e.timer))), None)
         ends = isinstance(last, CancelTimer)
         return f"{node.id} should keep its {kind} timer running, but cancels it" if ends else ""
 

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.history import Invoke
+from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import WORLD, Message, Node, NodeId
 from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor, ViolationError
 from clusterlab.notebook.games import Game, Goal, as_property, describe_goal
@@ -281,7 +282,7 @@ class NetworkGame(Game[NetworkMove]):
     def _oldest(self, src: NodeId | None, dst: NodeId, kind: str | None) -> int:
         options = self.timers if src is None else self.messages
         for pending in options:
-            matches = kind in (None, type(pending.payload).__name__)
+            matches = kind in (None, *class_names(type(pending.payload)))
             if matches and (pending.src, pending.dst) == (src, dst):
                 return pending.number
         wanted = f"timer at {dst}" if src is None else f"message from {src} to {dst}"

@@ -23,7 +23,7 @@ from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Fault
 from clusterlab.core.history import Call, Invoke, Invoked, Returned, complete_call
-from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.network import MessageCopy, Network, Switch
 from clusterlab.core.node import (
@@ -410,7 +410,7 @@ class Simulation(BaseCluster):
                 if owner is host and channel is None
             ]
             for candidate, cause in pending:
-                if timer in (None, type(candidate).__name__):
+                if timer in (None, *class_names(type(candidate))):
                     self._fire(host, candidate, cause)
                     return
             names = ", ".join(type(item).__name__ for item, _ in pending) or "none"
@@ -451,7 +451,7 @@ class Simulation(BaseCluster):
             item
             for item in in_flight
             if (item[1].src, item[1].target.id) == (src, dst)
-            and message in (None, type(item[2]).__name__, item[2])
+            and message in (None, *class_names(type(item[2])), item[2])
         ]
         if not matching:
             names = ", ".join(

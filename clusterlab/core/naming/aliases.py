@@ -165,6 +165,7 @@ def formerly(old_name: str) -> Callable[[C], C]:
         namespace = {
             "__doc__": f"`{cls.__name__}` under its old name.",
             "__module__": cls.__module__,
+            "_current_class": cls,
             "__qualname__": f"{cls.__qualname__}._old_class",  # where pickle finds it
         }
         OLD_CLASSES[cls] = type(old_name, (cls,), namespace)
@@ -176,9 +177,9 @@ def formerly(old_name: str) -> Callable[[C], C]:
 
 
 def class_names(cls: type) -> tuple[str, ...]:
-    """The name of a class, followed by its old name if it has one."""
-    old = OLD_CLASSES.get(cls)
-    return (cls.__name__,) if old is None else (cls.__name__, old.__name__)
+    """The name of a class, followed by its other name if it was renamed."""
+    other = OLD_CLASSES.get(cls) or vars(cls).get("_current_class")
+    return (cls.__name__,) if other is None else (cls.__name__, other.__name__)
 
 
 def as_current(message: Any) -> Any:
