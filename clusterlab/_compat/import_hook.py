@@ -7,7 +7,7 @@ module is loaded, the hook also runs the functions that `old_members.py` registe
 
 import sys
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
@@ -16,7 +16,6 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from clusterlab._compat.moved import DISSOLVED_PACKAGES, MOVED, today
-from clusterlab._compat.old_members import RESTORERS
 
 
 def _full_name(module: str) -> str:
@@ -34,7 +33,6 @@ class _Additions:
         self.names: dict[str, str] = {}  # old name -> "module:Name"
         self.submodules: dict[str, str] = {}  # old attribute -> old module name
         self.fallbacks: list[str] = []  # modules that hold some of this module's old names
-        self.restorers: list[Callable[[Any], None]] = []
 
     def add_to(self, module: ModuleType) -> None:
         """Add the old names and members to a module that has just been loaded."""
@@ -50,8 +48,6 @@ class _Additions:
 
         if self.names or self.submodules or self.fallbacks:
             vars(module)["__getattr__"] = find_attribute
-        for restore in self.restorers:
-            restore(module)
 
     def _find(self, module: ModuleType, name: str) -> Any:
         if name in self.names:
@@ -82,8 +78,6 @@ def _collect_additions() -> dict[str, _Additions]:
         parent, _, child = module.rpartition(".")
         if today(module) != module and parent not in DISSOLVED_PACKAGES:
             additions[today(parent)].submodules[child] = module
-    for module, restore in RESTORERS:
-        additions[today(module)].restorers.append(restore)
     return {_full_name(module): found for module, found in additions.items()}
 
 

@@ -6,10 +6,12 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.effects import Clock
 from clusterlab.core.faults import Fault
+from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.node import Message, Node, NodeId, Timer
 from clusterlab.core.trace_events import AnyEvent, StateData
 
 
+@also_unpacks_as(4, 5)
 class InFlight(NamedTuple):
     """A message in flight. `src` is WORLD for an operation just submitted to a client."""
 
@@ -23,6 +25,7 @@ class InFlight(NamedTuple):
     """Whether later messages on the same link must wait for this one."""
 
 
+@also_unpacks_as(3)
 class PendingTimer(NamedTuple):
     """A pending timer, and the cluster time at which it will fire."""
 

@@ -238,7 +238,7 @@ def mistakes(name: str) -> tuple[Mistake, ...]:
     return answers(name)[1]
 
 
-def find(name: str, table: dict[str, Any], kind: str) -> Any:
+def find(name: str, table: dict[str, Any], kind: str = "exercise") -> Any:
     """Look up a name in a table.
 
     Raises:

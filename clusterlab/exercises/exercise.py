@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
+from clusterlab.core.naming.old_shapes import Arguments, also_unpacks_as, old_arguments
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
@@ -50,6 +51,14 @@ class Step(Protocol):
         """
 
 
+def _without_returns_none(*args: Any, **kwargs: Any) -> Arguments:
+    """Ignore the former eighth argument. The methods' annotations now provide its information."""
+    kwargs.pop("returns_none", None)
+    return args[:7] if len(args) == 8 and isinstance(args[7], tuple) else args, kwargs
+
+
+@also_unpacks_as(9)
+@old_arguments(_without_returns_none)
 class Exercise(NamedTuple):
     """An exercise in which the learner writes a class, and the checks for that class."""
 
@@ -85,6 +94,11 @@ class Exercise(NamedTuple):
         return format_annotation(inspect.signature(getattr(self.base, name)).return_annotation)
 
     @property
+    def returns_none(self) -> tuple[str, ...]:
+        """The methods that may return None. This was a field in earlier releases."""
+        return tuple(name for name in self.writes if "None" in self.returns(name))
+
+    @property
     def questions(self) -> tuple[str, ...]:
         """The methods that must return a value without any side effects."""
         return tuple(
@@ -101,12 +115,13 @@ class Quiz(NamedTuple):
     judge: Callable[[Any], Feedback]
 
 
+@also_unpacks_as(2)
 class Mistake(NamedTuple):
     """A class with a known mistake, and the feedback for answers that behave the same way."""
 
     answer: Answer
     says: str
-    change: str
+    change: str = ""
     """How the class differs from the correct answer that it was derived from."""
 
 

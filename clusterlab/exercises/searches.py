@@ -10,7 +10,7 @@ from clusterlab.check.search.moves import ImpossibleMoveError
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
-from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, Finding, Say
 from clusterlab.fuzz.fuzzer import fuzz_model
@@ -130,7 +130,7 @@ def without(answer: Answer, *kinds: str) -> Answer:
     """
 
     def send(self: Any, dst: NodeId, m: Message) -> None:
-        if type(m).__name__ not in kinds:
+        if set(kinds).isdisjoint(class_names(type(m))):
             Node.send(self, dst, m)
 
     return type(answer.__name__, (answer,), {"send": send, "__module__": answer.__module__})

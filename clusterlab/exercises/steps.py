@@ -11,6 +11,7 @@ from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, S
 from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_location
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
+from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Finding, Look, Say, Step
@@ -190,6 +191,16 @@ AS_IN_THE_KIT = _Default.AS_IN_THE_KIT
 """The default for `Ask.expected`, which means "whatever the reference solution returns"."""
 
 
+def _with_expected_fifth(*args: Any, **kwargs: Any) -> Arguments:
+    """The fifth argument used to be `expected`. Today it is `because`, which is a string."""
+    if len(args) > 4 and (not isinstance(args[4], str) or "because" in kwargs):
+        return args[:4], dict(
+            zip(("expected", "because", "begins"), args[4:], strict=False), **kwargs
+        )
+    return args, kwargs
+
+
+@old_arguments(_with_expected_fifth)
 @dataclass(frozen=True)
 class Ask:
     """A unit test that calls one method and checks its return value.

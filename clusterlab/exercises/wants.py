@@ -109,7 +109,11 @@ def sends_only(*allowed: Send, more: Collection[str] = ()) -> Want:
     known = set(map(repr, allowed))
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        sent = [e for e in effects if isinstance(e, Send) and set(more).isdisjoint(class_names(type(e.msg)))]
+        sent = [
+            e
+            for e in effects
+            if isinstance(e, Send) and set(more).isdisjoint(class_names(type(e.msg)))
+        ]
         wrong = [send for send in sent if repr(send) not in known]
         return f"{node.id} {_describe_sends(wrong)}, which it should not do" if wrong else ""
 
@@ -136,7 +140,9 @@ def sets(kind: str, after_ms: Delay | None = None) -> Want:
     """
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        timers = [e for e in effects if isinstance(e, SetTimer) and kind in class_names(type(e.timer))]
+        timers = [
+            e for e in effects if isinstance(e, SetTimer) and kind in class_names(type(e.timer))
+        ]
         if not timers:
             return f"{node.id} should set its {kind} timer, but it doesn't"
         if after_ms not in (None, timers[-1].after_ms):
@@ -152,7 +158,9 @@ def sets_no(kind: str) -> Want:
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
         wrong = f"{node.id} should not set or reset its {kind} timer, but it does"
-        timers = [name for e in effects if isinstance(e, SetTimer) for name in class_names(type(e.timer))]
+        timers = [
+            name for e in effects if isinstance(e, SetTimer) for name in class_names(type(e.timer))
+        ]
         return wrong if kind in timers else ""
 
     return want

@@ -18,6 +18,7 @@ from clusterlab.check.search.report import ProgressReporter, Report
 from clusterlab.check.vacuity import describe_vacuous, require_all_applicable
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
@@ -38,6 +39,7 @@ def pairs_of(names: Iterable[str]) -> Iterator[tuple[str, str]]:
     return combinations(sorted(set(names)), 2)
 
 
+@also_unpacks_as(4)
 class Progress(NamedTuple):
     """A snapshot of the fuzzer's progress."""
 

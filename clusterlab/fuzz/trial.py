@@ -13,6 +13,7 @@ from clusterlab.core.faults import (
     Schedule,
 )
 from clusterlab.core.naming.aliases import aliases
+from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
@@ -23,6 +24,22 @@ from clusterlab.fuzz.nemesis import (
 from clusterlab.fuzz.run import CustomRunModel, SeedRun, SeedRunner
 
 
+def _from_first_releases(*args: Any, **kwargs: Any) -> Arguments:
+    """Releases share the first eight arguments, and differ in the types of the next two."""
+    rest = args[8:]
+    old_names: tuple[str, ...] = ()
+    if rest and isinstance(rest[0], bool):
+        old_names = ("true_clocks", "damaged", "meant")
+    elif len(rest) > 1 and isinstance(rest[1], tuple | list):
+        old_names = ("clock_ratio", "without", "damaged", "lost", "features", "meant")
+    if old_names:
+        args, kwargs = args[:8], dict(zip(old_names, rest, strict=False), **kwargs)
+    if kwargs.pop("true_clocks", False):
+        kwargs["clock_ratio"] = 1.0
+    return args, kwargs
+
+
+@old_arguments(_from_first_releases)
 @aliases(
     storm_ms="fault_phase_ms",
     mortal="crashable",
@@ -105,6 +122,15 @@ class Trial:
     def cluster(self, seed: int) -> tuple[Sequence[Node], Sequence[Node]]:
         """Create the servers and the clients for a seed."""
         return SeedRunner.cluster(_TrialRunner(self), seed)
+
+    def names(self, seed: int) -> tuple[tuple[NodeId, ...], ...]:
+        """Return the names of the servers and the names of the clients."""
+        return tuple(tuple(node.id for node in nodes) for nodes in self.cluster(seed))
+
+    @property
+    def true_clocks(self) -> bool:
+        """Whether clocks are never skewed."""
+        return self.clock_ratio == 1
 
     @property
     def feature_names(self) -> tuple[str, ...]:

@@ -10,6 +10,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import CompareAndSet, Put
 
 
+@aliases(told="cluster")
 def lost_writes(
     cluster: BaseCluster | History, kept: Callable[[], Iterable[Any]] | Iterable[Any] | None = None
 ) -> list[Operation]:

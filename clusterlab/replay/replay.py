@@ -59,6 +59,7 @@ from clusterlab.replay.agreement import (
     track_timers,
 )
 from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.old_versions import as_recorded
 from clusterlab.replay.recorded_host import RecordedHost
 
 CANDIDATES_MAX = 64
@@ -178,7 +179,7 @@ def replay(trace: Trace, nodes: Iterable[Node], *, until: int | None = None) -> 
             "This trace was recorded without messages and timers (record=False), so it can't be "
             "replayed. Run the cluster again with record=True."
         )
-    nodes = list(nodes)
+    nodes = [as_recorded(node, trace) for node in nodes]
     known = {event.node for event in trace if event.kind == "start" and event.node is not None}
     for node in nodes:
         check_name(node.id, sorted(known), "node in the trace")

@@ -1,6 +1,13 @@
-"""Record the public interface of a release: `make record-release RELEASE=its-tag-or-commit`.
+"""Record what a release offers and does: `make record-release RELEASE=its-tag-or-commit`.
 
-From then on, `test_promise.py` fails if any part of that interface is removed.
+This runs the release itself, and writes these files into the release's directory:
+
+- `offer.json`: its public interface, for `test_promise.py`.
+- `results.json`: the results of its experiments, for `test_output.py`.
+- `programs/NAME.out`: what each `programs/NAME.py` prints. Write those programs first.
+- `solutions.tar.xz`: its solution notebooks, which include the answers to its exercises.
+
+A file that exists already is left alone.
 """
 
 import os
@@ -52,16 +59,41 @@ def record_notebooks(folder: Path, release: str) -> None:
             archive.addfile(entry, BytesIO(path.read_bytes()))
 
 
+def output_of(root: Path, script: Path, *arguments: Path) -> str:
+    """Run a script against the release in `root`, in an empty directory. Return what it prints."""
+    with tempfile.TemporaryDirectory() as folder:
+        variables = {
+            "PYTHONPATH": str(root),
+            "PYTHONUTF8": "1",
+            "CLUSTERLAB_ENGINE": "sim",
+            "CLUSTERLAB_PROGRESS": str(Path(folder, "progress.jsonl")),
+        }
+        command = [sys.executable, script, *arguments]
+        return subprocess.check_output(
+            command, cwd=folder, env=os.environ | variables, encoding="utf-8"
+        )
+
+
 def main(release: str) -> None:
-    """Write the file `offer.json` for a release, and store its solution notebooks."""
-    with checkout(release) as folder:
-        there = {**os.environ, "PYTHONPATH": str(folder)}
-        command = [sys.executable, HERE / "offer.py", folder]
-        record = subprocess.run(command, env=there, stdout=subprocess.PIPE, check=True).stdout
-        (HERE / release).mkdir(exist_ok=True)
-        record_notebooks(folder, release)
-    (HERE / release / "offer.json").write_bytes(record)
-    print(f"Wrote {(HERE / release).relative_to(Path.cwd())}. Commit it.")
+    """Write the missing records of a release."""
+    home = HERE / release
+    programs = sorted(home.glob("programs/*.py"))
+    with checkout(release) as root:
+        home.mkdir(exist_ok=True)
+        if not (home / NOTEBOOKS).exists():
+            record_notebooks(root, release)
+        commands = {
+            home / "offer.json": (HERE / "offer.py", root),
+            **{program.with_suffix(".out"): (program,) for program in programs},
+            home / "results.json": (HERE / "results.py",),
+        }
+        for path, command in commands.items():
+            if not path.exists():
+                path.write_text(output_of(root, *command), "utf-8")
+                print(f"Wrote {path.relative_to(Path.cwd())}")
+    if not programs:
+        sys.exit(f"Now add programs for the release to {home / 'programs'}, and run this again.")
+    print("Add the release to tests/releases/versions.py, run `make golden`, and commit the files.")
 
 
 if __name__ == "__main__":

@@ -13,11 +13,12 @@ registers the function under a name. The first line of the function's docstring 
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, TypeAlias, TypeVar
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Node
 from clusterlab.fuzz.trial import Trial, as_model, as_trial
 
@@ -25,6 +26,17 @@ Models: TypeAlias = tuple[Model, ...]
 Make = TypeVar("Make", bound="Callable[[type[Any], Any], Model | Models]")
 
 
+def _from_subject(*args: Any, **kwargs: Any) -> Arguments:
+    """`FuzzTarget` used to be `Subject(name, base, make, maker="group")`."""
+    if not (callable(args[2]) if len(args) > 2 else "family" not in kwargs):
+        return args, kwargs
+    given = dict(zip(("name", "base", "make", "maker"), args, strict=False), **kwargs)
+    maker = given.pop("maker", "group")
+    sizes = (None,) if maker == "group" else ()  # only `group` takes a number of servers
+    return (), {**given, "family": (), "sizes": sizes, "_maker": maker}
+
+
+@old_arguments(_from_subject)
 @dataclass(frozen=True)
 class FuzzTarget:
     """A protocol that can be fuzzed."""
@@ -41,6 +53,14 @@ class FuzzTarget:
     """
     make: Callable[[type[Any], Any], Model | Models]
     """A function that builds the models for a node class and a cluster size."""
+
+    _maker: str = field(default="", kw_only=True, repr=False, compare=False)
+
+    @property
+    def maker(self) -> str:
+        """The class method that creates the servers. This was a field in earlier releases."""
+        usual = (name for name in ("group", "trio", "with_disk") if hasattr(self.base, name))
+        return self._maker or next(usual, "group")
 
     @property
     def about(self) -> str:
