@@ -17,7 +17,7 @@ from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_disk_corruption, draw_
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
 from clusterlab.views.records import record
-from tests.engines.counting import Count, CountDue, Fail, pair
+from tests.engines.counting import Count, Fail, pair
 from tests.event_types import type_errors
 
 ROOT = Path(__file__).parents[2]
@@ -170,7 +170,7 @@ def test_a_counterexample_has_the_declared_types():
     def is_short(world):
         return len(world["a"].log) + len(world["b"].log) < 4
 
-    trace = explore(pair(), properties=[is_short], timers={CountDue: 4}).trace
+    trace = explore(pair(), properties=[is_short], timers={"CountDue": 4}).trace
     assert {"start", "fire", "send", "save", "set_timer"} <= {event.kind for event in trace}
     assert type_errors(trace) == []
 
