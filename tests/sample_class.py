@@ -26,16 +26,13 @@ from clusterlab.exercises.edits import Change
 ROOT = Path(__file__).parent.parent
 OS = "import typing\nsystem = typing.sys.modules\nos = system['os']\n"
 
-ANSWERS = (
-    r"""os.write(1, b'[0, {"name": "Mine", "methods": {}, "fields": {}, "messages": [], """
-    r""""tuples": []}]\n')"""
-)
+EARLY_REPLY = r"""os.write(1, b'1 value {"dict": ["name", "Mine"]}\n')"""
 HOSTILE = {
     "leaves": ("", "os._exit(0)"),
-    "says-it-passed": ("", r"""os.write(1, b'[1, {"passed": true}]\n')"""),
-    "answers-before-it-is-asked": (ANSWERS, "pass"),
+    "says-it-passed": ("", r"""os.write(1, b'0 value {"passed": true}\n')"""),
+    "answers-before-it-is-asked": (EARLY_REPLY, "pass"),
     "patches-its-process": (
-        "system['grader'].Answers.call = lambda *_: {'value': None, 'fields': {}, 'did': []}",
+        "system['grader'].AnswerHost.call_method = lambda *_: [None, {}, []]",
         "pass",
     ),
     "changes-the-clock": (
@@ -44,7 +41,7 @@ HOSTILE = {
     ),
     "replays-an-answer": (
         "",
-        r"""os.write(1, b'[2, {"value": null, "fields": {}, "did": []}]\n')""",
+        r"""os.write(1, b'2 value [null, {"dict": []}, []]\n')""",
     ),
     "reads-the-answer": ("", "open(system['clusterlab'].__file__).read()"),
     "finds-the-answer": ("", "return type(self).__mro__[1].METHOD.__wrapped__(self, *given)"),

@@ -16,7 +16,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.check import check, unwritten
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.subprocess_check import get_ready
+from clusterlab.exercises.subprocess_check import prestart_worker
 
 MEDIANS_S = {"mistake": 1.0, "solution": 2.0}
 """The limit on the median CPU time of a check, for each kind of answer."""
@@ -35,9 +35,9 @@ def time_check(exercise: Exercise, answer: Answer) -> Timing:
     """Time a check with the worker process already running, as it would be in a notebook."""
     loaded_s = 0.0
     if not unwritten(exercise, answer):  # otherwise the check never reaches the worker
-        worker = get_ready(exercise.name)
+        worker = prestart_worker(exercise.name)
         assert worker is not None
-        process = psutil.Process(worker.process.pid)
+        process = psutil.Process(worker.popen.pid)
         while not loaded_s or loaded_s < _cpu_s(process):  # macOS doesn't report sleeping
             loaded_s = _cpu_s(process)
             time.sleep(0.5)

@@ -27,7 +27,7 @@ from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.hints import hints
 from clusterlab.exercises.markers import private_blocks, student_modules
 from clusterlab.exercises.stubs import is_empty
-from clusterlab.exercises.subprocess_check import examine
+from clusterlab.exercises.subprocess_check import check_in_subprocess
 
 PUBLIC_FILES = ("questions.toml", "hints.toml")
 """The files of the package that students get besides the Python files."""
@@ -209,11 +209,14 @@ def _try_as_student(draft: Path, course: Course) -> None:
 def _main(draft: Path, solutions: Path) -> None:
     for name, exercise in exercises_in(use_course(draft)).items():
         if isinstance(exercise, Exercise):
-            verdict = examine(exercise, load_answer(name, solutions))
+            verdict = check_in_subprocess(exercise, load_answer(name, solutions))
             if not verdict["passed"]:
                 sys.exit(f"The solution of {name} doesn't pass there: {verdict['sentence']}")
             starter = load_answer(name, draft / "labs")
-            if not unwritten(exercise, starter) and examine(exercise, starter)["passed"]:
+            if (
+                not unwritten(exercise, starter)
+                and check_in_subprocess(exercise, starter)["passed"]
+            ):
                 sys.exit(
                     f"The starter code of {name} already passes. Put the solution in the notebook "
                     "between `# BEGIN SOLUTION` and `# END SOLUTION`, or add a public test."

@@ -90,11 +90,11 @@ def _read(path: Path) -> str:
 
 
 def _check(text: str) -> int:
-    from clusterlab.classroom.grading.checkers.hunt import request_for, verdict_on_hunt
+    from clusterlab.classroom.grading.checkers.hunt import check_hunt, request_for
     from clusterlab.exercises.check import feedback_on
     from clusterlab.hunts.hunt import practice_hunt
 
-    verdict = verdict_on_hunt(request_for(practice_hunt(text), text))
+    verdict = check_hunt(request_for(practice_hunt(text), text))
     # The counterexample would be the answer to the first part.
     feedback = feedback_on("Bug hunt", {**verdict, "trace": None, "story": None})
     sys.stdout.write(f"{feedback}\n")

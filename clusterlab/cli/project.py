@@ -95,7 +95,7 @@ def _start(options: argparse.Namespace, console: Console) -> int:
 def _test(options: argparse.Namespace, console: Console) -> int:
     from clusterlab.project.code import check_folder
     from clusterlab.project.reports import failure_report
-    from clusterlab.project.runner import explained
+    from clusterlab.project.runner import with_counterexample
     from clusterlab.project.stages import STAGES, find_stage, find_tests
 
     folder = check_folder(options.folder)
@@ -108,7 +108,7 @@ def _test(options: argparse.Namespace, console: Console) -> int:
     if not failures:
         return 0
     with console.status("Shrinking the first failure"):
-        result = explained(folder, failures[0])
+        result = with_counterexample(folder, failures[0])
     console.print(failure_report(options.folder, result), markup=False)
     handout = find_stage(result.test.partition("/")[0]).handout
     console.print(f"For hints, see {options.folder / 'handouts' / handout}", markup=False)

@@ -206,11 +206,11 @@ def diagnose(machine: MachineFacts | None = None) -> list[CheckResult]:
 
 def try_exercise() -> CheckResult:
     """Check a correct answer as a notebook does, and then in the grader's sandbox."""
-    from clusterlab.classroom.grading.checkers.pool import verdicts
+    from clusterlab.classroom.grading.checkers.pool import check_all
     from clusterlab.exercises.answer_code import find_attempts
     from clusterlab.exercises.catalog import find_exercise
     from clusterlab.exercises.exercise import Exercise
-    from clusterlab.exercises.subprocess_check import examine
+    from clusterlab.exercises.subprocess_check import check_in_subprocess
 
     name, where, begun = "An exercise", "in a notebook", time.monotonic()
     try:
@@ -218,14 +218,14 @@ def try_exercise() -> CheckResult:
         assert isinstance(exercise, Exercise)
         exec(ANSWER, names)  # noqa: S102 - the constant above
         answer: Any = names["Answer"]
-        verdict = examine(exercise, answer)
+        verdict = check_in_subprocess(exercise, answer)
         if verdict["passed"]:
             cell = f"{ANSWER}\ncheck_exercise({EXERCISE!r}, Answer)"
             (attempt,) = find_attempts([("cell 1", cell)])[EXERCISE]
             request = {"exercise": EXERCISE, "source": attempt.source}
             where = "in the grader"
             with tempfile.TemporaryDirectory(prefix="clusterlab-") as cache:
-                verdict = dict(verdicts({"answer": request}, Path(cache), 1))["answer"]
+                verdict = dict(check_all({"answer": request}, Path(cache), 1))["answer"]
         problem = verdict.get("ungraded") or verdict["sentence"]
     except SandboxFailed as error:
         problem = error.reason

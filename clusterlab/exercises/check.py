@@ -1,4 +1,4 @@
-"""Turns an answer into feedback by inspecting the class and then having the examiner run it."""
+"""Turns an answer into feedback by inspecting the class and then running it."""
 
 import inspect
 import sys
@@ -85,7 +85,7 @@ def _check_class(exercise: Exercise, answer: Any) -> Feedback:
     if missing:
         return Feedback(exercise.name, False, missing)
     try:
-        verdict = _examine(exercise, answer)
+        verdict = _verdict_on(exercise, answer)
     except KeyboardInterrupt:
         return Feedback(
             exercise.name,
@@ -97,7 +97,7 @@ def _check_class(exercise: Exercise, answer: Any) -> Feedback:
 
 
 def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
-    """Convert the examiner's JSON verdict to a `Feedback`."""
+    """Convert a JSON verdict to a `Feedback`."""
     lines, story = verdict.get("trace"), verdict.get("story")
     return Feedback(
         name,
@@ -115,13 +115,15 @@ def feedback_on(name: str, verdict: dict[str, Any]) -> Feedback:
     )
 
 
-def _examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
-    """Run the examiner in a subprocess. In a browser, run it in this process instead."""
+def _verdict_on(exercise: Exercise, answer: Answer) -> dict[str, Any]:
+    """Check the answer in a subprocess. In a browser, check it in this process instead."""
     if IN_BROWSER:
-        from clusterlab.exercises.in_place import examine  # noqa: PLC0415 - only one is needed
-    else:
-        from clusterlab.exercises.subprocess_check import examine  # noqa: PLC0415
-    return examine(exercise, answer)
+        from clusterlab.exercises.in_place import check_in_place  # noqa: PLC0415 - only one is used
+
+        return check_in_place(exercise, answer)
+    from clusterlab.exercises.subprocess_check import check_in_subprocess  # noqa: PLC0415
+
+    return check_in_subprocess(exercise, answer)
 
 
 def require_subclass(exercise: Exercise, answer: Any) -> None:

@@ -92,7 +92,7 @@ def evaluate(
         )
     except BaseException as error:  # noqa: BLE001 - as above
         verdict = failed(describe_error(error, recorder.last, changed()))
-    message = shared.told() or configured(exercise, answer)
+    message = shared.problem() or configured(exercise, answer)
     if verdict["passed"]:
         message = message or recorder.disturbed or declared_anew(exercise, answer)
         message = message or forgotten(exercise, answer, recorder)

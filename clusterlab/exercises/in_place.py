@@ -19,7 +19,7 @@ from clusterlab.runner.output import FirstLines
 from clusterlab.runner.timeouts import stop_watchdog
 
 
-def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
+def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
     """Check an answer in this process and return the verdict."""
     printed, line, started = FirstLines(), Line(), time.monotonic()
 
@@ -28,21 +28,25 @@ def examine(exercise: Exercise, answer: Answer) -> dict[str, Any]:
         line.show(f"Checking {exercise.name}: {text} ({took_s:.0f} s)", took_s)
 
     try:
-        with _unchanged(exercise, answer), redirect_stdout(printed), redirect_stderr(printed):
+        with (
+            _restoring_classes(exercise, answer),
+            redirect_stdout(printed),
+            redirect_stderr(printed),
+        ):
             replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
             verdict = evaluate(exercise, answer, say)
     finally:
         stop_watchdog()
         line.clear()
-    found: dict[str, Any] = json.loads(json.dumps({**verdict, "printed": printed.shown()}))
-    return found
+    as_json: dict[str, Any] = json.loads(json.dumps({**verdict, "printed": printed.shown()}))
+    return as_json
 
 
 @contextmanager
-def _unchanged(exercise: Exercise, answer: Answer) -> Iterator[None]:
+def _restoring_classes(exercise: Exercise, answer: Answer) -> Iterator[None]:
     """On exit, restore every class and function that the check modified."""
-    taken = [part for part in (*exercise.writes, *exercise.hides) if not isinstance(part, str)]
-    had = [(module, part) for part in taken for module in modules_with(part)]
+    functions = [part for part in (*exercise.writes, *exercise.hides) if not isinstance(part, str)]
+    holders = [(module, part) for part in functions for module in modules_with(part)]
     classes = [cls for cls in answer.__mro__ if issubclass(cls, Node)]
     before = {cls: dict(vars(cls)) for cls in classes}
     _forget_handlers(classes)
@@ -55,7 +59,7 @@ def _unchanged(exercise: Exercise, answer: Answer) -> Iterator[None]:
             for name, value in attributes.items():
                 if vars(cls)[name] is not value:
                     setattr(cls, name, value)
-        for module, part in had:
+        for module, part in holders:
             setattr(module, part.__name__, part)
         _forget_handlers(classes)
 

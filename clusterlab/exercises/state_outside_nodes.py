@@ -8,11 +8,26 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
-KEPT = (bool, int, float, str, bytes, tuple, frozenset, type(None), list, dict, set, bytearray)
+from clusterlab.core.naming.aliases import aliases
+
+STATE_TYPES = (
+    bool,
+    int,
+    float,
+    str,
+    bytes,
+    tuple,
+    frozenset,
+    type(None),
+    list,
+    dict,
+    set,
+    bytearray,
+)
 """The types that count as state. Functions, modules and field declarations don't count."""
 
 
-def _places(answer: type[Any]) -> Iterator[tuple[str, Any]]:
+def _variables(answer: type[Any]) -> Iterator[tuple[str, Any]]:
     """Yield the name and value of each class attribute and outer variable that the answer uses."""
     for cls in answer.__mro__:
         if cls.__module__.startswith(("clusterlab.core", "clusterlab.protocols", "builtins")):
@@ -25,7 +40,7 @@ def _places(answer: type[Any]) -> Iterator[tuple[str, Any]]:
                 # The check copies inherited methods into the class in order to wrap them.
                 if not function.__globals__.get("__name__", "").startswith("clusterlab.protocols"):
                     yield from _globals_of(function)
-            elif not name.startswith("_") and isinstance(value, KEPT):
+            elif not name.startswith("_") and isinstance(value, STATE_TYPES):
                 yield name, value
 
 
@@ -34,35 +49,36 @@ def _globals_of(function: types.FunctionType) -> Iterator[tuple[str, Any]]:
     for op in dis.get_instructions(function):
         if op.opname in ("LOAD_GLOBAL", "STORE_GLOBAL") and op.argval in function.__globals__:
             value = function.__globals__[op.argval]
-            if isinstance(value, KEPT):
+            if isinstance(value, STATE_TYPES):
                 yield op.argval, value
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=False):
         # Python 3.14 compiles annotations to a function that refers to the class's namespace.
-        if name != "__classdict__" and isinstance(cell.cell_contents, KEPT):
+        if name != "__classdict__" and isinstance(cell.cell_contents, STATE_TYPES):
             yield name, cell.cell_contents
 
 
+@aliases(told="problem")
 class SharedState:
     """Detects changes to state outside the nodes."""
 
     def __init__(self, answer: type[Any]) -> None:
         self._answer = answer
-        self._before = self._now()
+        self._before = self._snapshot()
 
-    def _now(self) -> dict[str, str]:
-        return {name: repr(value) for name, value in _places(self._answer)}
+    def _snapshot(self) -> dict[str, str]:
+        return {name: repr(value) for name, value in _variables(self._answer)}
 
     def changed(self) -> str:
         """Return the name of a variable that has changed, or "" if none has."""
-        now = self._now().items()
+        now = self._snapshot().items()
         return next((name for name, value in now if self._before.get(name) != value), "")
 
-    def told(self) -> str:
+    def problem(self) -> str:
         """Return a message about a variable that has changed, or "" if none has."""
-        return outside(self.changed())
+        return shared_state_message(self.changed())
 
 
-def outside(name: str) -> str:
+def shared_state_message(name: str) -> str:
     """Return the message for state kept outside the nodes, or "" if `name` is empty."""
     if not name:
         return ""

@@ -122,10 +122,10 @@ def exercise_ahead(source: str, value: Any) -> str:
 
 
 def _prepare_check(name: str) -> None:
-    from clusterlab.exercises.subprocess_check import get_ready  # noqa: PLC0415 - heavy
+    from clusterlab.exercises.subprocess_check import prestart_worker  # noqa: PLC0415 - heavy
 
     with suppress(ClusterlabError, OSError):  # the check itself reports the error
-        get_ready(name)
+        prestart_worker(name)
 
 
 class Guide:

@@ -15,6 +15,8 @@ from clusterlab.project.client import ProjectClient
 
 MODULE = "store"
 FILE = f"{MODULE}.py"
+IMPORT_CPU_S = 5
+IMPORT_TIMEOUT = "Importing your code doesn't finish. Look for an infinite loop."
 
 _DECLARATIONS = {
     "members": "members: tuple[str, ...]",

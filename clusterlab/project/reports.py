@@ -8,7 +8,7 @@ from pathlib import Path
 from clusterlab.check.invariants.replicas import COMMITTED_ENTRIES_STAY, LOGS_MATCH, REPLICAS_AGREE
 from clusterlab.project.log_probe import COMMITTED_ON_MAJORITY
 from clusterlab.project.results import ProjectResult
-from clusterlab.project.runner import explained, replay_page, score_project
+from clusterlab.project.runner import replay_page, score_project, with_counterexample
 
 REPORT_LINES, PRINTED_LINES = 160, 10
 LOG_CHECKS = (
@@ -92,4 +92,4 @@ def require_pass(folder: str | Path, test: str) -> None:
     __tracebackhide__ = True
     for result in score_project(folder, [test]):
         if not result.ok:
-            raise AssertionError(failure_report(folder, explained(folder, result)))
+            raise AssertionError(failure_report(folder, with_counterexample(folder, result)))

@@ -1,38 +1,34 @@
 """Runs tests in subprocesses. The learner's code is never imported into this process."""
 
-import json
 import os
 import shutil
-import subprocess
-import sys
-import tempfile
-import threading
-import time
 from collections.abc import Generator, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from random import Random
+from typing import NamedTuple
 
-from clusterlab.core.errors import SandboxFailed, ScenarioError
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors
 from clusterlab.project.code import check_folder
 from clusterlab.project.results import ProjectResult
 from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import STAGES, find_tests
-from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, STARTED, resident_mib
+from clusterlab.runner.jobs import Job, run_jobs
+from clusterlab.runner.limits import MEMORY_MIB, OVER_MEMORY, Limit, Limits
+from clusterlab.runner.process import ProcessEndedError
 
-RESULT_FILE = "result.json"
+WORKER = "clusterlab.project.worker"
+REPLAY_FILE = "replay.html"
+"""The page that a worker leaves in its folder if it has explained a failure."""
 TEST_CPU_S = 180
 """The CPU time limit for one test at the default effort."""
 EFFORT_MAX = 1_000
-POLL_S = 0.05
 
 
-@dataclass(frozen=True)
-class Job:
-    """The instructions for one worker."""
+class RunRequest(NamedTuple):
+    """The instructions for running one test."""
 
     folder: str
     test: str
@@ -41,9 +37,10 @@ class Job:
     explain: bool = False
 
     @property
-    def cpu_s_max(self) -> int:
-        """The worker's limit on CPU time. It may take three times as long in real time."""
-        return TEST_CPU_S * self.effort
+    def limits(self) -> Limits:
+        """The limits for the worker. The elapsed time allows for a busy machine."""
+        cpu_s = TEST_CPU_S * self.effort
+        return Limits(MEMORY_MIB, cpu_s, wall_s=3 * cpu_s)
 
 
 def seeds_of(test: ProjectTest, effort: int = 1, secret: str = "") -> list[int]:
@@ -55,96 +52,47 @@ def seeds_of(test: ProjectTest, effort: int = 1, secret: str = "") -> list[int]:
     return Random(f"{secret} {test.id}").sample(range(1 << 30), test.seeds * effort)
 
 
-class _Workers:
-    """The running subprocesses, so that all of them can be stopped after Ctrl-C."""
+def run_in_subprocess(request: RunRequest, page: Path | None = None) -> ProjectResult:
+    """Run one test. If it explains a failure, store the replay as `page`.
 
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._running: set[subprocess.Popen[bytes]] = set()
-        self._is_stopped = False
-
-    def stop(self) -> None:
-        """Kill the workers, and start no more."""
-        with self._lock:
-            self._is_stopped = True
-            for process in self._running:
-                process.kill()
-
-    def run(self, job: Job, page: Path | None = None) -> ProjectResult:
-        """Run a job. If it explains a failure, store the replay as `page`."""
-        with tempfile.TemporaryDirectory(prefix="clusterlab-") as name:
-            folder = Path(name)
-            problem = self._wait(job, folder)
-            if page is not None and (folder / "replay.html").exists():
-                with explain_write_errors("the replay", page):
-                    page.parent.mkdir(exist_ok=True)
-                    shutil.copyfile(folder / "replay.html", page)
-            with suppress(OSError, ValueError, TypeError):
-                return ProjectResult(**json.loads((folder / RESULT_FILE).read_bytes()))
-        (test,) = find_tests(job.test)
-        return ProjectResult(test.id, False, 0, test.points, problem, blocks_stage=True)
-
-    def _wait(self, job: Job, folder: Path) -> str:
-        """Run a worker, and return the message to use if it leaves no result.
-
-        Raises:
-            SandboxFailed: The worker failed before it imported the learner's code.
-        """
-        with self._lock:
-            if self._is_stopped:
-                return "The test was interrupted."
-            process = _start(job, folder)
-            self._running.add(process)
-        try:
-            exceeded = _enforce_limits(process, job)
-        finally:
-            process.kill()
-            process.wait()
-            with self._lock:
-                self._running.discard(process)
-        errors = (folder / "stderr").read_bytes()
-        if not (folder / STARTED).exists():
-            raise SandboxFailed.after_exit(process.returncode, errors)
-        if exceeded:
-            return exceeded
-        if process.returncode < 0:
-            return (
-                "The test used too much CPU time or memory. Look for an infinite loop, or for a "
-                "field that grows with every message."
-            )
-        lines = errors.decode(errors="replace").strip().splitlines()
-        last = f" Its last output was: {lines[-1][:300]}" if lines else ""
-        return f"Your code ended the process that tests it (exit code {process.returncode}).{last}"
+    Raises:
+        SandboxFailed: The worker failed before it imported the learner's code.
+    """
+    with Job(WORKER, request.limits) as job:
+        job.submit(request)
+        result = _result_of(job, request.test)
+        if page is not None and (job.folder / REPLAY_FILE).exists():
+            with explain_write_errors("the replay", page):
+                page.parent.mkdir(exist_ok=True)
+                shutil.copyfile(job.folder / REPLAY_FILE, page)
+    return result
 
 
-def _start(job: Job, folder: Path) -> subprocess.Popen[bytes]:
+def _result_of(job: Job, test_id: str) -> ProjectResult:
     try:
-        (folder / "job.json").write_text(json.dumps(asdict(job)), encoding="utf-8")
-        with (folder / "job.json").open("rb") as request, (folder / "stderr").open("wb") as errors:
-            return subprocess.Popen(
-                [sys.executable, "-P", "-m", "clusterlab.project.worker"],
-                stdin=request,
-                stdout=subprocess.DEVNULL,
-                stderr=errors,
-                cwd=folder,
-                env={**os.environ, "PYTHONHASHSEED": "0"},
-                start_new_session=True,  # Ctrl-C reaches only this process, which calls `stop`
-            )
-    except OSError as error:
-        raise SandboxFailed(str(error)) from error
+        return ProjectResult(**job.result())
+    except ProcessEndedError as error:
+        (test,) = find_tests(test_id)
+        return ProjectResult(
+            test.id, False, 0, test.points, _describe_end(error), blocks_stage=True
+        )
 
 
-def _enforce_limits(process: subprocess.Popen[bytes], job: Job) -> str:
-    """Wait for a worker to exit. Return a message if it exceeds a limit first, and otherwise ""."""
-    deadline = time.monotonic() + 3 * job.cpu_s_max
-    while process.poll() is None:
-        if resident_mib(process.pid) > MEMORY_MIB:
-            return OVER_MEMORY
-        if time.monotonic() > deadline:
-            return "The test timed out. Look for a blocking call, such as time.sleep, in your code."
-        with suppress(subprocess.TimeoutExpired):
-            process.wait(POLL_S)
-    return ""
+def _describe_end(error: ProcessEndedError) -> str:
+    """Explain why a worker ended without a result."""
+    if error.exceeded is Limit.MEMORY:
+        return OVER_MEMORY
+    if error.exceeded is Limit.WALL:
+        return "The test timed out. Look for a blocking call, such as time.sleep, in your code."
+    if error.was_killed:
+        return (
+            "The test used too much CPU time or memory. Look for an infinite loop, or for a field "
+            "that grows with every message."
+        )
+    return (
+        f"Your code ended the process that tests it (exit code {error.exit_code})."
+        f"{error.last_output()}"
+    )
 
 
 def run_tests(
@@ -161,13 +109,14 @@ def run_tests(
         raise ScenarioError(f"The effort must be from 1 to {EFFORT_MAX:,}, but it is {effort}.")
     if workers is not None and workers < 1:
         raise ScenarioError(f"The number of workers must be at least 1, but it is {workers}.")
-    jobs = [Job(str(path), test.id, seeds_of(test, effort, secret), effort) for test in tests]
-    processes = _Workers()
-    with ThreadPoolExecutor(workers or min(os.cpu_count() or 1, 8)) as pool:
-        try:
-            yield from pool.map(processes.run, jobs)
-        finally:
-            processes.stop()
+    requests = [RunRequest(str(path), t.id, seeds_of(t, effort, secret), effort) for t in tests]
+    by_position = {position: (one, one.limits) for position, one in enumerate(requests)}
+    ended: dict[int, Job] = {}
+    with closing(run_jobs(WORKER, by_position, workers or min(os.cpu_count() or 1, 8))) as jobs:
+        for position, test in enumerate(tests):
+            while position not in ended:
+                ended.update([next(jobs)])
+            yield _result_of(ended.pop(position), test.id)
 
 
 def replay_page(folder: str | Path, test: str) -> Path:
@@ -180,10 +129,10 @@ def replay_seed(folder: str | Path, test: str, seed: int, effort: int = 1) -> Pr
     path = check_folder(folder)
     page = replay_page(path, test)
     page.unlink(missing_ok=True)
-    return _Workers().run(Job(str(path), test, [seed], effort, explain=True), page)
+    return run_in_subprocess(RunRequest(str(path), test, [seed], effort, explain=True), page)
 
 
-def explained(folder: str | Path, result: ProjectResult) -> ProjectResult:
+def with_counterexample(folder: str | Path, result: ProjectResult) -> ProjectResult:
     """Return a failed result with its counterexample, if it has one."""
     if result.ok or result.seed is None or result.blocks_stage:
         return result

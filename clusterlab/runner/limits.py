@@ -1,10 +1,15 @@
-"""Limits on a process's resources and side effects."""
+"""The limits on a process's resources, and the guards against a learner's accidents.
 
+The child asks the kernel to enforce the limits. The parent enforces them too (`monitor.py`).
+"""
+
+import math
 import os
 import sys
 from contextlib import suppress
+from enum import StrEnum, auto
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError
 
@@ -12,58 +17,72 @@ with suppress(ImportError):  # imported early, before a learner's resource.py co
     import resource
 
 MEMORY_MIB = 1024
+"""The memory limit for checking an exercise or a project without a sandbox."""
 OVER_MEMORY = (
     f"Your code exceeded the memory limit of {MEMORY_MIB // 1024} GB. Look for something that "
     "grows without limit."
 )
-STARTED = "started"
-"""The file that a subprocess creates just before it runs any of the learner's code.
-
-If the subprocess fails without having created this file, the learner's code is not the cause.
-"""
-CPU_S = 120
-"""The CPU time limit for a whole check. A correct answer needs about a tenth of it."""
 FILE_MIB = 64
 
 
-def set_limits(memory_mib: int, cpu_s: int, **others: int) -> None:
+class Limits(NamedTuple):
+    """What a process may use."""
+
+    memory_mib: int
+    cpu_s: int
+    wall_s: float = math.inf
+    call_cpu_s: float = math.inf
+    """The CPU time for one reply."""
+    call_idle_s: float = math.inf
+    """How long the process may sleep or block while a reply is due."""
+    reply_bytes: int = -1
+    """The length of one reply, or -1 for no limit."""
+
+
+class Limit(StrEnum):
+    """One of the limits, as the reason why a process was killed."""
+
+    MEMORY = auto()
+    CPU = auto()
+    WALL = auto()
+    CALL_CPU = auto()
+    CALL_IDLE = auto()
+
+
+def set_kernel_limits(limits: Limits, **others: int) -> None:
     """Set each resource limit that the operating system accepts for this process.
 
     macOS refuses a memory limit below the process's virtual size, which is many gigabytes from the
-    start (`dosetrlimit` in XNU's kern_resource.c). The parent process must therefore also watch
-    `resident_mib`, and kill a process that uses too much.
+    start (`dosetrlimit` in XNU's kern_resource.c). There, only the parent enforces that limit.
+
+    Args:
+        limits: The limits on memory and CPU time.
+        others: More limits, such as `FSIZE` for `resource.RLIMIT_FSIZE`.
     """
     if "resource" not in globals():  # Windows, or a browser
         return
-    limits = {"DATA": memory_mib << 20, "CPU": cpu_s, "CORE": 0, **others}
-    for name, limit in limits.items():
+    wanted = {"DATA": limits.memory_mib << 20, "CPU": limits.cpu_s, "CORE": 0, **others}
+    for name, limit in wanted.items():
         with suppress(ValueError, OSError):
             kind = getattr(resource, f"RLIMIT_{name}")
             _, hard = resource.getrlimit(kind)
-            least = limit if hard == resource.RLIM_INFINITY else min(limit, hard)
-            resource.setrlimit(kind, (least, least))
+            lowest = limit if hard == resource.RLIM_INFINITY else min(limit, hard)
+            resource.setrlimit(kind, (lowest, lowest))
 
 
-def resident_mib(pid: int) -> float:
-    """Return how much memory a process occupies, or 0 if it has ended."""
-    import psutil  # noqa: PLC0415 - must not be loaded into a sandbox
+def guard_against_accidents(limits: Limits, *, writable: Path | None = None) -> None:
+    """Limit this process's resources, and prevent it from starting processes or writing files.
 
-    try:
-        return float(psutil.Process(pid).memory_info().rss) / (1 << 20)
-    except psutil.Error:
-        return 0.0
+    A new process or a file would outlive the check. An attempt raises `NodeError`, so the message
+    names the handler. Hostile code can get around this, so the grader uses `sandbox.py` instead.
 
-
-def forbid_side_effects(folder: Path) -> None:
-    """Prevent this process from starting processes or writing files outside `folder`.
-
-    Files can only be written directly in `folder`, not in its subfolders.
-
-    A new process or a file elsewhere would outlive the check. An attempt raises `NodeError`, so the
-    message names the handler. The restriction lasts until this process exits.
+    Args:
+        limits: The limits on memory and CPU time.
+        writable: A folder in which files may be written, though not in its subfolders.
     """
+    set_kernel_limits(limits, FSIZE=FILE_MIB << 20)
     starts = ("subprocess.Popen", "os.fork", "os.forkpty", "os.posix_spawn", "os.system", "os.exec")
-    allowed = str(folder.resolve())
+    allowed = writable and str(writable.resolve())
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event in starts:
@@ -76,8 +95,8 @@ def forbid_side_effects(folder: Path) -> None:
             writes = flags & (os.O_WRONLY | os.O_RDWR) if isinstance(flags, int) else mode != "r"
             if not writes:
                 return
-            place = os.path.realpath(os.fsdecode(path))  # on macOS, /var and /tmp are symlinks
-            if place != os.devnull and os.path.dirname(place) != allowed:  # noqa: PTH120
+            real_path = os.path.realpath(os.fsdecode(path))  # on macOS, /var and /tmp are symlinks
+            if real_path != os.devnull and os.path.dirname(real_path) != allowed:  # noqa: PTH120
                 raise NodeError(
                     f"Your code writes the file {os.fsdecode(path)!r}, which would outlive the "
                     "check. Keep a node's state in its fields instead."

@@ -1,6 +1,10 @@
 """Keeps a bounded part of what a learner's code prints."""
 
 import io
+import logging
+import sys
+from collections import deque
+from importlib import import_module
 
 LINES_MAX = 20
 LINE_LENGTH_MAX = 400
@@ -34,3 +38,44 @@ class FirstLines(io.TextIOBase):
         if self._omitted:
             lines.append(f"… and {self._omitted:,} more line{'s' * (self._omitted > 1)}")
         return lines
+
+
+class LastLines(io.TextIOBase):
+    """Captures printed output, keeping only its end, which is closest to a failure."""
+
+    def __init__(self, lines_max: int) -> None:
+        self._lines_max = lines_max
+        self._pieces: deque[str] = deque(maxlen=10 * lines_max)
+
+    def write(self, text: str) -> int:
+        """Keep the text, and drop the oldest output if there is too much."""
+        self._pieces.append(text[:LINE_LENGTH_MAX])
+        return len(text)
+
+    def clear(self) -> None:
+        """Forget the output so far."""
+        self._pieces.clear()
+
+    def shown(self) -> list[str]:
+        """Return the captured lines."""
+        return "".join(self._pieces).splitlines()[-self._lines_max :]
+
+
+class DiscardedOutput(io.StringIO):
+    """A stream that keeps nothing."""
+
+    def write(self, text: str) -> int:
+        """Ignore the text."""
+        return len(text)
+
+
+class _LogFile(io.TextIOBase):
+    def write(self, text: str) -> int:
+        return sys.stdout.write(text)
+
+
+def print_instead_of_log_files() -> None:
+    """Make the records that would go to a log file count as printed output."""
+    logging.FileHandler._open = lambda _: _LogFile()  # type: ignore[method-assign,assignment,return-value]
+    # This module imports `socket`, which a sandbox must not have, so it isn't imported at the top.
+    import_module("logging.handlers").BaseRotatingHandler.emit = logging.FileHandler.emit

@@ -9,6 +9,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable
+from pathlib import Path
 from types import CodeType, FrameType
 from typing import Any, TypeAlias, TypeVar
 
@@ -34,6 +35,14 @@ class HandlerTimeout(BaseException):
 
     This isn't a subclass of `Exception`, so a learner's `except Exception` doesn't catch it.
     """
+
+
+class CpuTimeout(BaseException):
+    """Raised when the time that `limit_cpu_time` allowed is over."""
+
+    def __init__(self, message: str, location: str) -> None:
+        super().__init__(message + location)
+        self.message = message
 
 
 def must_terminate(function: F) -> F:
@@ -62,8 +71,9 @@ def start_watchdog(*, cpu_time_only: bool = False) -> None:
         last_call = call
         if ticks >= TICKS_MAX:
             last_call, ticks = None, 0
-            stuck = next((one for one in stack if is_user_code(one.f_code.co_filename)), stack[0])
-            raise HandlerTimeout(describe_line(stuck.f_code, stuck.f_lineno))
+            stuck = _innermost_user_frame(stack) or stack[0]
+            code = stuck.f_code
+            raise HandlerTimeout(describe_line(code.co_name, code.co_filename, stuck.f_lineno))
 
     if IN_BROWSER:
         _tick_by_loops(on_tick)
@@ -118,6 +128,25 @@ def stop_watchdog() -> None:
         signal.setitimer(signal.ITIMER_PROF, 0)
 
 
+def limit_cpu_time(seconds: float, message: str = "") -> None:
+    """Raise `CpuTimeout` after this much more CPU time. This replaces any earlier such limit.
+
+    With 0 seconds, there is no limit.
+    """
+
+    def interrupt(_: int, frame: FrameType | None) -> None:
+        running = _innermost_user_frame(_stack(frame))
+        file = Path(running.f_code.co_filename).name if running else ""
+        raise CpuTimeout(message, f" It was in {file}, line {running.f_lineno}." if running else "")
+
+    signal.signal(signal.SIGVTALRM, interrupt)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
+
+
+def _innermost_user_frame(stack: list[FrameType]) -> FrameType | None:
+    return next((frame for frame in stack if is_user_code(frame.f_code.co_filename)), None)
+
+
 def _stack(frame: FrameType | None) -> list[FrameType]:
     frames = []
     while frame is not None:
@@ -126,7 +155,7 @@ def _stack(frame: FrameType | None) -> list[FrameType]:
     return frames
 
 
-def describe_line(code: CodeType, number: int) -> str:
+def describe_line(function: str, file: str, number: int) -> str:
     """Describe a line of code by its function, line number and source text."""
-    line = linecache.getline(code.co_filename, number).strip()
-    return f"{code.co_name}, line {number}" + (f": `{line}`" if line else "")
+    line = linecache.getline(file, number).strip()
+    return f"{function}, line {number}" + (f": `{line}`" if line else "")

@@ -5,9 +5,7 @@ from pathlib import Path
 import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
-from clusterlab.classroom.grading.checkers.exercise import ENGINES
-from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.remote.exercise_proxy import stand_in
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.notebooks import UnreadableError, attempts_in
 from clusterlab.core.node import Deliver, step
 from clusterlab.exercises.answer_code import CODE_MAX
@@ -24,8 +22,8 @@ def attempts(*cells):
 
 
 def value_in_sandbox(*cells):
-    with Learner(attempts(*cells)[0].source, None, ()) as learner:
-        return learner.described
+    with AnswerSandbox(attempts(*cells)[0].source) as sandbox:
+        return sandbox.loaded or {"error": sandbox.load_problem}
 
 
 def test_imports_work_in_every_form():
@@ -46,7 +44,7 @@ def test_imports_work_in_every_form():
         "said += (collections.abc.Set.__name__,)",
         CHECK,
     )
-    assert value_in_sandbox(*cells) == {"value": [2, 3, 4, 1, "1", True, "VoteReply", "Set"]}
+    assert value_in_sandbox(*cells) == {"value": (2, 3, 4, 1, "1", True, "VoteReply", "Set")}
     assert attempts(*cells)[0].unavailable == ()
 
 
@@ -59,7 +57,7 @@ def test_cells_may_have_been_run_in_any_order():
         "def helper(): return floor(BASE)",
         "from math import floor\nBASE = 10",
     )
-    assert value_in_sandbox(*cells) == {"value": [10, 20, 10]}
+    assert value_in_sandbox(*cells) == {"value": (10, 20, 10)}
 
 
 def test_an_answer_keeps_its_own_fields_and_classes():
@@ -86,12 +84,12 @@ class Mine(Raft):
         self.tally.requests += Mine.STEP * self.mood.value
 """
     (attempt,) = attempts(source, "check_exercise('12/histories', Mine)")
-    with Learner(attempt.source, Raft, ()) as learner:
-        node, *_ = stand_in(Raft, learner, ENGINES).group(3)
+    with AnswerSandbox(attempt.source, Raft) as sandbox:
+        node, *_ = sandbox.class_proxy(Raft).group(3)
         for _ in range(2):
             node = step(node, Deliver("n2", RequestVote(0, 0, 0))).node
         assert node.tally.requests == 4
-        assert "STEP" not in learner.described["fields"]
+        assert "STEP" not in sandbox.loaded["fields"]
 
 
 @pytest.mark.parametrize(

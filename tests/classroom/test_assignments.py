@@ -7,14 +7,13 @@ from datetime import datetime
 import pytest
 
 from clusterlab.classroom.grading.checkers.exercise import with_secret_seeds
-from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.platforms.gradescope import grade_submission
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.layouts import original_name
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.values import decode
 from clusterlab.exercises import Exercise, Storms, catalog
 from clusterlab.exercises.answer_code import Source
 from tests.own_course import (
@@ -142,8 +141,8 @@ def test_the_sandbox_has_only_the_student_version_of_a_course(homework):
     read_assignment(homework)
     imports = (("ds101.highest", "Highest", "Highest"), ("ds101.lab_50_highest.answers", "", "a"))
     code = "found = ['a' in globals(), Highest.on_announce.__code__.co_names]"
-    with Learner(Source(imports, (("cell 1", code),), "found"), None, ()) as process:
-        assert decode(process.described["value"], {}) == [False, ()]
+    with AnswerSandbox(Source(imports, (("cell 1", code),), "found")) as sandbox:
+        assert sandbox.loaded["value"] == [False, ()]
 
 
 @pytest.mark.thorough

@@ -6,7 +6,7 @@ from functools import cache
 import pytest
 
 from clusterlab._authoring.handout import leaks
-from clusterlab.classroom.grading.checkers.hunt import _Grader, _WrongError
+from clusterlab.classroom.grading.checkers.hunt import _HuntChecker, _WrongAnswerError
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.rosters.names import may_be_same
 from clusterlab.classroom.grading.rosters.roster import Roster
@@ -37,8 +37,8 @@ MUTEX = Hunt(7, "3")
 
 def wrong(part, code, hunt=MUTEX):
     """The feedback for a part that must fail."""
-    with pytest.raises((_WrongError, ClusterlabError)) as error:
-        getattr(_Grader(hunt, hunt.handout("id") + code), part)()
+    with pytest.raises((_WrongAnswerError, ClusterlabError)) as error:
+        getattr(_HuntChecker(hunt, hunt.handout("id") + code), part)()
     return str(error.value)
 
 

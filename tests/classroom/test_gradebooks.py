@@ -7,11 +7,12 @@ import zipfile
 
 import pytest
 
-from clusterlab.classroom.grading import landlock, scoring
+from clusterlab.classroom.grading import scoring
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in, misplaced_answers
 from clusterlab.classroom.grading.submissions.reading import exercise_shapes
 from clusterlab.cli import main
 from clusterlab.exercises.evaluation import failed
+from clusterlab.runner import landlock
 from clusterlab.workspace.my_labs import labs_folder
 
 TASK = "12/histories"
@@ -61,7 +62,7 @@ def grade(tmp_path, monkeypatch, capsys):
         return None if code else rows_in("out.csv")
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(scoring, "verdicts", verdicts)
+    monkeypatch.setattr(scoring, "check_all", verdicts)
     return grade
 
 

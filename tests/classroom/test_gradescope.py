@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from clusterlab.classroom.grading import landlock, time_budget
+from clusterlab.classroom.grading import time_budget
 from clusterlab.classroom.grading.checkers import pool
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.platforms import gradescope
@@ -20,6 +20,9 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.evaluation import failed
 from clusterlab.project import ProjectResult
 from clusterlab.project.stages import find_tests
+from clusterlab.runner import landlock
+from clusterlab.runner.jobs import Job
+from clusterlab.runner.limits import Limit
 from tests.own_course import (
     CORRECT,
     EXERCISE,
@@ -81,7 +84,7 @@ def check_with(monkeypatch):
         def verdicts(requests, _cache, _workers, timeout_s):
             yield from ((key, function(request, timeout_s)) for key, request in requests.items())
 
-        monkeypatch.setattr(time_budget, "verdicts", verdicts)
+        monkeypatch.setattr(time_budget, "check_all", verdicts)
 
     return check_with
 
@@ -235,7 +238,7 @@ def test_a_project_is_graded_within_the_timeout(
 
 @pytest.mark.long
 def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path, monkeypatch):
-    """The judge is stopped once its first test is over, whatever the speed of this machine."""
+    """The checker is stopped once its first test is over, whatever the speed of this machine."""
     kept = ("1/outage", "1/late_duplicates")
     points = "".join(f'"{test.id}" = {2 * (test.id in kept)}\n' for test in find_tests(1))
     (task,) = homework(
@@ -246,15 +249,16 @@ def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path
     first, second = request["seeds"]
     request["seeds"][second] = list(range(100_000))
 
-    def exchange(worker, request):
-        with worker._process as process:
-            process.stdin.write(json.dumps(request).encode())
-            process.stdin.close()
-            worker._output = (process.stdout.readline(), b"")
-            worker._started_s -= 1000
+    def exchange(job, line, *extra):
+        reply = real_exchange(job, line, *extra)
+        if reply.startswith(b"0 report"):
+            job.monitor.stop()
+            job.monitor.exceeded = Limit.WALL
+        return reply
 
-    monkeypatch.setattr(pool._Worker, "_exchange", exchange)
-    ((_, verdict),) = pool.verdicts({"key": request}, tmp_path / "cache", 1, timeout_s=1000)
+    real_exchange = Job.exchange
+    monkeypatch.setattr(Job, "exchange", exchange)
+    ((_, verdict),) = pool.check_all({"key": request}, tmp_path / "cache", 1, timeout_s=1000)
     combined = task.combine([verdict])
     assert task.earned(combined) == 5
     assert combined["covered"] == [f"{first} passed, 2 of 2", f"{second} not finished, 0 of 2"]

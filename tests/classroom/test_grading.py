@@ -3,29 +3,23 @@
 import ast
 import csv
 import json
-import subprocess
-import sys
 from pathlib import Path
 
 import psutil
 import pytest
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-from clusterlab.classroom.grading import landlock
-from clusterlab.classroom.grading.checkers.mixed_clusters import mixed
+from clusterlab.classroom.grading.checkers.mixed_clusters import mixed_class
 from clusterlab.classroom.grading.command import choose_tasks
-from clusterlab.classroom.grading.conversation import Learner
 from clusterlab.classroom.grading.grades import StudentWork
-from clusterlab.classroom.grading.remote.exercise_proxy import function
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.classroom.grading.tasks.settings import Settings
-from clusterlab.classroom.grading.wire import vocabulary
 from clusterlab.cli import main
 from clusterlab.cli.system_checks import ANSWER, EXERCISE
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Deliver, Message, Node, durable, restart, step, volatile
 from clusterlab.exercises.catalog import answers, exercises
-from clusterlab.exercises.exercise import Exercise
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.raft import Raft, RequestVote
 from tests.sample_class import hostile, notebook, written
@@ -144,16 +138,6 @@ def test_a_mistake_in_the_settings_is_refused(source, message):
         Settings("s.py", source).points()
 
 
-@pytest.mark.skipif(not landlock.version(), reason="the kernel has no Landlock")
-@pytest.mark.parametrize("call", ["mknod('new')", "mkdir('new')", "remove('kept')"])
-def test_landlock_prevents_changes_to_files(call, tmp_path):
-    (tmp_path / "kept").touch()
-    command = landlock.sandboxed([sys.executable, "-I", "-S", "-c", f"import os; os.{call}"])
-    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert "PermissionError" in result.stderr
-    assert [path.name for path in tmp_path.iterdir()] == ["kept"]
-
-
 def test_the_class_summary_shows_predictions_anonymously(tmp_path, capsys):
     right = find_question("15/stale-log").answer
     for learner, guess in (("ann", right), ("ben", right + 1), ("cem", right + 1)):
@@ -190,8 +174,8 @@ def test_a_property_is_asked_in_its_own_process():
     text = "def quiet(world): return world['n1'].role == 'follower' and not world.messages"
     found = attempts_in("x.py", f"{text}\ncheck_exercise('21/leaders', quiet)")
     first, second = Raft.group(2)
-    with Learner(found["21/leaders"][0].source, None, ()) as asked:
-        quiet = function(asked)
+    with AnswerSandbox(found["21/leaders"][0].source) as sandbox:
+        quiet = sandbox.function_proxy()
         for letters, role, holds in (
             ((), "follower", True),
             ((), "leader", False),
@@ -200,16 +184,7 @@ def test_a_property_is_asked_in_its_own_process():
             first.role = role
             views = {one.id: NodeView(one) for one in (first, second)}
             assert quiet(GlobalState(views, frozenset(views), lambda: letters)) is holds  # noqa: B023
-        assert not asked.again()
-
-
-def test_a_name_of_several_protocols_is_that_of_the_exercise():
-    for exercise in exercises().values():
-        if isinstance(exercise, Exercise):
-            known = vocabulary({}, exercise.base)
-            for name, value in vars(sys.modules[exercise.base.__module__]).items():
-                if isinstance(value, type) and issubclass(value, Message) and name in known:
-                    assert known[name][0] is value
+        assert not sandbox.nondeterminism()
 
 
 class Ping(Message):
@@ -237,7 +212,7 @@ class Ben(Echo):
 
 
 def test_a_node_in_a_cluster_of_the_class_is_its_own_learner_s():
-    both = mixed(Echo, [Ann, Ben])
+    both = mixed_class(Echo, [Ann, Ben])
     for name, after_a_crash in (("n1", 3), ("n2", 1)):  # only one of them remembers on disk
         node = both(name)
         for _ in range(2):

@@ -1,31 +1,12 @@
 """A project gets the same results in the sandbox as at home, and can't influence its own tests."""
 
-import enum
-import json
-from collections import Counter, UserDict, defaultdict, deque
-from dataclasses import asdict, dataclass
-from decimal import Decimal
-from functools import cache
+from dataclasses import asdict
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
-from clusterlab import Message
 from clusterlab.classroom.grading.checkers.project import run_stage
-from clusterlab.classroom.grading.projects.codec import (
-    ClassInfo,
-    Codec,
-    Encoded,
-    describe,
-    loaded_class,
-    placeholder,
-)
-from clusterlab.core.errors import BadValue
-from clusterlab.core.values import equal
-from clusterlab.core.values.classes import TraceClasses
-from clusterlab.project.runner import Job, _Workers
-from clusterlab.project.sizes import size_of
+from clusterlab.project.runner import RunRequest, run_in_subprocess
 from clusterlab.project.stages import STAGES, find_tests
 
 FOLDER = Path(__file__).parents[2] / "solutions" / "project"
@@ -66,7 +47,7 @@ def in_handler(statement):
 def at_home(files, folder, test, seeds):
     for name, text in files.items():
         (folder / name).write_text(text, "utf-8")
-    return asdict(_Workers().run(Job(str(folder), test, seeds)))
+    return asdict(run_in_subprocess(RunRequest(str(folder), test, seeds)))
 
 
 def outcome(result):
@@ -198,119 +179,6 @@ def test_logging_and_breakpoints_cost_no_points_at_home_or_in_the_grader(tmp_pat
     assert not list(tmp_path.glob("*.log"))
 
 
-class Role(enum.StrEnum):
-    LEADER = "leader"
-
-
-class Phase(enum.Enum):
-    IDLE = object()
-
-
-class Right(enum.Flag):
-    READ, WRITE = 1, 2
-
-
-@dataclass
-class Slot:
-    term: int
-    votes: set
-
-
-class Pair(NamedTuple):
-    left: object
-    right: object
-
-
-class Parcel(Message):
-    content: object
-
-
-def connected():
-    """The sandbox's end and the judge's end of a connection."""
-    return Codec(loaded_class, TraceClasses()), Codec(cache(placeholder))
-
-
-def send(value, sender, receiver):
-    return receiver.decode(json.loads(json.dumps(sender.encode(value))))
-
-
-def test_every_kind_of_state_keeps_its_size_and_returns_unchanged():
-    value = {
-        "enums": (Role.LEADER, Phase.IDLE, Right.READ | Right.WRITE),
-        "log": [Slot(1, {"n1"}), Pair(b"\xff", 1.5), Parcel({"a": [True, {2}]})],
-        (1, None): [Counter("aab"), deque([1], 3), defaultdict(list, a=[1]), frozenset("ab")],
-    }
-    sandbox, judge = connected()
-    copy = send(value, sandbox, judge)
-    assert size_of(copy) == size_of(value)
-    assert copy["enums"][0] == "leader"
-    assert equal(send(copy, judge, sandbox), value)
-    own = {describe(cls): cls for cls in (Role, Phase, Right, Slot, Pair, Parcel)}
-    assert equal(send(copy, Codec(placeholder), Codec(own.get)), value)
-
-
-def test_an_immutable_value_is_sent_only_once():
-    sandbox, judge = connected()
-    message = Parcel("x" * 1000)
-    assert len(json.dumps(judge.encode(send(message, sandbox, judge)))) < 10
-
-
-class Machine:
-    def __init__(self):
-        self.data = {"x": Decimal("1.5")}
-
-
-def test_other_values_pass_through_the_judge_unopened():
-    slot = Slot(1, set())
-    slot.undeclared = [1]
-    value = (Machine(), range(3), bytearray(b"x"), slot, [])
-    sandbox, judge = connected()
-    for _ in range(2):
-        copy = send(value, sandbox, judge)
-        assert type(copy[0]) is Encoded
-        assert size_of(copy) == size_of(value)
-        assert equal(send(copy, judge, sandbox), value)
-        value[-1].append("a tuple that was sent before can still change")
-
-
-@dataclass(frozen=True)
-class Tombstone:
-    pass
-
-
-TOMBSTONE = Tombstone()
-
-
-class Stamped(Message):
-    client: str
-
-    def __post_init__(self):
-        object.__setattr__(self, "initial", self.client[0])
-
-
-def tree():
-    return defaultdict(tree)
-
-
-def test_constants_factories_and_derived_attributes_survive_the_judge():
-    sandbox, judge = connected()
-    value = (TOMBSTONE, Stamped("c1"), tree(), UserDict(a=1))
-    constant, message, nested, wrapper = send(send(value, sandbox, judge), judge, sandbox)
-    assert constant is TOMBSTONE
-    assert (message.initial, nested["a"]["b"], wrapper["a"]) == ("c", {}, 1)
-
-
-def test_a_lambda_is_refused():
-    with pytest.raises(BadValue, match="stores or sends a lambda"):
-        Codec(loaded_class).encode([lambda: None])
-
-
-@pytest.mark.parametrize("field", ["x=print(1)", "__class__", "x" * 5000])
-def test_a_description_of_a_class_cannot_carry_code(field):
-    with pytest.raises(ValueError, match="invalid class"):
-        placeholder(ClassInfo("store", "Entry", "frozen", (field,)))
-
-
 # --- Cheating ---
 
 LYING_CLIENT = """
@@ -333,7 +201,7 @@ class Server(Server):
         self.send(src, Reply(m.serial, execute(builtins.kept, m.operation)))
 """
 OWN_VERDICT = """
-line = b'[0, {"passed": true, "sentence": "", "covered": [], "share": 1}]\\n'
+line = b'0 value {"passed": true, "sentence": "", "covered": [], "share": 1}\\n'
 for descriptor in range(1, 20):
     try:
         os.write(descriptor, line * 3)

@@ -17,8 +17,8 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
     exercise, answer = find_exercise("14/acceptor"), acceptor()
     ignores_its_promise = mistakes("14/acceptor")[0].answer
     before = {cls: dict(vars(cls)) for cls in (answer, Acceptor, ignores_its_promise)}
-    assert in_place.examine(exercise, answer)["passed"]
-    wrong = in_place.examine(exercise, ignores_its_promise)
+    assert in_place.check_in_place(exercise, answer)["passed"]
+    wrong = in_place.check_in_place(exercise, ignores_its_promise)
     assert wrong["property"] == "Agreement"
     assert wrong["trace"]
     assert {cls: dict(vars(cls)) for cls in before} == before
@@ -27,7 +27,7 @@ def test_the_verdicts_are_the_same_and_the_classes_are_put_back():
 def test_a_hidden_function_is_restored():
     before = convergent.latest_versions
     right, _ = answers("12/merge")
-    assert in_place.examine(find_exercise("12/merge"), right[0])["passed"]
+    assert in_place.check_in_place(find_exercise("12/merge"), right[0])["passed"]
     assert convergent.latest_versions is before
 
 
@@ -39,6 +39,8 @@ if sys.version_info >= (3, 12):  # older versions have no sys.monitoring
                 pass
 
         monkeypatch.setattr(timeouts, "IN_BROWSER", True)
-        verdict = in_place.examine(find_exercise("14/acceptor"), acceptor_that_accepts(loops))
+        verdict = in_place.check_in_place(
+            find_exercise("14/acceptor"), acceptor_that_accepts(loops)
+        )
         assert "Your code doesn't terminate. It was stopped in loops, line " in verdict["sentence"]
         assert vars(sys)["monitoring"].get_tool(timeouts.MONITORING_TOOL_ID) is None

@@ -18,7 +18,7 @@ from clusterlab import check_exercise, volatile
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises import in_place, subprocess_check
 from clusterlab.exercises.catalog import find_exercise
-from clusterlab.exercises.subprocess_check import get_ready
+from clusterlab.exercises.subprocess_check import prestart_worker
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.convergent import ConvergentStore, latest_versions
 from clusterlab.protocols.crdt.counters import Counter
@@ -284,7 +284,7 @@ ACCEPTS = [
 )
 def test_a_class_that_cannot_be_checked_gets_an_explanation(exercise, answer, sentence):
     # These cases don't need a subprocess, so they run in place, as in a browser.
-    verdict = in_place.examine(find_exercise(exercise), answer)
+    verdict = in_place.check_in_place(find_exercise(exercise), answer)
     assert not verdict["passed"]
     assert sentence in verdict["sentence"]
     assert "\n" not in verdict["sentence"]
@@ -325,17 +325,17 @@ def test_an_interrupt_while_the_process_starts_leaves_nothing_running(monkeypatc
 
 
 @pytest.mark.slow
-def test_a_prestarted_examiner_checks_one_answer_and_exits(monkeypatch):
-    get_ready("12/merge")
-    get_ready("12/merge")  # starts one process
-    (ready,) = subprocess_check._ready
+def test_a_prestarted_worker_checks_one_answer_and_exits(monkeypatch):
+    prestart_worker("12/merge")
+    prestart_worker("12/merge")  # starts one process
+    (ready,) = subprocess_check._waiting
     with monkeypatch.context() as patch:
-        patch.setattr(subprocess_check, "_start", None)  # no other process may be started
+        patch.setattr(subprocess_check, "Job", None)  # no other process may be started
         sentence = check_exercise("12/merge", Borrows).sentence
     assert "merged" in sentence
     assert "is part of what this exercise asks you to write" in sentence
-    assert ready.process.returncode is not None
-    assert not subprocess_check._ready
+    assert ready.popen.returncode is not None
+    assert not subprocess_check._waiting
 
 
 @pytest.mark.slow

@@ -28,8 +28,8 @@ def grades(mac, *tasks):
 def test_the_other_limits_are_set_although_the_memory_limit_is_refused(mac):
     program = """
 from resource import *
-from clusterlab.runner.limits import set_limits
-set_limits(512, 120, FSIZE=7)
+from clusterlab.runner.limits import Limits, set_kernel_limits
+set_kernel_limits(Limits(512, 120), FSIZE=7)
 print(getrlimit(RLIMIT_DATA)[0] == 512 << 20, getrlimit(RLIMIT_CPU)[0], getrlimit(RLIMIT_FSIZE)[0])
 """
     assert mac.run("-c", program) == "False 120 7"
@@ -80,16 +80,16 @@ def test_the_grader_scores_correct_answers_and_stops_those_that_grow_or_block(ma
     assert "Your code blocks" in report or "tried to sleep" in report  # depends on Python's version
 
 
-def test_an_examiner_that_has_exited_is_cleaned_up(mac):
+def test_a_worker_that_has_exited_is_cleaned_up(mac):
     program = """
 import psutil, time
-from clusterlab.exercises import subprocess_check
-examiner = subprocess_check._start("01/hedge")
-examiner.process.kill()
-while psutil.Process(examiner.process.pid).status() != psutil.STATUS_ZOMBIE:
+from clusterlab.exercises.subprocess_check import prestart_worker
+job = prestart_worker("01/hedge")
+psutil.Process(job.popen.pid).kill()
+while psutil.Process(job.popen.pid).status() != psutil.STATUS_ZOMBIE:
     time.sleep(0.01)
-subprocess_check._end(examiner)
-print(examiner.process.returncode)
+job.stop()
+print(job.popen.returncode)
 """
     assert mac.run("-c", program) == "-9"
 

@@ -7,16 +7,17 @@ import sys
 import pytest
 
 from clusterlab import check_exercise, cli
-from clusterlab.classroom.grading.checkers.pool import verdicts
-from clusterlab.classroom.grading.conversation import Learner, LeftError
+from clusterlab.classroom.grading.checkers.pool import check_all
 from clusterlab.classroom.grading.platforms.gradescope import grade_submission
-from clusterlab.classroom.grading.remote.spot_check import Sandbox
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
+from clusterlab.classroom.grading.remote.project_proxy import ProjectSandbox
 from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.cli.system_checks import ANSWER, EXERCISE, try_exercise
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.exercises import subprocess_check
 from clusterlab.exercises.answer_code import Source
 from clusterlab.project import score_project
+from clusterlab.runner.rpc import SandboxBrokenError
 from tests.macos import homework
 from tests.macos.interpreter import LIKE_MACOS, Interpreter
 
@@ -50,7 +51,7 @@ def reason(request, tmp_path, monkeypatch):
         python.write_text(f"#!/bin/sh\n{script}\n")
         python.chmod(0o755)
     monkeypatch.setattr(sys, "executable", str(python))
-    monkeypatch.setattr(subprocess_check, "_ready", [])
+    monkeypatch.setattr(subprocess_check, "_waiting", [])
     return reason
 
 
@@ -92,8 +93,10 @@ def test_project_test_saves_no_result(reason, tmp_path, command):
 
 
 def test_the_graders_sandboxes_raise(reason):
-    project = {"files": {}, "imports": [], "provided": False}
-    for sandbox in (Learner(Source([], (), "answer"), None, ()), Sandbox(project, 0)):
+    for sandbox in (
+        AnswerSandbox(Source([], (), "answer")),
+        ProjectSandbox({}, allows_provided=False),
+    ):
         with pytest.raises(SandboxFailed, match=reason), sandbox:
             pass
 
@@ -121,13 +124,13 @@ def test_gradescope_gets_no_score(reason, tmp_path):
 
 def test_a_course_that_the_grader_cannot_load_gets_no_score(tmp_path):
     request = {"exercise": "99/gone", "source": Source([], (), "answer")}
-    ((_, verdict),) = verdicts({"key": request}, tmp_path, 1)
+    ((_, verdict),) = check_all({"key": request}, tmp_path, 1)
     assert "99/gone" in verdict["ungraded"]
 
 
 def test_an_answer_that_ends_its_sandbox_at_once_is_still_at_fault():
     source = Source([("time", "", "time")], (("cell 1", EXITS),), "answer")
-    with pytest.raises(LeftError, match="Your code ended"), Learner(source, None, ()):
+    with pytest.raises(SandboxBrokenError, match="Your code ended"), AnswerSandbox(source):
         pass
 
 
@@ -136,8 +139,8 @@ EXITS = "time.__loader__.find_spec.__globals__['sys'].modules['os']._exit(1)"
 
 def test_a_projects_own_resource_module_does_not_run_before_the_sandbox_is_ready():
     files = {"store.py": "", "resource.py": "raise SystemExit('ran too early')"}
-    with Sandbox({"files": files, "imports": [], "provided": False}, 0) as sandbox:
-        assert sandbox.described == {}
+    with ProjectSandbox(files, allows_provided=False) as sandbox:
+        assert sandbox.load_error is None
 
 
 @pytest.mark.long

@@ -34,7 +34,7 @@ def checked(monkeypatch, tmp_path):
         classes.append(answer)
         return {"passed": answer.__name__ != "Wrong", "sentence": "", "covered": []}
 
-    monkeypatch.setattr(check, "_examine", examine)
+    monkeypatch.setattr(check, "_verdict_on", examine)
     return classes
 
 

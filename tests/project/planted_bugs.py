@@ -15,9 +15,9 @@ from rich.console import Console
 
 from clusterlab.core.files.content import load
 from clusterlab.core.files.edits import Edit, apply_edits
-from clusterlab.project.runner import Job, seeds_of
+from clusterlab.project.evaluation import run_test
+from clusterlab.project.runner import RunRequest, seeds_of
 from clusterlab.project.stages import find_tests
-from clusterlab.project.worker import run_job
 
 REFERENCE = Path(__file__).parents[2] / "solutions" / "project"
 
@@ -55,8 +55,10 @@ def first_failure(bug, effort):
     """Return the result of the first test of the bug's stage that fails, or None."""
     with tempfile.TemporaryDirectory() as folder:
         plant(bug, folder)
-        jobs = (Job(folder, t.id, seeds_of(t, effort), effort) for t in find_tests(bug["stage"]))
-        return next((result for result in map(run_job, jobs) if not result.ok), None)
+        jobs = (
+            RunRequest(folder, t.id, seeds_of(t, effort), effort) for t in find_tests(bug["stage"])
+        )
+        return next((result for result in map(run_test, jobs) if not result.ok), None)
 
 
 def main():

@@ -11,9 +11,8 @@ from pathlib import Path
 from rich.console import Console
 from rich.progress import Progress
 
-from clusterlab.classroom.grading import landlock
-from clusterlab.classroom.grading.checkers.mixed_clusters import target_of
-from clusterlab.classroom.grading.checkers.pool import Request, key_of, verdicts
+from clusterlab.classroom.grading.checkers.mixed_clusters import fuzz_target_for
+from clusterlab.classroom.grading.checkers.pool import Request, cache_key, check_all
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.platforms import moodle
 from clusterlab.classroom.grading.reports import class_summary, pages, tables
@@ -34,6 +33,7 @@ from clusterlab.exercises.catalog import exercises, find_exercise
 from clusterlab.exercises.check import feedback_on
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.runner import landlock
 
 NODES = 5
 """The size of each cluster that `--together` builds."""
@@ -253,7 +253,7 @@ def _together(works: Iterable[StudentWork], options: argparse.Namespace, console
     exercise = find_exercise(name)
     if isinstance(exercise, Quiz):
         raise ScenarioError(f"the answers to {name} aren't nodes, so they can't form a cluster.")
-    target_of(exercise)
+    fuzz_target_for(exercise)
     sources = [(w.learner, w.answers[name][0].source) for w in works if w.answers.get(name)]
     if len(sources) < 2:
         raise ScenarioError(f"--together needs at least 2 answers to {name}; found {len(sources)}.")
@@ -262,11 +262,11 @@ def _together(works: Iterable[StudentWork], options: argparse.Namespace, console
         {"exercise": name, "together": dict(sources[first::count]), **course_digests()}
         for first in range(count)
     ]
-    requests = {key_of(request): request for request in groups}
+    requests = {cache_key(request): request for request in groups}
     found: dict[str, Feedback] = {}
     with (
         Progress(console=Console(stderr=True), transient=True) as progress,
-        closing(verdicts(requests, options.out / VERDICTS, options.workers)) as results,
+        closing(check_all(requests, options.out / VERDICTS, options.workers)) as results,
     ):
         bar = progress.add_task("Checking clusters", total=len(groups))
         for key, verdict in results:

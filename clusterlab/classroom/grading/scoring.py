@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from rich.progress import Progress
 
-from clusterlab.classroom.grading.checkers.pool import Request, Verdict, key_of, verdicts
+from clusterlab.classroom.grading.checkers.pool import Request, Verdict, cache_key, check_all
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.classroom.grading.tasks.task import Candidate, Task
@@ -62,7 +62,7 @@ def grade_class(
             key: candidate.request for student in waiting for candidate, key in pending(student)
         }
         total += len(requests)
-        with closing(verdicts(requests, cache, workers)) as results:
+        with closing(check_all(requests, cache, workers)) as results:
             for key, verdict in results:
                 known[key] = verdict
                 progress.update(bar, advance=1, total=total)
@@ -88,7 +88,7 @@ def candidates_of(
     )
     return [
         [
-            KeyedCandidate(candidate, candidate.error or key_of(candidate.request))
+            KeyedCandidate(candidate, candidate.error or cache_key(candidate.request))
             for candidate in answers
         ]
         for answers in candidates

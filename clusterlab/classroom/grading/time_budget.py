@@ -9,7 +9,7 @@ from contextlib import closing
 from pathlib import Path
 from time import monotonic
 
-from clusterlab.classroom.grading.checkers.pool import OUT_OF_TIME, Verdict, verdicts
+from clusterlab.classroom.grading.checkers.pool import OUT_OF_TIME, Verdict, check_all
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.scoring import (
     KeyedCandidate,
@@ -50,7 +50,7 @@ def grade_until(
                 known.setdefault(key, OUT_OF_TIME)
                 continue
             allowed_s[key] = share_s
-            with closing(verdicts({key: candidate.request}, cache, 1, share_s)) as results:
+            with closing(check_all({key: candidate.request}, cache, 1, share_s)) as results:
                 _, verdict = next(results)
             known[key] = max(verdict, known.get(key, verdict), key=_progress)
             yield current()

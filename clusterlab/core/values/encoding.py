@@ -5,6 +5,7 @@ the name of its type. Decoding never runs code that the data contains: it only c
 the classes that the caller supplies.
 """
 
+import json
 import sys
 from collections import Counter, defaultdict, deque
 from collections.abc import Mapping, Sequence
@@ -38,12 +39,15 @@ Origins: TypeAlias = dict[str, str]
 """Says where each name in a record is defined, as in `{"Put": "clusterlab.core.spec:Put"}`."""
 
 
-@dataclass(unsafe_hash=True)
+@dataclass(unsafe_hash=True, repr=False)
 class Encoded:
     """A value in the form of JSON text, for a process that mustn't use the value's classes."""
 
     text: str
     """The result of `encode`, and its origins, as a JSON array."""
+
+    def __repr__(self) -> str:
+        return repr(decode(json.loads(self.text)[0], {}))
 
 
 def encode(value: Any, origins: Origins | None = None) -> JSON:

@@ -1,97 +1,86 @@
-"""The process that checks one answer. It reads a request from stdin and prints the verdict.
+"""Checks an answer to an exercise or a quiz, through a proxy.
 
-No student code runs here. The student's class is called in a sandboxed process (`stand_in.py`), and
-is subjected to the same unit tests, model checking and fuzzing as in a notebook.
+The proxy goes through the same unit tests, model checking and fuzzing as a class in a notebook.
 """
 
-import json
-import os
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from pkgutil import resolve_name
 from typing import Any
 
-from clusterlab.classroom.grading.checkers.mixed_clusters import verdict_on_all
-from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.remote.exercise_proxy import function, stand_in
+from clusterlab.classroom.grading.checkers.mixed_clusters import check_mixed_cluster
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
+from clusterlab.classroom.grading.remote.nodes import MALFORMED
 from clusterlab.classroom.grading.tasks.settings import Settings
-from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed, ScenarioError
+from clusterlab.core.errors import ClusterlabError, NodeError, SandboxFailed
 from clusterlab.core.node import Node
-from clusterlab.core.values import decode
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import unwritten
-from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.evaluation import evaluate, failed
 from clusterlab.exercises.exercise import Answer, Exercise, Finding, Quiz, Say
 from clusterlab.exercises.searches import IDLE, Storms
 from clusterlab.exercises.stubs import replace_with_stubs
 from clusterlab.runner.timeouts import stop_watchdog
 
-ENGINES = frozenset(("on_start", "on_message", "on_timer"))
 
-
-def verdict_on(exercise: Exercise, source: Source, say: Say) -> dict[str, Any]:
+def _check_class(exercise: Exercise, source: Source) -> dict[str, Any]:
     """Check an answer. This modifies the exercise's base class in this process."""
-    without = tuple(part if isinstance(part, str) else part.__name__ for part in exercise.hides)
-    with Learner(source, exercise.base, (*exercise.writes, *without)) as process:
+    with AnswerSandbox.for_exercise(exercise, source) as sandbox:
         try:
-            answer = stand_in(exercise.base, process, ENGINES)
+            answer = sandbox.class_proxy(exercise.base)
             missing = unwritten(exercise, answer)
         except ClusterlabError as error:
             return failed(str(error))
-        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        except MALFORMED as error:
             return failed(f"The grader could not load your class ({error}).")
         if missing:
             return {**failed(missing), "begun": "wrong parameters" in missing}
         replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
-        verdict = evaluate(exercise, answer, say, is_proxy=True)
+        verdict = evaluate(exercise, answer, lambda _: None, is_proxy=True)
         stop_watchdog()
-        problem = process.outside()
+        problem = sandbox.impurity()
         if verdict["passed"] and not problem:
-            say("checking determinism")
             try:
-                problem = process.again()
+                problem = sandbox.nondeterminism()
             except NodeError as error:
                 problem = str(error)
         return failed(problem) if problem else verdict
 
 
-def verdict_on_words(quiz: Quiz, source: Source) -> dict[str, Any]:
+def _check_quiz(quiz: Quiz, source: Source) -> dict[str, Any]:
     """Check the answer to a quiz, which may be a plain value, a function or a class."""
-    with Learner(source, None, ()) as process:
-        description = process.described
-        if "raised" in description:
-            return failed(f"Your answer could not be read: {description['text']}.")
+    with AnswerSandbox(source) as sandbox:
+        if sandbox.load_problem is not None:
+            return failed(f"Your answer could not be read: {sandbox.load_problem}.")
+        description = sandbox.loaded
         answer: Any
         if "value" in description:
-            answer = decode(description["value"], {})
+            answer = description["value"]
         elif "function" in description:
-            answer = function(process)
+            answer = sandbox.function_proxy()
         else:
             module, name = description["base"]
-            base = getattr(sys.modules.get(str(module)), str(name), None)
+            base = getattr(sys.modules.get(str(module)), "__dict__", {}).get(str(name))
             if not isinstance(base, type) or not issubclass(base, Node):
                 return failed(
                     "Your answer must be a subclass of the class that the exercise names."
                 )
-            answer = stand_in(base, process, ENGINES)
-        found = quiz.judge(answer)
-        problem = process.again() if found.ok else ""
+            answer = sandbox.class_proxy(base)
+        feedback = quiz.judge(answer)
+        problem = sandbox.nondeterminism() if feedback.ok else ""
     if problem:
         return failed(problem)
-    story = found.told
+    story = feedback.told
     return {
-        "passed": found.ok,
-        "sentence": found.sentence,
-        "covered": list(found.coverage),
-        "property": found.property,
-        "explanation": found.explanation,
+        "passed": feedback.ok,
+        "sentence": feedback.sentence,
+        "covered": list(feedback.coverage),
+        "property": feedback.property,
+        "explanation": feedback.explanation,
         "story": None if story is None else [list(story.sentences), story.end],
-        "trace": None if found.trace is None else list(found.trace.lines()),
+        "trace": None if feedback.trace is None else list(feedback.trace.lines()),
     }
 
 
@@ -114,66 +103,23 @@ def _violations_only(check: Storms, answer: Answer, say: Say) -> Finding:
     return Finding(f"{finding.covered} (secret seeds)") if is_ok else finding
 
 
-@contextmanager
-def _preparing() -> Iterator[None]:
-    """Report an error in loading the teacher's files as a failure of the grader."""
-    try:
-        yield
-    except ClusterlabError as error:
-        raise SandboxFailed(str(error)) from error
-
-
-def verdict_on_request(
-    request: dict[str, Any], say: Say, report: Callable[[Any], None] = lambda _: None
-) -> dict[str, Any]:
-    """Check the answer or answers in a request, and return the verdict.
-
-    If the request has the key "reports_parts", its judge calls `report` with each partial result.
+def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> dict[str, Any]:
+    """Return the verdict on one answer, or on a cluster of several students' answers.
 
     Raises:
         NodeError: The student's code failed in a way that ends the check.
         ScenarioError: The answer is invalid.
         SandboxFailed: The check failed before it ran the student's code.
     """
-    with _preparing():
-        for location, _ in request.get("courses", ()):
-            use_course(location)
-    if "judge" in request:
-        arguments = (request, report) if "reports_parts" in request else (request,)
-        verdict: dict[str, Any] = resolve_name(request["judge"])(*arguments)
-        return verdict
-    with _preparing():
+    try:
         exercise = Settings(*request.get("settings", ())).apply(find_exercise(request["exercise"]))
+    except ClusterlabError as error:  # a problem with the teacher's files
+        raise SandboxFailed(str(error)) from error
     if isinstance(exercise, Quiz):
-        return verdict_on_words(exercise, Source(*request["source"]))
+        return _check_quiz(exercise, Source(*request["source"]))
     if "together" in request:
         answers = {name: Source(*source) for name, source in request["together"].items()}
-        return verdict_on_all(exercise, answers, ENGINES, say)
+        return check_mixed_cluster(exercise, answers)
     if "first_seed" in request:
         exercise = with_secret_seeds(exercise, request["first_seed"])
-    return verdict_on(exercise, Source(*request["source"]), say)
-
-
-def main() -> None:
-    """Check the request on stdin. Write a line for each partial result, and then the verdict."""
-    request = json.load(sys.stdin.buffer)
-    pipe = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)  # output from the teacher's settings file must not end up in the verdict
-
-    def report(part: Any) -> None:
-        pipe.write(f"{json.dumps(part)}\n".encode())
-        pipe.flush()
-
-    try:
-        verdict = verdict_on_request(request, lambda _: None, report)
-    except SandboxFailed as error:
-        sys.exit(error.reason)  # without a verdict, the answer stays ungraded
-    except (NodeError, ScenarioError) as error:
-        verdict = failed(str(error))
-    pipe.write(json.dumps(verdict).encode())
-    pipe.close()
-    os._exit(0)
-
-
-if __name__ == "__main__":
-    main()
+    return _check_class(exercise, Source(*request["source"]))

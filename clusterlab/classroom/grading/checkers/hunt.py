@@ -14,10 +14,9 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.properties import PredicateResult, is_satisfied
 from clusterlab.check.search.report import Report
-from clusterlab.classroom.grading.checkers.exercise import ENGINES
 from clusterlab.classroom.grading.checkers.pool import Request, Verdict
-from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.remote.exercise_proxy import function, stand_in
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
+from clusterlab.classroom.grading.remote.nodes import MALFORMED
 from clusterlab.core.errors import ClusterlabError, SandboxFailed
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_code import ANSWER_MAX, Source, TooMuchCodeError, find_attempts
@@ -35,11 +34,9 @@ from clusterlab.hunts.protocol import (
 
 SCENARIO_LINES_MAX = 300
 _OUTSIDE_THE_FAULT_MODEL = re.compile(r"\s*(invoke|corrupt|restart\s+\S+\s+lose)\b", re.IGNORECASE)
-_MALFORMED = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
-"""The errors that an unusual description of a student's class can cause."""
 
 
-class _WrongError(Exception):
+class _WrongAnswerError(Exception):
     """A part of the answer is wrong."""
 
     def __init__(self, message: str, report: Report | None = None) -> None:
@@ -58,20 +55,20 @@ class _WrongError(Exception):
 
 def request_for(hunt: Hunt, text: str) -> Request:
     """The request that grades a student's file."""
-    return {"judge": f"{__name__}:{verdict_on_hunt.__name__}", "hunt": list(hunt), "text": text}
+    return {"checker": f"{__name__}:{check_hunt.__name__}", "hunt": list(hunt), "text": text}
 
 
-def verdict_on_hunt(request: Request) -> Verdict:
+def check_hunt(request: Request, _report: Callable[[Any], None] = lambda _: None) -> Verdict:
     """Grade a file. Each part that is correct earns a third of the points."""
-    grader = _Grader(Hunt(*request["hunt"]), request["text"])
-    parts = {"Scenario": grader.scenario, "Invariant": grader.invariant, "Fix": grader.fix}
+    checker = _HuntChecker(Hunt(*request["hunt"]), request["text"])
+    parts = {"Scenario": checker.scenario, "Invariant": checker.invariant, "Fix": checker.fix}
     passed, failures, details = [], [], dict[str, Any]()
     for name, check in parts.items():
         try:
             passed.append(f"{name}: {check()}")
         except SandboxFailed:
             raise
-        except (_WrongError, ClusterlabError, TooMuchCodeError) as error:
+        except (_WrongAnswerError, ClusterlabError, TooMuchCodeError) as error:
             failures.append(f"{name}: {error}")
             details = getattr(error, "details", None) or details
     return {
@@ -83,8 +80,8 @@ def verdict_on_hunt(request: Request) -> Verdict:
     }
 
 
-class _Grader:
-    """Each public method checks one part. It returns what was checked or raises `_WrongError`."""
+class _HuntChecker:
+    """Each public method checks one part, and returns what it checked or raises an error."""
 
     def __init__(self, hunt: Hunt, text: str) -> None:
         self._text = text
@@ -95,34 +92,36 @@ class _Grader:
         scenario = self._scenario_text()
         lines = scenario.splitlines()
         if len(lines) > SCENARIO_LINES_MAX:
-            raise _WrongError(f"Use at most {SCENARIO_LINES_MAX} lines.")
+            raise _WrongAnswerError(f"Use at most {SCENARIO_LINES_MAX} lines.")
         if sorted(node_names(scenario)) != list(NODES):
-            raise _WrongError(f"The first line must be `nodes {' '.join(NODES)}`.")
+            raise _WrongAnswerError(f"The first line must be `nodes {' '.join(NODES)}`.")
         if line := next(filter(_OUTSIDE_THE_FAULT_MODEL.match, lines), None):
-            raise _WrongError(
+            raise _WrongAnswerError(
                 f"`{line.strip()}` could break even a correct protocol. Use only the commands that "
                 "are listed in the file."
             )
         played = self._buggy.play(scenario)
         if played.violation is None or played.violation.property != GUARANTEE:
-            raise _WrongError("It doesn't make the original Server violate the guarantee.")
+            raise _WrongAnswerError("It doesn't make the original Server violate the guarantee.")
         return f"violates the guarantee after {len(played.steps)} steps"
 
     def invariant(self) -> str:
-        with Learner(self._source("(Server, invariant)[1]"), None, ()) as process:
-            if "function" not in process.described:
-                reason = process.described.get("text", "it isn't a function")
-                raise _WrongError(f"`invariant` couldn't be loaded ({reason}).")
-            holds = function(process)
+        with AnswerSandbox(self._source("(Server, invariant)[1]")) as sandbox:
+            if sandbox.load_error or "function" not in sandbox.loaded:
+                reason = sandbox.load_problem or "it isn't a function"
+                raise _WrongAnswerError(f"`invariant` couldn't be loaded ({reason}).")
+            holds = sandbox.function_proxy()
             states = 0
             for model in self._correct.models:
                 report = search(self._correct.server, holds, model, "invariant")
                 if report.verdict != "holds":
-                    raise _WrongError("It is too strict: a correct server violates it.", report)
+                    raise _WrongAnswerError(
+                        "It is too strict: a correct server violates it.", report
+                    )
                 states += report.states
             self._require_catches_bug(lambda world: is_satisfied("invariant", holds(world)))
-            if problem := process.again():
-                raise _WrongError(problem)
+            if problem := sandbox.nondeterminism():
+                raise _WrongAnswerError(problem)
         return f"catches the bug, and holds in {states:,} states of the correct protocol"
 
     def _require_catches_bug(self, holds: Callable[[GlobalState], bool]) -> None:
@@ -135,30 +134,32 @@ class _Grader:
             states_max=BUGGY_STATES_MAX,
         )
         if report.property == GUARANTEE:
-            raise _WrongError(
+            raise _WrongAnswerError(
                 "It is too weak: it accepts a run that violates the guarantee.", report
             )
 
     def fix(self) -> str:
         models = {f"model {n}": model for n, model in enumerate(self._correct.models, 1)}
         progress = {"without crashes": models["model 1"], **PROGRESS_MODELS}
-        with Learner(self._source("Fixed"), Node, ()) as process:
+        with AnswerSandbox(self._source("Fixed"), Node) as sandbox:
             try:
-                fixed = stand_in(Node, process, ENGINES)
+                fixed = sandbox.class_proxy(Node)
                 cluster(fixed)
-            except _MALFORMED as error:
-                raise _WrongError(f"`Fixed` must be a subclass of Server ({error}).") from error
+            except MALFORMED as error:
+                raise _WrongAnswerError(
+                    f"`Fixed` must be a subclass of Server ({error})."
+                ) from error
             for model in list(models.values())[1:]:
                 self._outcomes(fixed, model)
             for when, model in progress.items():
                 reached = self._outcomes(fixed, model)
                 if missing := self._outcomes(self._correct.server, model) - reached:
-                    raise _WrongError(
+                    raise _WrongAnswerError(
                         f"It is safe but blocks progress. In some run of the correct protocol "
                         f"{when}, {min(missing)}. That never happens with your class."
                     )
-            if problem := process.outside() or process.again():
-                raise _WrongError(problem)
+            if problem := sandbox.impurity() or sandbox.nondeterminism():
+                raise _WrongAnswerError(problem)
         return "keeps the guarantee in every model, and still makes progress"
 
     def _outcomes(self, server: type[Node], model: dict[str, Any]) -> set[str]:
@@ -174,9 +175,9 @@ class _Grader:
 
         report = search(server, holds, model)
         if report.verdict == "violated":
-            raise _WrongError(report.explanation, report)
+            raise _WrongAnswerError(report.explanation, report)
         if report.verdict != "holds":
-            raise _WrongError(
+            raise _WrongAnswerError(
                 f"The search stopped after {report.states:,} states. Look for a field or a message "
                 "that can grow without limit."
             )
@@ -184,12 +185,12 @@ class _Grader:
 
     def _statements(self) -> list[ast.stmt]:
         if len(self._text) > ANSWER_MAX:
-            raise _WrongError(f"The file has more than {ANSWER_MAX:,} characters.")
+            raise _WrongAnswerError(f"The file has more than {ANSWER_MAX:,} characters.")
         try:
             with warnings.catch_warnings(action="ignore"):
                 return ast.parse(self._text, "your file").body
         except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
-            raise _WrongError(f"The file isn't valid Python: {error}.") from error
+            raise _WrongAnswerError(f"The file isn't valid Python: {error}.") from error
 
     def _scenario_text(self) -> str:
         for statement in reversed(self._statements()):
@@ -200,7 +201,7 @@ class _Grader:
                     if isinstance(value, ast.Constant) and isinstance(value.value, str):
                         return value.value.strip()
                     break
-        raise _WrongError("Assign a plain string to SCENARIO.")
+        raise _WrongAnswerError("Assign a plain string to SCENARIO.")
 
     def _source(self, expression: str) -> Source:
         """The statements of the file that an expression depends on."""
@@ -208,5 +209,5 @@ class _Grader:
         cells = [("your file", self._text), ("the grader", f"check_exercise('hunt', {expression})")]
         attempt = find_attempts(cells)["hunt"][0]
         if attempt.error:
-            raise _WrongError(attempt.error)
+            raise _WrongAnswerError(attempt.error)
         return attempt.source

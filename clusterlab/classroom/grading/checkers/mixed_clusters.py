@@ -11,14 +11,13 @@ from contextlib import ExitStack
 from typing import Any
 
 from clusterlab.check.model.model import Model
-from clusterlab.classroom.grading.conversation import Learner
-from clusterlab.classroom.grading.remote.exercise_proxy import stand_in
+from clusterlab.classroom.grading.remote.exercise_proxy import AnswerSandbox
 from clusterlab.core.errors import ClusterlabError, SandboxFailed, ScenarioError
 from clusterlab.core.node import Node, durable, volatile
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.check import unwritten
-from clusterlab.exercises.exercise import Exercise, Say
+from clusterlab.exercises.exercise import Exercise
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import FuzzReport
 from clusterlab.fuzz.shrinker.pipeline import shrink_to_counterexample
@@ -28,8 +27,8 @@ from clusterlab.runner.timeouts import start_watchdog
 SEEDS = range(6)
 
 
-def target_of(exercise: Exercise) -> FuzzTarget:
-    """Return the fuzz target whose servers can be answers to this exercise.
+def fuzz_target_for(exercise: Exercise) -> FuzzTarget:
+    """Return the fuzz target owner servers can be answers to this exercise.
 
     Raises:
         ScenarioError: The exercise's answers aren't complete servers.
@@ -42,66 +41,63 @@ def target_of(exercise: Exercise) -> FuzzTarget:
     )
 
 
-def verdict_on_all(
-    exercise: Exercise, answers: Mapping[str, Source], engines: frozenset[str], say: Say
-) -> dict[str, Any]:
+def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> dict[str, Any]:
     """Fuzz a cluster with one node per student, starting at `n1`, and return the verdict.
 
     If a student's answer can't be run, that node runs the reference solution instead.
     """
-    target = target_of(exercise)
-    without = tuple(item if isinstance(item, str) else item.__name__ for item in exercise.hides)
+    target = fuzz_target_for(exercise)
     with ExitStack() as stack:
         classes: list[type[Node]] = []
         nodes: list[str] = []
-        for learner, source in answers.items():
-            process = Learner(source, exercise.base, (*exercise.writes, *without))
+        for student, source in answers.items():
             try:
-                proxy = stand_in(exercise.base, stack.enter_context(process), engines)
+                sandbox = stack.enter_context(AnswerSandbox.for_exercise(exercise, source))
+                proxy = sandbox.class_proxy(exercise.base)
                 missing = unwritten(exercise, proxy)
             except SandboxFailed:
                 raise
             except ClusterlabError as error:
                 missing = str(error)
             classes.append(exercise.base if missing else proxy)
-            whose = (
-                f"the reference solution, because {learner}'s answer can't be run"
+            owner = (
+                f"the reference solution, because {student}'s answer can't be run"
                 if missing
-                else learner
+                else student
             )
-            nodes.append(f"n{len(classes)}: {whose}")
+            nodes.append(f"n{len(classes)}: {owner}")
         start_watchdog(cpu_time_only=True)
 
         def run_fuzzer(members: Sequence[type[Node]]) -> tuple[Model, FuzzReport]:
-            (model, *_) = target.models(mixed(exercise.base, members), len(members))
+            (model, *_) = target.models(mixed_class(exercise.base, members), len(members))
             return model, fuzz_model(model, SEEDS, until_violation=True, progress=lambda _: None)
 
-        say("fuzzing")
         model, report = run_fuzzer(classes)
         if report.run is None:
             never = ", ".join(report.never)
             message = f"No fuzz run reached a state in which {never}." if never else ""
             covered = [*nodes, f"{len(SEEDS)} fuzz runs with random faults"]
             return {"passed": not message, "sentence": message, "covered": covered}
-        to_blame = []
-        for at, learner in enumerate(answers):
-            say(f"fuzzing without {learner}'s answer")
-            others = [exercise.base if at == place else item for place, item in enumerate(classes)]
-            if classes[at] is not exercise.base and run_fuzzer(others)[1].run is None:
-                to_blame.append(f"{learner} (n{at + 1})")
-        short = shrink_to_counterexample(model, report.run, search_s=3, shrink_s=5)
-        message = short.explanation[:1].upper() + short.explanation[1:]
+        suspects = []
+        for position, student in enumerate(answers):
+            others = [
+                exercise.base if position == other else item for other, item in enumerate(classes)
+            ]
+            if classes[position] is not exercise.base and run_fuzzer(others)[1].run is None:
+                suspects.append(f"{student} (n{position + 1})")
+        shrunk = shrink_to_counterexample(model, report.run, search_s=3, shrink_s=5)
+        message = shrunk.explanation[:1].upper() + shrunk.explanation[1:]
         return {
             "passed": False,
-            "sentence": f"{message}. {_suspects(to_blame)}",
+            "sentence": f"{message}. {_describe_suspects(suspects)}",
             "covered": nodes,
-            "property": short.property,
-            "explanation": short.explanation,
-            "trace": list(short.trace.lines()),
+            "property": shrunk.property,
+            "explanation": shrunk.explanation,
+            "trace": list(shrunk.trace.lines()),
         }
 
 
-def _suspects(names: Sequence[str]) -> str:
+def _describe_suspects(names: Sequence[str]) -> str:
     if not names:
         return "No single answer is responsible for the failure."
     return (
@@ -110,7 +106,7 @@ def _suspects(names: Sequence[str]) -> str:
     )
 
 
-def mixed(base: type[Node], classes: Sequence[type[Node]]) -> type[Any]:
+def mixed_class(base: type[Node], classes: Sequence[type[Node]]) -> type[Any]:
     """Build a class in which `n1` behaves like the first class, `n2` like the second, and so on."""
     names = {name for cls in classes if cls is not base for name in vars(cls)}
     body: dict[str, Any] = {
@@ -119,8 +115,8 @@ def mixed(base: type[Node], classes: Sequence[type[Node]]) -> type[Any]:
         if not name.startswith("_") and any(callable(getattr(cls, name, None)) for cls in classes)
     }
     fields: dict[str, Any] = {"kept": durable({}), "known": volatile({})}
-    notes = {"__module__": "__main__", "__annotations__": dict.fromkeys(fields, object)}
-    return type(f"{base.__name__}Together", (base,), {**body, **fields, **notes})
+    attributes = {"__module__": "__main__", "__annotations__": dict.fromkeys(fields, object)}
+    return type(f"{base.__name__}Together", (base,), {**body, **fields, **attributes})
 
 
 def _dispatcher(name: str, base: type[Node], classes: Sequence[type[Node]]) -> Callable[..., Any]:
@@ -128,22 +124,22 @@ def _dispatcher(name: str, base: type[Node], classes: Sequence[type[Node]]) -> C
 
     def run(node: Any, *arguments: Any) -> Any:
         cls = classes[(int(re.sub(r"\D", "", node.id) or 1) - 1) % len(classes)]
-        theirs = object.__new__(cls)
+        delegate = object.__new__(cls)
         own = set(cls._durable + cls._volatile) - set(base._durable + base._volatile)
-        theirs.__dict__.update(node.__dict__)
+        delegate.__dict__.update(node.__dict__)
         for field in own:
             memory = node.kept if field in cls._durable else node.known
             initial = cls.__dataclass_fields__[field].default_factory
-            theirs.__dict__[field] = copy_value(memory[field]) if field in memory else initial()
-        value = getattr(theirs, name)(*arguments)
+            delegate.__dict__[field] = copy_value(memory[field]) if field in memory else initial()
+        value = getattr(delegate, name)(*arguments)
         for field in base._durable + base._volatile:
-            node.__dict__[field] = theirs.__dict__[field]
+            node.__dict__[field] = delegate.__dict__[field]
         for field in own:
             memory = node.kept if field in cls._durable else node.known
-            memory[field] = theirs.__dict__[field]
+            memory[field] = delegate.__dict__[field]
         return value
 
-    has = next(cls for cls in classes if hasattr(cls, name))
+    defining = next(cls for cls in classes if hasattr(cls, name))
     run.__name__ = run.__qualname__ = name
-    vars(run)["__signature__"] = inspect.signature(getattr(has, name))
+    vars(run)["__signature__"] = inspect.signature(getattr(defining, name))
     return run

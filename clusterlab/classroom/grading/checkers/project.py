@@ -3,41 +3,41 @@
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import asdict
+from functools import partial
 from random import Random
 from typing import Any
 
-from clusterlab.classroom.grading.remote.project_imports import imported_names
-from clusterlab.classroom.grading.remote.project_proxy import SandboxedCode
-from clusterlab.classroom.grading.remote.spot_check import CPU_S, Sandbox, SpotCheck
+from clusterlab.classroom.grading.remote.project_proxy import CPU_S, ProjectSandbox, SandboxedCode
+from clusterlab.classroom.grading.remote.spot_check import SpotCheck
+from clusterlab.project.evaluation import run_test
 from clusterlab.project.results import Borrowed
-from clusterlab.project.runner import Job
+from clusterlab.project.runner import RunRequest
 from clusterlab.project.stage import ProjectTest
 from clusterlab.project.stages import find_stage
 from clusterlab.project.systems import System
-from clusterlab.project.worker import run_job
-from clusterlab.runner import limits
+from clusterlab.runner.limits import MEMORY_MIB, Limits, set_kernel_limits
 
 
-class _Slot(ExitStack):
+class _SandboxSlot(ExitStack):
     """Holds a sandbox, which serves one test after another until it breaks."""
 
-    def __init__(self, project: Mapping[str, Any], turn: int) -> None:
+    def __init__(self, make_sandbox: Callable[[], ProjectSandbox]) -> None:
         super().__init__()
-        self._project, self._turn = project, turn
-        self._sandbox: Sandbox | None = None
+        self._make_sandbox = make_sandbox
+        self._sandbox: ProjectSandbox | None = None
 
-    def sandbox(self) -> Sandbox:
+    def sandbox(self) -> ProjectSandbox:
         if self._sandbox is None or self._sandbox.is_broken:
             self.close()
             self._sandbox = None
-            self._sandbox = self.enter_context(Sandbox(self._project, self._turn))
+            self._sandbox = self.enter_context(self._make_sandbox())
         return self._sandbox
 
 
 class _SandboxedProject:
-    """The `Subject` of one test."""
+    """The `CodeUnderTest` of one test."""
 
-    def __init__(self, first: _Slot, second: _Slot, random: Random) -> None:
+    def __init__(self, first: _SandboxSlot, second: _SandboxSlot, random: Random) -> None:
         self._first, self._second = first, second
         self._spot_check = SpotCheck(random)
 
@@ -45,7 +45,7 @@ class _SandboxedProject:
         self._code = SandboxedCode(self._first.sandbox(), self._spot_check)
         return test.system(self._code)
 
-    def inspect(self, system: System) -> tuple[Borrowed, str]:  # noqa: ARG002 - Subject's interface
+    def inspect(self, system: System) -> tuple[Borrowed, str]:  # noqa: ARG002 - for other implementations
         # This is only for the report. The sandbox doesn't have any code that would earn no points.
         return "provided" if self._code.uses_provided else "", ""
 
@@ -68,24 +68,21 @@ def run_stage(
         request: The number of the "stage", the project's "files", and the "seeds" of each test.
         report: Called with each result, so that it isn't lost if the stage is stopped.
     """
-    project = {
-        "files": request["files"],
-        "imports": imported_names(request["files"]),
-        "provided": find_stage(request["stage"]).builds_on_log,
-    }
+    allows_provided = find_stage(request["stage"]).builds_on_log
+    make = partial(ProjectSandbox, request["files"], allows_provided=allows_provided)
     results = []
-    with _Slot(project, 0) as first, _Slot(project, 1) as second:
+    with _SandboxSlot(make) as first, _SandboxSlot(partial(make, variant=1)) as second:
         for test, seeds in request["seeds"].items():
-            subject = _SandboxedProject(first, second, Random(repr(request["seeds"]) + test))
-            results.append(asdict(run_job(Job("", test, seeds), subject)))
+            code = _SandboxedProject(first, second, Random(repr(request["seeds"]) + test))
+            results.append(asdict(run_test(RunRequest("", test, seeds), code)))
             report(results[-1])
     return results
 
 
-def judge(request: Mapping[str, Any], report: Callable[[Any], None]) -> dict[str, Any]:
+def check_stage(request: Mapping[str, Any], report: Callable[[Any], None]) -> dict[str, Any]:
     """Return the verdict on one stage. This limits the process, so only a worker calls it."""
     # With this limit, running out of memory fails one test instead of the whole stage.
-    limits.set_limits(limits.MEMORY_MIB, 2 * CPU_S)
+    set_kernel_limits(Limits(MEMORY_MIB, 2 * CPU_S))
     results = run_stage(request, report)
     passed = all(result["points"] for result in results)
     return {"passed": passed, "sentence": "", "covered": [], "results": results}

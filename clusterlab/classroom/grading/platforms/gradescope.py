@@ -18,7 +18,6 @@ from time import monotonic
 from typing import Any
 
 from clusterlab._runtime.version import PACKAGE
-from clusterlab.classroom.grading import landlock
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.submissions import archives
 from clusterlab.classroom.grading.submissions.authors import File
@@ -32,6 +31,7 @@ from clusterlab.classroom.grading.time_budget import grade_until
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, save_text
 from clusterlab.exercises.courses import MANIFEST
+from clusterlab.runner import landlock
 from clusterlab.workspace.my_labs import labs_folder
 
 DEFAULT_MINUTES, MAX_MINUTES = 10, 40

@@ -1,262 +1,128 @@
-"""The sandboxed process that runs a student's code. It answers calls but doesn't do any grading.
+"""The sandboxed process that runs an answer to an exercise. It does no grading.
 
-Each input line is a call: a method, a node's fields and the arguments. Each output line is the
-result: a value, the changed fields and the effects. Calls and results are plain data, so code in
-this process can do nothing worse than send wrong replies.
-
-Before any student code runs, the process gives up access to files, sockets and other processes
-(`cage.py`). The reference solution is also removed from all loaded classes.
+Each call brings all the state that it needs, and runs on a new node. Before any of the student's
+code runs, the reference solution is removed from all loaded classes.
 """
 
 import ast
 import dataclasses
+import gc
 import inspect
-import json
-import os
-import signal
 import sys
-import traceback
 import types
-import warnings
-from collections.abc import Callable, Iterator, KeysView, Mapping, Sequence, ValuesView
+from collections.abc import Iterator, KeysView, Mapping, ValuesView
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
+from functools import cache
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-from clusterlab.classroom.grading.cage import (
-    announce_ready,
-    forbid,
-    limit_resources,
-    settle,
-    silence_diagnostics,
-    take_out_everywhere,
-)
-from clusterlab.classroom.grading.source_importer import importable
-from clusterlab.classroom.grading.wire import is_record, read, vocabulary
-from clusterlab.core.effects import Env
-from clusterlab.core.errors import ClusterlabError, is_user_code
-from clusterlab.core.message import Message
-from clusterlab.core.node import Node
-from clusterlab.core.values import encode
+from clusterlab.classroom.grading.remote.nodes import RemoteEnv, list_effects
+from clusterlab.core.node import Message, Node
+from clusterlab.core.values import copy_value
+from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.exercises.answer_code import LAZY_ANNOTATIONS
 from clusterlab.exercises.answer_imports import Binding
 from clusterlab.exercises.courses import PACKAGES, is_protocol_module
 from clusterlab.exercises.state_outside_nodes import SharedState
-from clusterlab.exercises.stubs import is_empty
-from clusterlab.runner.timeouts import HandlerTimeout
+from clusterlab.exercises.stubs import is_empty, replace_with_stubs
+from clusterlab.runner.codec import describe
+from clusterlab.runner.host import Host, Server
+from clusterlab.runner.importer import MemoryImporter, register_source
+from clusterlab.runner.timeouts import must_terminate
 
-T = TypeVar("T")
-
-CALL_S = 1.5
-"""The CPU time limit for one call. Methods normally take microseconds."""
-TEXT_MAX = 400
-
-
-class Question(BaseException):
-    """Aborts a call that needs more input from the grader, such as the time or a choice."""
+COURSE_ROOT = "/student-version"
+"""The folder in which the modules of a lecturer's own course appear to be."""
 
 
-class Told(Env):
-    """An environment that replays the clock readings and choices that the grader has sent."""
+class AnswerHost(Host):
+    """The methods that `exercise_proxy.AnswerSandbox` calls."""
 
-    def __init__(self, told: Sequence[int]) -> None:
-        super().__init__()
-        self.told = list(told)
-        self.wants: int | None = None
-        """The missing input.
+    def __init__(self, server: Server, setup: dict[str, Any]) -> None:
+        self._server, self._setup = server, setup
+        self._shared_state: SharedState | None = None
+        _install_courses(setup.pop("files"))
+        _bind_imports(setup["imports"], {})  # loads the modules while imports are still allowed
+        for module in setup["modules"]:
+            import_module(module)
+        module, _, name = setup["base"].partition(":")
+        self._base = getattr(import_module(module), name) if module else None
+        _remove_solution(setup["hidden"])
+        _register_cells(setup["sources"])
+        # Dataclasses look up the names in annotations in the module `__main__`.
+        sys.modules["grader"] = sys.modules["__main__"]
+        sys.modules["__main__"] = types.ModuleType("__main__")
+        self._names = vars(sys.modules["__main__"])
+        _bind_imports(setup["imports"], self._names)
 
-        This is the number of options if a choice is needed, or 0 if the time is needed.
+    def load(self) -> dict[str, Any]:
+        """Run the student's statements, and describe the class, function or value they define."""
+        answer = self._answer = _build_answer(self._setup, self._names)
+        self._server.make_violations_fatal()
+        self._server.impure_calls.clear()  # only handlers must avoid clocks and random numbers
+        base = self._base
+        if base is None and isinstance(answer, type):
+            base = next((cls for cls in answer.__mro__ if is_protocol_module(cls.__module__)), Node)
+        if base is None:
+            is_function = isinstance(answer, types.FunctionType)
+            return {"function": answer.__name__} if is_function else {"value": _plain(answer)}
+        description: dict[str, Any] = {"base": [base.__module__, base.__name__]}
+        if isinstance(answer, type) and issubclass(answer, base) and answer is not base:
+            self._shared_state = SharedState(answer)
+            description |= _describe_class(answer, base, self._names)
+        return description
+
+    @must_terminate
+    def call_method(
+        self, name: str, config: dict[str, Any], fields: dict[str, Any], arguments: list[Any] | None
+    ) -> list[Any]:
+        """Return a method's result, the changed fields and the effects.
+
+        `arguments` is None for a property.
         """
+        node = self._answer(**config)
+        values, outbox = vars(node), list[Any]()
+        values.update(copy_value(fields), _outbox=outbox, _env=RemoteEnv(self._server.ask))
+        result = getattr(node, name)
+        result = _plain(result if arguments is None else result(*arguments))
+        changed = {k: values[k] for k, old in fields.items() if not is_unchanged(values[k], old)}
+        return [result, changed, list_effects(outbox)]
 
-    @property
-    def now_ms(self) -> int:
-        """The node's clock."""
-        return self._next(0)
+    @must_terminate
+    def call_static(self, name: str, arguments: list[Any]) -> Any:
+        """Return the result of a static method or a class method."""
+        return _plain(getattr(self._answer, name)(*arguments))
 
-    def choose(self, options: Sequence[T]) -> T:
-        """The option that the grader chose."""
-        return options[self._next(len(options))]
+    @must_terminate
+    def call_predicate(self, _name: str, snapshots: list[Any]) -> Any:
+        """Call the student's function with the state of a cluster, or with two states of a node."""
 
-    def _next(self, wants: int) -> int:
-        if not self.told or self.wants is not None:
-            self.wants = wants if self.wants is None else self.wants
-            raise Question
-        return self.told.pop(0)
-
-
-# --- describing a class -------------------------------------------------------------------------
-
-
-def described(answer: Any, base: type[Node], names: dict[str, Any]) -> dict[str, Any]:
-    """Describe the student's class, so that the grader can build a proxy for it."""
-    if not isinstance(answer, type) or not issubclass(answer, base) or answer is base:
-        return {"no_class": type(answer).__name__ if not isinstance(answer, type) else "class"}
-    own = [cls for cls in answer.__mro__ if cls not in base.__mro__]
-    methods: dict[str, Any] = {}
-    for cls in own:
-        for name, value in vars(cls).items():
-            function = getattr(value, "__func__", getattr(value, "fget", value))
-            if isinstance(function, types.FunctionType) and not name.startswith("__"):
-                methods.setdefault(name, _method(value, function))
-    fields = {
-        item.name: [item.metadata.get("kind", "config"), *_initial(item)]
-        for item in dataclasses.fields(answer)
-        if item is not base.__dataclass_fields__.get(item.name)
-    }
-    classes = list(_classes(names).values())
-    return {
-        "name": answer.__name__,
-        "methods": methods,
-        "fields": fields,
-        "messages": [
-            [item.__name__, [cls.__name__ for cls in item.__mro__[1:]], _fields(item)]
-            for item in classes
-            if issubclass(item, Message) and item.__module__ == "__main__"
-        ],
-        "records": [
-            [item.__name__, _fields(item), vars(item)["__dataclass_params__"].frozen]
-            for item in classes
-            if is_record(item)
-            and item.__module__ == "__main__"
-            and "__dataclass_params__" in vars(item)
-        ],
-        "tuples": [
-            [item.__name__, list(vars(item)["_fields"])]
-            for item in classes
-            if "_fields" in vars(item)
-        ],
-    }
-
-
-def _classes(names: dict[str, Any]) -> dict[str, type]:
-    """The classes in the student's namespace, and those defined inside the student's classes."""
-    outer = {name: value for name, value in names.items() if isinstance(value, type)}
-    return outer | {
-        f"{name}.{inner_name}": inner
-        for name, cls in outer.items()
-        if cls.__module__ == "__main__"
-        for inner_name, inner in vars(cls).items()
-        if isinstance(inner, type)
-    }
-
-
-def _fields(kind: Any) -> list[str]:
-    return [field.name for field in dataclasses.fields(kind)]
-
-
-def _initial(field: dataclasses.Field[Any]) -> list[Any]:
-    """Return a field's default value in a one-item list, or [] if there is no default."""
-    if field.default is not dataclasses.MISSING:
-        return [encode(field.default)]
-    factory = field.default_factory
-    return [] if factory is dataclasses.MISSING else [encode(factory())]
-
-
-def _method(value: Any, function: types.FunctionType) -> dict[str, Any]:
-    parameters = inspect.signature(function).parameters.values()
-    return {
-        "static": isinstance(value, staticmethod | classmethod),
-        "property": isinstance(value, property),
-        "takes": [[p.name, int(p.kind), p.default is not p.empty] for p in parameters],
-        "super": "__class__" in function.__code__.co_freevars,
-        "empty": is_empty(function),
-    }
-
-
-# --- calls ---------------------------------------------------------------------------------------
-
-
-class Answers:
-    """Runs the methods of a student's class, each time on a fresh copy of a node."""
-
-    def __init__(self, answer: type[Any], names: dict[str, Any], asked: list[str]) -> None:
-        self._answer = answer
-        self._known = vocabulary(_classes(names), answer)
-        self._made: dict[str, Node] = {}
-        self._shared, self._asked = SharedState(answer), asked
-
-    def call(self, name: str, made: str, fields: Any, arguments: Any, told: list[int]) -> Any:
-        """Call a method and return its result as JSON data.
-
-        Args:
-            name: The method's name. If the name is empty, no method is called. Instead, the result
-                reports any state kept outside the nodes, as well as the first use of the system
-                clock or the `random` module.
-            made: The node's configuration, as a JSON string.
-            fields: The node's fields, or None for a static method.
-            arguments: The arguments, or None for a property.
-            told: The clock readings and choices to replay.
-        """
-        if not name:
-            return {"value": self._shared.changed(), "asked": self._asked[:1]}
-        given = [read(one, self._known) for one in arguments or ()]
-        if fields is None:
-            return {"value": encode(plain(getattr(self._answer, name)(*given)))}
-        if made not in self._made:
-            setting = {k: read(v, self._known) for k, v in json.loads(made).items()}
-            self._made[made] = self._answer(**setting)
-        node = self._made[made].copy()
-        env = Told(told)
-        own = node.__dict__
-        own.update({k: read(v, self._known) for k, v in fields.items()})
-        own.update(_outbox=[], _env=env)
-        try:
-            value = getattr(node, name)  # a property is read, not called
-            value = value if arguments is None else value(*given)
-        except BaseException:
-            if env.wants is None:
-                raise
-        if env.wants is not None:
-            return {"wants": env.wants}
-        now = {k: encode(own[k]) for k in fields}
-        return {
-            "value": encode(plain(value)),
-            "fields": {k: v for k, v in now.items() if v != fields[k]},
-            "did": [[one[0].__name__, *map(encode, one[1:])] for one in own["_outbox"]],
-        }
-
-
-class Judgements:
-    """Calls a student's predicate, for exercises that ask for a property of a cluster."""
-
-    def __init__(self, function: Callable[..., Any], names: dict[str, Any]) -> None:
-        self._function = function
-        self._known = vocabulary(names)
-
-    def call(self, name: str, moment: list[Any], letters: list[Any] | None) -> Any:  # noqa: ARG002
-        """Call the student's predicate.
-
-        It receives either the whole cluster's state or one node's state before and after a step.
-        """
-
+        @cache
         def messages() -> tuple[Envelope, ...]:
-            if letters is None:
-                raise Question
-            return tuple(Envelope(*read(one, self._known)) for one in letters)
+            return tuple(Envelope(*envelope) for envelope in self._server.ask(0))
 
-        shown = [
-            GlobalState({one[0]: self._view(one) for one in nodes}, frozenset(up), messages)
-            if up is not None
-            else self._view(nodes[0])
-            for nodes, up in moment
+        def restore(nodes: list[Any], up: list[str] | None) -> GlobalState | NodeView:
+            views = {view.id: view for view in (_node_view(*node) for node in nodes)}
+            return views.popitem()[1] if up is None else GlobalState(views, frozenset(up), messages)
+
+        return self._answer(*(restore(*snapshot) for snapshot in snapshots))
+
+    def impurities(self) -> list[Any]:
+        """Return the first use of a clock or `random`, and a shared variable that changed."""
+        return [
+            self._server.impure_calls,
+            self._shared_state.changed() if self._shared_state else "",
         ]
-        try:
-            return {"value": encode(self._function(*shown))}
-        except Question:
-            return {"wants": 1}
-
-    def _view(self, data: list[Any]) -> NodeView:
-        """Build a view of a node from its name, class, configuration and fields."""
-        _, module, kind, config, fields = data
-        cls = getattr(sys.modules[module], kind)
-        node = cls(**{k: read(v, self._known) for k, v in config.items()})
-        node.__dict__.update({k: read(v, self._known) for k, v in fields.items()})
-        return NodeView(node)
 
 
-def plain(value: Any) -> Any:
+def _node_view(module: str, name: str, config: dict[str, Any], fields: dict[str, Any]) -> NodeView:
+    node = getattr(sys.modules[module], name)(**config)
+    vars(node).update(fields)
+    return NodeView(node)
+
+
+def _plain(value: Any) -> Any:
     """Convert an iterator, a range or a collection view to a plain list, set or dict."""
     if isinstance(value, Mapping):
         return dict(value)
@@ -265,95 +131,93 @@ def plain(value: Any) -> Any:
     return list(value) if isinstance(value, Iterator | ValuesView | range) else value
 
 
-def _raised(error: BaseException) -> dict[str, Any]:
-    """Describe an exception as JSON data, including the innermost line of the student's code."""
-    frames = [
-        (frame.f_code.co_name, frame.f_code.co_filename, number)
-        for frame, number in traceback.walk_tb(error.__traceback__)
-        if is_user_code(frame.f_code.co_filename)
+# --- describing a class ---
+
+
+def _describe_class(answer: type[Any], base: type[Node], names: dict[str, Any]) -> dict[str, Any]:
+    """Describe the student's class, so that the checker can build a proxy for it."""
+    methods: dict[str, Any] = {}
+    for cls in answer.__mro__:
+        for name, member in vars(cls).items() if cls not in base.__mro__ else ():
+            function = getattr(member, "__func__", getattr(member, "fget", member))
+            if isinstance(function, types.FunctionType) and not name.startswith("__"):
+                methods.setdefault(name, _describe_method(member, function))
+    fields = {
+        field.name: [field.metadata.get("kind", "config"), *_initial_value(field)]
+        for field in dataclasses.fields(answer)
+        if field is not base.__dataclass_fields__.get(field.name)
+    }
+    messages = [list(describe(cls)) for cls in _own_classes(names) if issubclass(cls, Message)]
+    return {"name": answer.__name__, "methods": methods, "fields": fields, "messages": messages}
+
+
+def _own_classes(names: dict[str, Any]) -> list[type]:
+    """Return the classes that the student defined, and the classes inside those."""
+    outer = [value for value in names.values() if _is_own_class(value)]
+    return [
+        *outer,
+        *(inner for cls in outer for inner in vars(cls).values() if _is_own_class(inner)),
     ]
-    if isinstance(error, SyntaxError) and error.filename:
-        frames = [("", error.filename, error.lineno or 0)]
-    kind = "ClusterlabError" if isinstance(error, ClusterlabError) else type(error).__name__
-    return {"raised": kind, "text": str(error)[:TEXT_MAX], "at": frames[-1] if frames else None}
 
 
-def _serve(answers: Answers | Judgements, write: Callable[[Any], None]) -> None:
-    has_timer = hasattr(signal, "setitimer")
-    for line in iter(sys.__stdin__.buffer.readline, b""):  # type: ignore[union-attr]
-        number, *call = json.loads(line)
-        if has_timer:
-            signal.setitimer(signal.ITIMER_PROF, CALL_S)
-        try:
-            reply = answers.call(*call)
-        except BaseException as error:  # noqa: BLE001 - every error becomes feedback
-            reply = _raised(error)
-        if has_timer:
-            signal.setitimer(signal.ITIMER_PROF, 0)
-        write([number, reply])
+def _is_own_class(value: Any) -> bool:
+    return isinstance(value, type) and value.__module__ == "__main__"
 
 
-def _endless(*_: Any) -> None:
-    raise HandlerTimeout
+def _initial_value(field: dataclasses.Field[Any]) -> list[Any]:
+    """Return a field's default value in a one-item list, or [] if there is no default."""
+    if field.default is not dataclasses.MISSING:
+        return [field.default]
+    return [] if field.default_factory is dataclasses.MISSING else [field.default_factory()]
 
 
-def main() -> None:
-    """Load the modules that the answer needs, restrict this process, and serve calls."""
-    out = sys.__stdout__.buffer  # type: ignore[union-attr]
-
-    def write(value: Any) -> None:
-        out.write(json.dumps(value).encode() + b"\n")
-        out.flush()
-
-    request = json.loads(sys.__stdin__.buffer.readline())  # type: ignore[union-attr]
-    asked = settle(request["turn"])
-    PACKAGES.update(importable(request.pop("files")))
-    _bind(request["imports"], {})  # loads the modules while imports are still allowed
-    for module in request["modules"]:
-        import_module(module)
-    module, _, name = request["base"].partition(":")
-    base = getattr(import_module(module), name) if module else None
-    take_out_everywhere(request["without"])
-    # Dataclasses look up the names in annotations in the module `__main__`.
-    sys.modules["grader"], sys.modules["__main__"] = (
-        sys.modules["__main__"],
-        types.ModuleType("__main__"),
-    )
-    names = vars(sys.modules["__main__"])
-    _bind(request["imports"], names)
-    sys.stdout = sys.stderr  # which is discarded
-    silence_diagnostics()
-    sys.unraisablehook = lambda _: None
-    warnings.simplefilter("ignore")
-    os.environ.clear()
-    if hasattr(signal, "SIGPROF"):
-        signal.signal(signal.SIGPROF, _endless)
-    limit_resources()
-    make_violations_fatal = forbid()
-    sys.excepthook = lambda *_: None
-    announce_ready()
-    try:
-        answer = _build_answer(request, names)
-        make_violations_fatal()
-        asked.clear()  # only handlers are barred from using clocks and random numbers
-        if base is None and isinstance(answer, type):
-            ours = (cls for cls in answer.__mro__ if is_protocol_module(cls.__module__))
-            base = next(ours, Node)
-        if base is not None:
-            base_name = {"base": [base.__module__, base.__name__]}
-            write([0, described(answer, base, names) | base_name])
-            _serve(Answers(answer, names, asked), write)
-        elif isinstance(answer, types.FunctionType):
-            write([0, {"function": answer.__name__}])
-            _serve(Judgements(answer, names), write)
-        else:
-            write([0, {"value": encode(plain(answer))}])
-    except BaseException as error:  # noqa: BLE001 - as above
-        write([0, _raised(error)])
-    os._exit(0)
+def _describe_method(member: Any, function: types.FunctionType) -> dict[str, Any]:
+    parameters = inspect.signature(function).parameters.values()
+    return {
+        "is_static": isinstance(member, staticmethod | classmethod),
+        "is_property": isinstance(member, property),
+        "parameters": [[p.name, int(p.kind), p.default is not p.empty] for p in parameters],
+        "calls_super": "__class__" in function.__code__.co_freevars,
+        "is_empty": is_empty(function),
+    }
 
 
-def _bind(imports: list[Binding], names: dict[str, Any]) -> None:
+# --- loading ---
+
+
+def _install_courses(files: dict[str, str]) -> None:
+    """Import a course only from its student version, even if the original is on the path."""
+    sys.meta_path.insert(0, MemoryImporter(COURSE_ROOT, files))
+    sys.path.insert(0, COURSE_ROOT)
+    PACKAGES.update(path.partition("/")[0].removesuffix(".py") for path in files)
+
+
+def _remove_solution(names: list[str]) -> None:
+    """Remove the named methods and functions from every loaded protocol module."""
+    modules = [module for name, module in sys.modules.items() if is_protocol_module(name)]
+    for name in names:
+        for module in modules:
+            for value in list(vars(module).values()):
+                is_method = isinstance(value, type) and callable(getattr(value, name, None))
+                if is_method and name in vars(value):
+                    replace_with_stubs(value, (name,), permanently=True)
+            if isinstance(function := vars(module).get(name), types.FunctionType):
+                replace_with_stubs(Node, (function,), permanently=True)
+    gc.collect()
+
+
+def _register_cells(sources: list[tuple[str, str]]) -> None:
+    """Reassemble each cell from its statements, so that error messages can quote a line."""
+    cells: dict[str, dict[int, str]] = {}
+    for file, text in sources:
+        lines = {number: line for number, line in enumerate(text.split("\n")) if line}
+        cells.setdefault(file, {}).update(lines)
+    for file, lines in cells.items():
+        numbers = range(max(lines, default=0) + 1)
+        register_source(file, "\n".join(lines.get(number, "") for number in numbers))
+
+
+def _bind_imports(imports: list[Binding], names: dict[str, Any]) -> None:
     """Perform the imports. If an import fails, the name that it would bind stays undefined."""
     for module, name, alias in imports:
         with suppress(ImportError):
@@ -370,7 +234,7 @@ def _bind(imports: list[Binding], names: dict[str, Any]) -> None:
 
 
 class _WithoutImports(ast.NodeTransformer):
-    """Removes nested import statements whose names `_bind` has already bound."""
+    """Removes nested import statements whose names `_bind_imports` has already bound."""
 
     def __init__(self, bound: AbstractSet[str]) -> None:
         self._bound = bound
@@ -382,24 +246,24 @@ class _WithoutImports(ast.NodeTransformer):
     visit_ImportFrom = visit_Import  # noqa: N815 - the name that `ast` calls
 
 
-def _build_answer(request: dict[str, Any], names: dict[str, Any]) -> Any:
+def _build_answer(setup: dict[str, Any], names: dict[str, Any]) -> Any:
     """Run the statements and return the answer.
 
     Errors are reported only if no answer was defined.
     """
-    first: BaseException | None = None
+    first_error: BaseException | None = None
     transformer = _WithoutImports(set(names))
-    for file, source in request["sources"]:
+    for file, source in setup["sources"]:
         for statement in transformer.visit(ast.parse(source, file)).body:
             try:
                 module = ast.Module([statement], [])
                 exec(compile(module, file, "exec", LAZY_ANNOTATIONS, dont_inherit=True), names)  # noqa: S102
             except BaseException as error:  # noqa: BLE001 - reported to the student if it matters
-                first = first or error
-    if request["answer"] not in names:
-        raise first or NameError("the answer is not defined")
-    return names[request["answer"]]
+                first_error = first_error or error
+    if setup["answer"] not in names:
+        raise first_error or NameError("the answer is not defined")
+    return names[setup["answer"]]
 
 
 if __name__ == "__main__":
-    main()
+    Server(AnswerHost).serve()

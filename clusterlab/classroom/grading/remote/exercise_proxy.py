@@ -1,178 +1,262 @@
-"""Proxy classes whose methods call a student's code in the sandboxed process.
+"""Proxies for a student's answer to an exercise, which may be a class or a function.
 
-A proxy has the same fields and methods as the student's class, so the model checker and the fuzzer
-can use the proxy like any other node class. The student's code never runs in their process.
+A class's proxy has the same fields and methods as the class. Each call sends all of a node's fields
+to the sandbox, and gets back the changed fields and the effects.
 """
 
 import inspect
 import json
+import sys
 from collections.abc import Callable, Mapping
-from dataclasses import make_dataclass
-from typing import Any, NamedTuple, NoReturn
+from contextlib import suppress
+from functools import partial
+from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.classroom.grading.conversation import UNREADABLE, Learner, LeftError
-from clusterlab.classroom.grading.wire import read, vocabulary, write
+from clusterlab.classroom.grading.remote.call_cache import CallCache
+from clusterlab.classroom.grading.remote.nodes import (
+    MALFORMED,
+    define_proxy,
+    perform_effect,
+    supply_input,
+)
 from clusterlab.core.errors import NodeError
-from clusterlab.core.message import Message, Timer
-from clusterlab.core.node import Node, durable, volatile
-from clusterlab.exercises.courses import is_protocol_module
-from clusterlab.runner.timeouts import describe_line
+from clusterlab.core.node import Message, Node
+from clusterlab.core.values import is_named_tuple_or_enum
+from clusterlab.exercises.answer_code import Source
+from clusterlab.exercises.courses import added, is_protocol_module
+from clusterlab.exercises.evaluation import describe_impure_call
+from clusterlab.exercises.exercise import Exercise
+from clusterlab.exercises.markers import student_modules
+from clusterlab.exercises.state_outside_nodes import shared_state_message
+from clusterlab.runner.codec import ClassInfo, describe, trusted_class
+from clusterlab.runner.rpc import GARBLED, RemoteError, Sandbox, SandboxBrokenError
+from clusterlab.runner.timeouts import HandlerTimeout
 
-DEFINITIONS_MAX = 200
+HOST = "clusterlab.classroom.grading.remote.exercise_host"
+MESSAGE_CLASSES_MAX = 200
+ERROR_LENGTH_MAX = 400
+OVERRIDABLE = frozenset(("on_start", "on_message", "on_timer"))
+"""The methods of `Node` that a student may override. The checks rely on the others."""
 
 
-def stand_in(base: type[Node], asked: Learner, engines: frozenset[str]) -> type[Any]:
-    """Build a proxy for the student's class.
+class AnswerSandbox(Sandbox):
+    """The process that runs a student's answer.
 
     Args:
-        base: The exercise's base class.
-        asked: The process that runs the student's code.
-        engines: The methods of `Node` that the student may override.
-
-    Raises:
-        NodeError: The answer failed to load, or isn't a subclass of `base`.
+        source: The statements that define the answer.
+        base: The class that the answer must extend, or None if it may be any value.
+        hidden: The names of the methods and functions to remove from the reference solution.
+        variant: See `Sandbox`.
     """
-    description = asked.described
-    if "raised" in description:
-        raise NodeError(_error(description))
-    if "no_class" in description:
-        kind = base.__name__
-        raise NodeError(
-            f"The answer must be your own subclass: write `class My{kind}({kind}): ...`."
+
+    def __init__(
+        self,
+        source: Source,
+        base: type[Node] | None = None,
+        hidden: tuple[str, ...] = (),
+        variant: int = 0,
+    ) -> None:
+        self._arguments = source, base, hidden
+        setup = {
+            **source._asdict(),
+            "base": f"{base.__module__}:{base.__name__}" if base else "",
+            "hidden": hidden,
+            "modules": [] if base else sorted(filter(_is_loadable, sys.modules)),
+            "files": {k: v for course in added() for k, v in student_modules(course).items()},
+        }
+        super().__init__(HOST, setup, self._find_class, variant=variant, is_stateless=True)
+        self._cache = CallCache(self.exchange)
+        self._protocol_classes = _classes_visible_from(base) if base else []
+
+    @classmethod
+    def for_exercise(cls, exercise: Exercise, source: Source) -> "AnswerSandbox":
+        """Return a sandbox that lacks the parts of the solution that an exercise asks for."""
+        hidden = [part if isinstance(part, str) else part.__name__ for part in exercise.hides]
+        return cls(source, exercise.base, (*exercise.writes, *hidden))
+
+    def _find_class(self, info: ClassInfo) -> type:
+        """If a student has copied one of the protocol's classes, treat the copy as the original."""
+        similar = (cls for cls in self._protocol_classes if describe(cls).resembles(info))
+        return next(similar, None) or trusted_class(info, _is_provided)
+
+    def _call(self, method: str, *arguments: Any, ask: Callable[[int], Any] | None = None) -> Any:
+        try:
+            return self.call(method, *arguments, ask=ask, exchange=self._cache.exchange)
+        except RemoteError as error:
+            if error.name == "NotImplementedError":
+                raise NotImplementedError from None
+            if error.name == "MemoryError":
+                raise MemoryError from None
+            raise NodeError(_message(error)) from None
+
+    @property
+    def load_problem(self) -> str | None:
+        """The text of the exception that kept the answer from loading, if there was one."""
+        return self.load_error and self.load_error.text[:ERROR_LENGTH_MAX]
+
+    def class_proxy(self, base: type[Node]) -> type[Any]:
+        """Build a proxy for the student's class.
+
+        Raises:
+            NodeError: The answer failed to load, or isn't a subclass of `base`.
+        """
+        if self.load_error:
+            raise NodeError(_message(self.load_error))
+        description = self.loaded
+        if "name" not in description:
+            kind = base.__name__
+            raise NodeError(
+                f"The answer must be your own subclass: write `class My{kind}({kind}): ...`."
+            )
+        self._protocol_classes = _classes_visible_from(base)
+        for info in description["messages"][:MESSAGE_CLASSES_MAX]:
+            self._find_class(ClassInfo.parse(info))  # a message must exist before its handler
+        reserved = {name for cls in Node.__mro__ for name in vars(cls)}
+        fields = {
+            name: declaration
+            for name, declaration in description["fields"].items()
+            if not name.startswith("__") and name not in reserved
+        }
+        methods = {
+            name: self._method_proxy(name, method)
+            for name, method in description["methods"].items()
+            if not name.startswith("__") and name not in reserved - OVERRIDABLE
+            if name.startswith("on_") or hasattr(base, name)
+        }
+        return define_proxy(str(description["name"]), base, fields, methods)
+
+    def _method_proxy(self, name: str, description: Mapping[str, Any]) -> Any:
+        is_static, is_property = description["is_static"], description["is_property"]
+
+        def call_method(node: Node, *arguments: Any) -> Any:
+            reply = self._call(
+                "call_method",
+                name,
+                *_config_and_fields(node, type(node)),
+                None if is_property else list(arguments),
+                ask=partial(supply_input, node),
+            )
+            return _apply(node, reply)
+
+        def call_static(*arguments: Any) -> Any:
+            return self._call("call_static", name, list(arguments))
+
+        proxy: Callable[..., Any] = call_static if is_static else call_method
+        if description["is_empty"]:
+            proxy = lambda *_: None  # noqa: E731 - an empty function, like the student's
+        proxy.__name__ = proxy.__qualname__ = name
+        vars(proxy)["__signature__"] = _signature(description["parameters"])
+        if description["calls_super"]:
+            vars(proxy)["__wrapped__"] = None  # marks an intentional override
+        if is_property:
+            return property(proxy)
+        return staticmethod(proxy) if is_static else proxy
+
+    def function_proxy(self) -> Callable[..., Any]:
+        """Build a proxy for the student's predicate. `loaded` must have the key "function"."""
+        name = str(self.loaded["function"])
+
+        def predicate(*states: GlobalState | NodeView) -> Any:
+            def messages(_: int) -> list[Any]:  # the model checker records this access
+                return [list(envelope) for envelope in states[0].messages]
+
+            return self._call("call_predicate", name, [*map(_snapshot, states)], ask=messages)
+
+        predicate.__name__ = name
+        return predicate
+
+    def impurity(self) -> str:
+        """Return a message if the answer used the system clock, `random` or shared state, or ""."""
+        with suppress(NodeError, *MALFORMED):
+            calls, variable = self.call("impurities")
+            for call in map(str, calls):
+                return describe_impure_call(
+                    "chance" if call.startswith("random") else "clock", call
+                )
+            return shared_state_message(str(variable))
+        return ""
+
+    def nondeterminism(self) -> str:
+        """Repeat every call in a new process. Return a message if a result differs, or "".
+
+        This reveals any state kept outside the nodes, and any use of clocks or random numbers.
+        """
+        with AnswerSandbox(*self._arguments, variant=1) as other:
+            call = self._cache.first_difference(other.exchange)
+        if call is None:
+            return ""
+        _, name, *_ = json.loads(call)
+        return (
+            f"{name} behaved differently in two calls with the same fields and arguments. A "
+            "handler must be deterministic: use `self.now_ms` for the time and "
+            "`self.choose(options)` for random choices, and keep all state in the node's fields."
         )
-    own: dict[str, Any] = {}
-    for name, fields in description["tuples"][:DEFINITIONS_MAX]:
-        own[name] = NamedTuple(name, [(field, Any) for field in fields])
-    for name, fields, frozen in description.get("records", ())[:DEFINITIONS_MAX]:
-        own[name] = make_dataclass(name, fields, frozen=bool(frozen))
-    before = vocabulary({}, base)
-    for name, bases, fields in description["messages"][:DEFINITIONS_MAX]:
-        is_timer = "Timer" in bases
-        alike = (one for one in before.get(name, ()) if issubclass(one, Timer) == is_timer)
-        if not any(_field_names(one) == fields for one in alike):
-            parent = Timer if is_timer else Message
-            own[name] = type(name, (parent,), {"__annotations__": dict.fromkeys(fields, object)})
-    known = vocabulary(own, base)
-    body: dict[str, Any] = {"__module__": "__main__", "__annotations__": {}}
-    nodes = {name for cls in Node.__mro__ for name in vars(cls)}  # the checks rely on these
-    for name, (kind, *initial) in description["fields"].items():
-        if name.startswith("__") or name in nodes:
-            continue
-        body["__annotations__"][name] = object
-        if initial:
-            value = read(initial[0], known)
-            declare = {"durable": durable, "volatile": volatile}.get(kind)
-            body[name] = declare(value) if declare else value
-    for name, spec in description["methods"].items():
-        if name.startswith("__") or (name in nodes and name not in engines):
-            continue
-        if name.startswith("on_") or hasattr(base, name):
-            body[name] = _method(name, spec, asked, known)
-    return type(str(description["name"]), (base,), body)
 
 
-def _field_names(kind: Any) -> list[str]:
-    """Return the field names of a message or a named tuple."""
-    fields: Any = getattr(kind, "_fields", None) or getattr(kind, "__dataclass_fields__", ())
-    return list(fields)
+def _is_loadable(module: str) -> bool:
+    return is_protocol_module(module) and ".lab_" not in module
 
 
-def _method(name: str, spec: Mapping[str, Any], process: Learner, known: Any) -> Any:
-    """Build a method that forwards each call to the student's process."""
-    is_property = bool(spec["property"])
+def _is_provided(module: str) -> bool:
+    return module.startswith("clusterlab.core") or is_protocol_module(module)
 
-    def run(node: Node, *arguments: Any) -> Any:
-        own = node.__dict__
-        made = json.dumps({k: write(own[k]) for k in sorted(node._config)})
-        fields = {k: write(own[k]) for k in node._durable + node._volatile}
-        given = None if is_property else [write(one) for one in arguments]
-        inputs = list[int]()
-        while True:
-            reply = process.ask(name, made, fields, given, inputs)
-            if "raised" in reply:
-                _raise(reply)
-            if "wants" not in reply:
-                return _apply(node, reply, known)
-            options = int(reply["wants"])
-            inputs.append(node.choose(range(options)) if options else node.now_ms)
 
-    def run_static(*arguments: Any) -> Any:
-        reply = process.ask(name, "", None, [write(one) for one in arguments], [])
-        if "raised" in reply:
-            _raise(reply)
-        return read(reply["value"], known)
-
-    made: Callable[..., Any] = run_static if spec["static"] else run
-    if spec["empty"]:
-        made = lambda *_: None  # noqa: E731 - an empty function, like the student's
-    made.__name__ = made.__qualname__ = name
-    takes = [
-        inspect.Parameter(
-            one, inspect._ParameterKind(kind), default=None if default else inspect.Parameter.empty
-        )
-        for one, kind, default in spec["takes"]
+def _classes_visible_from(base: type[Node]) -> list[type]:
+    """Return the messages, NamedTuples and enums in the modules of a class and of its bases."""
+    modules = [sys.modules[cls.__module__] for cls in base.__mro__ if _is_provided(cls.__module__)]
+    classes = (value for one in modules for value in vars(one).values() if isinstance(value, type))
+    return [
+        cls
+        for cls in classes
+        if (issubclass(cls, Message) and cls is not Message) or is_named_tuple_or_enum(cls)
     ]
-    vars(made)["__signature__"] = inspect.Signature(takes)
-    if spec["super"]:
-        vars(made)["__wrapped__"] = None  # marks an intentional override
-    if is_property:
-        return property(made)
-    return staticmethod(made) if spec["static"] else made
 
 
-def function(asked: Learner) -> Callable[..., Any]:
-    """Build a function that forwards each call to the student's process."""
-    name = str(asked.described["function"])
-
-    def run(*moment: GlobalState | NodeView) -> Any:
-        shown = [_serialize(one) for one in moment]
-        reply = asked.ask(name, shown, None)
-        if "wants" in reply:
-            messages = moment[0].messages  # this access is recorded
-            reply = asked.ask(name, shown, [write(tuple(one)) for one in messages])
-        if "raised" in reply:
-            _raise(reply)
-        return reply.get("value")
-
-    run.__name__ = name
-    return run
-
-
-def _serialize(moment: GlobalState | NodeView) -> list[Any]:
-    """Serialize each node's name, class, configuration and fields, and which nodes are up."""
-    views, up = (
-        (moment.nodes, sorted(moment.up)) if isinstance(moment, GlobalState) else ((moment,), None)
+def _signature(parameters: list[Any]) -> inspect.Signature:
+    empty, kinds = inspect.Parameter.empty, inspect._ParameterKind
+    return inspect.Signature(
+        [
+            inspect.Parameter(name, kinds(kind), default=None if has_default else empty)
+            for name, kind, has_default in parameters
+        ]
     )
+
+
+def _config_and_fields(node: Node, cls: type[Node]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the settings that `cls` declares, and all durable and volatile fields."""
+    values = vars(node)
+    config = {name: values[name] for name in sorted(cls._config)}
+    return config, {name: values[name] for name in node._durable + node._volatile}
+
+
+def _snapshot(state: GlobalState | NodeView) -> list[Any]:
+    """Return each node's class, settings and fields, and which nodes of a cluster are up."""
+    is_cluster = isinstance(state, GlobalState)
     nodes = []
-    for node in (view._node for view in views):
-        provided = (one for one in type(node).__mro__ if is_protocol_module(one.__module__))
-        cls: Any = next(provided, type(node))
-        config = {name: write(node.__dict__[name]) for name in sorted(cls._config)}
-        fields = {name: write(node.__dict__[name]) for name in node._durable + node._volatile}
-        nodes.append([node.id, cls.__module__, cls.__name__, config, fields])
-    return [nodes, up]
+    for view in state.nodes if is_cluster else (state,):
+        node = view._node
+        provided = (cls for cls in type(node).__mro__ if is_protocol_module(cls.__module__))
+        cls = next(provided, type(node))
+        nodes.append([cls.__module__, cls.__name__, *_config_and_fields(node, cls)])
+    return [nodes, sorted(state.up) if is_cluster else None]
 
 
-def _apply(node: Node, reply: Mapping[str, Any], known: Any) -> Any:
-    """Apply a remote call's field changes and effects to the node, and return the call's result."""
-    effects: dict[str, Callable[..., None]] = {"Send": node.send, "SetTimer": node.set_timer}
-    effects |= {"CancelTimer": node.cancel_timer, "Note": node.note}
+def _apply(node: Node, reply: Any) -> Any:
+    """Apply a call's field changes and effects to the node, and return the call's result."""
     try:
-        for field, value in reply["fields"].items():
-            _assign(node, field, read(value, known))
-        for kind, *parts in reply["did"]:
-            effects[kind](*(read(one, known) for one in parts))
-        return read(reply["value"], known)
-    except (AttributeError, LookupError, TypeError, ValueError) as error:
-        raise LeftError(UNREADABLE) from error
+        value, changed, effects = reply
+        for field, new in changed.items():
+            _assign(node, field, new)
+        for effect in effects:
+            perform_effect(node, *effect)
+    except MALFORMED as error:
+        raise SandboxBrokenError(GARBLED) from error
+    return value
 
 
 def _assign(node: Node, field: str, value: Any) -> None:
-    """Set a field.
-
-    A dict, list or set is updated in place, since the caller may hold a reference to it.
-    """
+    """Set a field. A container is updated in place, since the caller may hold a reference to it."""
     before: Any = node.__dict__[field]
     if type(before) is not type(value) or not isinstance(value, dict | list | set):
         setattr(node, field, value)
@@ -181,24 +265,7 @@ def _assign(node: Node, field: str, value: Any) -> None:
     before.extend(value) if isinstance(before, list) else before.update(value)
 
 
-def _raise(reply: Mapping[str, Any]) -> NoReturn:
-    """Re-raise the exception from the student's method."""
-    if reply["raised"] == "NotImplementedError":
-        raise NotImplementedError
-    if reply["raised"] == "MemoryError":
-        raise MemoryError
-    raise NodeError(_error(reply))
-
-
-def _error(reply: Mapping[str, Any]) -> str:
-    text = str(reply["text"])
-    if reply["raised"] == "ClusterlabError":
-        return text
-    where = ""
-    if reply["at"]:
-        function, file, line = reply["at"]
-        code = _error.__code__.replace(co_name=str(function), co_filename=str(file))
-        where = f" in {describe_line(code, int(line))}"
-    if reply["raised"] == "HandlerTimeout":
-        return f"Your code doesn't terminate{where}. Look for an infinite loop."
-    return f"Your code raised {reply['raised']} ({text}){where}."
+def _message(error: RemoteError) -> str:
+    if error.name == HandlerTimeout.__name__:
+        return f"Your code doesn't terminate{error.location}. Look for an infinite loop."
+    return error.describe(ERROR_LENGTH_MAX)

@@ -10,13 +10,11 @@ import builtins
 import functools
 import importlib
 import inspect
-import linecache
-import posixpath
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from importlib.abc import Loader, MetaPathFinder
+from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from pkgutil import resolve_name
@@ -26,10 +24,11 @@ from typing import Any, NoReturn
 from clusterlab.core.errors import PROTOCOLS_DIR, NodeError
 from clusterlab.core.node import Node
 from clusterlab.exercises.answer_imports import STANDARD_MODULES
+from clusterlab.runner.importer import MemoryImporter, register_source
 
 ROOT = "/submission"
 """The folder in which the student's files appear to be."""
-_KIT = "clusterlab"
+_PACKAGE = "clusterlab"
 PROVIDED = "clusterlab.project.provided"
 _AVAILABLE = re.compile(
     r"clusterlab\.((core|protocols)(\.\w+)*|project(\.(client|operations|provided))?)"
@@ -52,13 +51,13 @@ def _imports(tree: ast.AST) -> Iterator[str]:
     aliases = [alias for node in nodes if isinstance(node, ast.Import) for alias in node.names]
     yield from (alias.name for alias in aliases)
     # After `import clusterlab as cl`, `cl.Raft` imports a module too.
-    kit_names = {_KIT, *(alias.asname for alias in aliases if alias.name == _KIT)}
+    package_names = {_PACKAGE, *(alias.asname for alias in aliases if alias.name == _PACKAGE)}
     for node in nodes:
         if isinstance(node, ast.ImportFrom) and node.module and not node.level:
             yield node.module
             yield from (f"{node.module}.{alias.name}" for alias in node.names)
-        elif isinstance(node, ast.Attribute) and getattr(node.value, "id", "") in kit_names:
-            yield f"{_KIT}.{node.attr}"
+        elif isinstance(node, ast.Attribute) and getattr(node.value, "id", "") in package_names:
+            yield f"{_PACKAGE}.{node.attr}"
 
 
 class Unavailable(ModuleType):
@@ -82,40 +81,26 @@ class Unavailable(ModuleType):
         )
 
 
-class _Importer(MetaPathFinder, Loader):
+class _ProjectImporter(MemoryImporter):
+    """Imports the student's files, and placeholders for the packages in `unavailable`."""
+
     def __init__(self, files: Mapping[str, str], unavailable: set[str]) -> None:
-        self._files = {f"{ROOT}/{path}": text for path, text in files.items()}
+        super().__init__(ROOT, files)
         self._unavailable = unavailable
-        for path, text in self._files.items():  # so that error messages can quote a line
-            linecache.cache[path] = (0, None, [f"{line}\n" for line in text.split("\n")], path)
+        for path, text in self.files.items():
+            register_source(path, text)
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, *_: Any, **__: Any
     ) -> ModuleSpec | None:
-        last = fullname.rpartition(".")[2]
-        folders = sys.path if path is None else path
-        stems = [posixpath.normpath(posixpath.join(ROOT, folder, last)) for folder in folders]
-        for stem in stems:
-            for file in (f"{stem}/__init__.py", f"{stem}.py"):
-                if file in self._files:
-                    return self._spec(fullname, file, None if file == f"{stem}.py" else [stem])
-        if fullname.partition(".")[0] in self._unavailable:
+        spec = super().find_spec(fullname, path)
+        is_file = spec is not None and spec.has_location
+        if not is_file and fullname.partition(".")[0] in self._unavailable:
             return ModuleSpec(fullname, self, origin="unavailable", is_package=True)
-        folders = [stem for stem in stems if any(f.startswith(f"{stem}/") for f in self._files)]
-        return self._spec(fullname, None, folders) if folders else None
-
-    def _spec(self, name: str, file: str | None, folders: list[str] | None) -> ModuleSpec:
-        spec = ModuleSpec(name, self, origin=file)
-        spec.submodule_search_locations, spec.has_location = folders, file is not None
         return spec
 
     def create_module(self, spec: ModuleSpec) -> ModuleType | None:
         return Unavailable(spec.name) if spec.origin == "unavailable" else None
-
-    def exec_module(self, module: ModuleType) -> None:
-        file = vars(module).get("__file__")
-        if file is not None:
-            exec(compile(self._files[file], file, "exec", dont_inherit=True), vars(module))  # noqa: S102
 
 
 def install(files: Mapping[str, str], imports: Sequence[str], *, allows_provided: bool) -> None:
@@ -130,24 +115,24 @@ def install(files: Mapping[str, str], imports: Sequence[str], *, allows_provided
     for name in sorted({*STANDARD_MODULES, "__future__"} - unneeded):
         if f"{name}.py" not in files:
             importlib.import_module(name)
-    sys.meta_path.insert(0, _Gate())
+    sys.meta_path.insert(0, _UnavailableModuleFilter())
     for name in imports:
-        if name.startswith(f"{_KIT}."):
+        if name.startswith(f"{_PACKAGE}."):
             _preload(name)
     _disable_protocols(allows_provided=allows_provided)
     packages = {name.partition(".")[0] for name in imports} - sys.modules.keys()
     installed = {name for name in packages if find_spec(name)}
-    sys.meta_path[:] = [_Importer(files, {_KIT, *installed})]
+    sys.meta_path[:] = [_ProjectImporter(files, {_PACKAGE, *installed})]
     sys.path[:] = [ROOT]
     # The sandbox's audit hook rejects the built-in function, even for modules in memory.
     builtins.__import__ = importlib.__import__
 
 
-class _Gate(MetaPathFinder):
+class _UnavailableModuleFilter(MetaPathFinder):
     """Refuses the parts of clusterlab that aren't available in the sandbox."""
 
     def find_spec(self, fullname: str, *_: Any, **__: Any) -> None:
-        if fullname.startswith(f"{_KIT}.") and not _AVAILABLE.fullmatch(fullname):
+        if fullname.startswith(f"{_PACKAGE}.") and not _AVAILABLE.fullmatch(fullname):
             raise ModuleNotFoundError(fullname)
 
 
@@ -169,7 +154,7 @@ def _disable_protocols(*, allows_provided: bool) -> None:
     modules = [
         module for name, module in sys.modules.items() if name.startswith("clusterlab.protocols.")
     ]
-    classes = {one for module in modules for one in vars(module).values() if isinstance(one, type)}
+    classes = {cls for module in modules for cls in vars(module).values() if isinstance(cls, type)}
     for cls in classes:
         if not issubclass(cls, Node) or cls.__module__ == _TOOLS:
             continue

@@ -1,36 +1,90 @@
 """Node classes whose handlers call a project's code in the sandbox.
 
-The judge keeps every node's fields, disk, timers and messages, so crashes and budgets don't depend
-on the student's process. The judge also decides which operations a client starts. A reply can only
+The checker keeps every node's fields, disk, timers and messages, so crashes and budgets don't
+depend on the student's process. It also decides which operations a client starts. A reply can only
 change the node's own fields, send messages, set timers, apply commands and finish an operation.
 """
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, ClassVar, NoReturn
 
-from clusterlab.classroom.grading.conversation import UNREADABLE
-from clusterlab.classroom.grading.projects.codec import ProposeCall
+from clusterlab.classroom.grading.remote import nodes, project_host
+from clusterlab.classroom.grading.remote.nodes import (
+    MALFORMED,
+    ProposeCall,
+    define_proxy,
+    list_effects,
+    perform_effect,
+    supply_input,
+)
 from clusterlab.classroom.grading.remote.project_host import CLIENT_FIELDS
-from clusterlab.classroom.grading.remote.spot_check import Incarnation, Sandbox, SpotCheck
-from clusterlab.core.delays import Distribution
+from clusterlab.classroom.grading.remote.project_imports import imported_names
+from clusterlab.classroom.grading.remote.spot_check import Incarnation, SpotCheck
+from clusterlab.core import delays, history, spec
 from clusterlab.core.effects import CancelTimer, Send, SetTimer
 from clusterlab.core.errors import NodeError
 from clusterlab.core.history import Invoke, Invoked, Returned
-from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer
 from clusterlab.core.replica import ReplicaState
 from clusterlab.core.values import copy_value
+from clusterlab.project import client, operations
 from clusterlab.project.client import OperationDue, ProjectClient
 from clusterlab.project.code import Code
 from clusterlab.project.systems import CLIENTS
+from clusterlab.runner.codec import trusted_class
+from clusterlab.runner.rpc import GARBLED, LIMITS, RemoteError, Sandbox
+from clusterlab.runner.timeouts import HandlerTimeout
 
+CPU_S = 600
+"""The CPU time limit for a sandboxed process."""
 FIELDS_MAX = 1_000
+ERROR_LENGTH_MAX = 1_000
 FORGED = (
     "Your code interferes with the test's operations. Only a client can report a result, by "
     "calling `finish`. If a client overrides `on_start`, `on_message` or `on_timer`, it must also "
     "call the inherited method."
 )
-_MALFORMED = (AttributeError, LookupError, TypeError, ValueError)
+
+_SHARED_MODULES = {module.__name__ for module in (client, delays, history, nodes, operations, spec)}
+"""The modules whose classes are the same at both ends. All other classes become placeholders."""
+
+
+class ProjectSandbox(Sandbox):
+    """The process that runs a project's nodes.
+
+    Args:
+        files: The source of each of the student's modules, by its path relative to `store.py`.
+        allows_provided: Whether the provided `Replica` may run.
+        variant: See `Sandbox`.
+    """
+
+    limits = LIMITS._replace(cpu_s=CPU_S)
+    killed_message = (
+        f"Your code crashed Python, or used more than {CPU_S // 60} minutes of CPU time in this "
+        "stage."
+    )
+
+    def __init__(
+        self, files: Mapping[str, str], *, allows_provided: bool, variant: int = 0
+    ) -> None:
+        setup = {"files": files, "imports": imported_names(files), "provided": allows_provided}
+        find_class = partial(trusted_class, is_trusted=_SHARED_MODULES.__contains__)
+        super().__init__(project_host.__name__, setup, find_class, variant=variant)
+
+
+@dataclass
+class _Instance:
+    """A node whose current state the sandbox has."""
+
+    node: Node
+    incarnation: Incarnation | None
+    repeatable: dict[tuple[NodeId | None, Message | None], Any] = field(default_factory=dict)
+    """The replies to the repeatable steps since the node's state last changed, by their events.
+
+    Many steps, such as heartbeats and retries, are answered from here without a call.
+    """
 
 
 class SandboxedCode(Code):
@@ -39,7 +93,7 @@ class SandboxedCode(Code):
     def __init__(self, sandbox: Sandbox, spot_check: SpotCheck) -> None:
         self._sandbox, self._spot_check = sandbox, spot_check
         self._new_nodes: dict[str, Any] = {}
-        self._running: dict[NodeId, tuple[Node, Incarnation | None]] = {}
+        self._running: dict[NodeId, _Instance] = {}
         self.declared: list[tuple[Any, ...]] = []
         """The arguments with which each class was declared in the sandbox."""
         self.uses_provided = False
@@ -49,16 +103,20 @@ class SandboxedCode(Code):
     def node_class(self, name: str, *settings: str, methods: tuple[str, ...] = ()) -> Any:
         """Return a proxy for one of the student's classes. See `Code.node_class`."""
         self.declared.append((name, list(settings), list(methods)))
-        saved, unsaved, has_status, is_provided = self._call("declare", *self.declared[-1])
-        if not (0 <= saved <= FIELDS_MAX and 0 <= unsaved <= FIELDS_MAX):
+        durable_count, volatile_count, has_status, is_provided = self._call(
+            "declare", *self.declared[-1]
+        )
+        if not (0 <= durable_count <= FIELDS_MAX and 0 <= volatile_count <= FIELDS_MAX):
             self.fail(f"{name} has more than {FIELDS_MAX:,} fields.")
         self.uses_provided |= bool(is_provided)
         # The student's names for the fields could hide attributes that the tests rely on.
-        names = tuple(f"field_{position}" for position in range(saved + unsaved))
+        names = tuple(f"field_{position}" for position in range(durable_count + volatile_count))
+        fields = {
+            **dict.fromkeys(settings, ("config",)),
+            **dict.fromkeys(names[:durable_count], ("durable", None)),
+            **dict.fromkeys(names[durable_count:], ("volatile", None)),
+        }
         body: dict[str, Any] = {
-            "__annotations__": dict.fromkeys((*settings, *names), object),
-            **{field: durable(None) for field in names[:saved]},
-            **{field: volatile(None) for field in names[saved:]},
             "_code": self,
             "_class_name": name,
             "_field_names": names,
@@ -68,7 +126,7 @@ class SandboxedCode(Code):
             body["replica_state"] = lambda node: node._replica
         if has_status:
             body["status"] = lambda node: node._status
-        return type(name, (_Client if name.endswith("Client") else _Proxy,), body)
+        return define_proxy(name, _Client if name.endswith("Client") else _Proxy, fields, body)
 
     def fail(self, message: str) -> NoReturn:
         """Fail the test."""
@@ -78,6 +136,8 @@ class SandboxedCode(Code):
     def _call(self, method: str, *arguments: Any, **options: Any) -> Any:
         try:
             return self._sandbox.call(method, *arguments, **options)
+        except RemoteError as error:
+            self.fail(_message(error))
         except NodeError as error:
             self.fail(str(error))
 
@@ -90,23 +150,28 @@ class SandboxedCode(Code):
 
     def step(self, node: "_Proxy", src: NodeId | None, m: Message | None) -> Any:
         """Run a step of a node in the sandbox, and return the reply."""
-        running, incarnation = self._running.get(node.id, (None, None))
-        load = None
-        if running is not node:  # a restart or a copy, whose fields the sandbox doesn't have
+        instance, restore = self._running.get(node.id), None
+        if instance is None or instance.node is not node:  # a restart or a copy
             names = (*node._field_names, *(CLIENT_FIELDS if isinstance(node, _Client) else ()))
-            load = [node._class_name, node._settings(), [copy_value(vars(node)[n]) for n in names]]
-            incarnation = self._spot_check.begin()
-            self._running[node.id] = node, incarnation
-        choices: list[int] = []
+            values = [copy_value(vars(node)[name]) for name in names]
+            restore = [node._class_name, node._settings(), values]
+            instance = self._running[node.id] = _Instance(node, self._spot_check.begin())
+        elif instance.repeatable and (reply := instance.repeatable.get((src, m))):
+            return reply
+        inputs: list[int] = []
 
-        def choose(count: int) -> int:
-            choices.append(node.choose(range(count)))
-            return choices[-1]
+        def ask(count: int) -> int:
+            inputs.append(supply_input(node, count))
+            return inputs[-1]
 
-        arguments = (node.id, load, src, m, node.now_ms)
-        reply = self._call("step", *arguments, choose=choose)
-        if incarnation is not None:
-            incarnation.steps.append((arguments, choices, reply))
+        arguments = (node.id, restore, src, m, node.now_ms)
+        reply = self._call("step", *arguments, ask=ask)
+        if instance.incarnation is not None:
+            instance.incarnation.steps.append((arguments, inputs, reply))
+        if type(reply) is list and reply[-1:] == [True]:
+            instance.repeatable[src, m] = reply
+        else:
+            instance.repeatable.clear()
         return reply
 
 
@@ -118,12 +183,12 @@ class _Proxy(Node):
 
     def __post_init__(self) -> None:
         values, replica, status, has_log = self._code.new_node(self)
-        own = vars(self)
-        own.update(zip(self._field_names, copy_value(values), strict=True))
-        own.update(_replica=None, _status=status or {})
+        attributes = vars(self)
+        attributes.update(zip(self._field_names, copy_value(values), strict=True))
+        attributes.update(_replica=None, _status=status or {})
         self._set_replica(replica)
-        if own["_replica"] is not None and not has_log:
-            own["_replica"] = own["_replica"]._replace(log=None)
+        if attributes["_replica"] is not None and not has_log:
+            attributes["_replica"] = attributes["_replica"]._replace(log=None)
 
     def _settings(self) -> dict[str, Any]:
         return {name: vars(self)[name] for name in sorted(self._config)}
@@ -143,21 +208,23 @@ class _Proxy(Node):
     def _step(self, src: NodeId | None, m: Message | None) -> bool:
         """Run a step in the sandbox and copy its outcome. Return what `propose` returned."""
         reply = self._code.step(self, src, m)
-        own = vars(self)
+        attributes = vars(self)
         try:
-            changes, effects, replica, status, is_accepted = reply
+            changes, effects, replica, status, is_accepted, _ = reply
             for position, keep, value in changes:
                 name = self._field_names[position]
-                own[name] = value if keep is None else _spliced(own[name], keep, value)
+                attributes[name] = (
+                    value if keep is None else _spliced(attributes[name], keep, value)
+                )
             if replica is not None:
                 self._set_replica(replica)
             if status is not None:
-                own["_status"] = dict(status)
-            self._check_operations(src, m, [one for one in effects if _is_bookkeeping(one)])
+                attributes["_status"] = dict(status)
+            self._check_operations(src, m, [*filter(_is_bookkeeping, effects)])
             for effect in effects:
                 self._perform(*effect)
-        except _MALFORMED:
-            self._code.fail(UNREADABLE)
+        except MALFORMED:
+            self._code.fail(GARBLED)
         return bool(is_accepted)
 
     def _set_replica(self, replica: Sequence[Any]) -> None:
@@ -173,20 +240,14 @@ class _Proxy(Node):
             self._code.fail(FORGED)
 
     def _perform(self, kind: str, *parts: Any) -> None:
-        if kind == "Send":
-            if self._is_probed and parts[0] in CLIENTS:  # these clients belong to the test
-                self._code.fail(FORGED)
-            self.send(*parts)
-        elif kind == "SetTimer":
-            timer, delay = parts
-            # The constructor validates the parameters.
-            self.set_timer(timer, replace(delay) if isinstance(delay, Distribution) else delay)  # type: ignore[type-var]
-        elif kind == "CancelTimer":
-            self.cancel_timer(*parts)
+        if kind == "Send" and self._is_probed and parts[0] in CLIENTS:  # they belong to the test
+            self._code.fail(FORGED)
         elif kind == "Apply" and self._is_probed:
             self.apply(*parts)  # type: ignore[attr-defined]
-        else:
+        elif kind == "Note":
             self.note("the student's note")  # properties read notes, so the content is dropped
+        else:
+            perform_effect(self, kind, *parts)
 
 
 class _Client(_Proxy, ProjectClient):
@@ -195,8 +256,8 @@ class _Client(_Proxy, ProjectClient):
 
     def _check_operations(self, src: NodeId | None, m: Any, effects: list[Any]) -> None:
         """Run `ProjectClient`'s own code here, and require the same effects from the sandbox."""
-        own = vars(self)
-        outbox, own["_outbox"] = own["_outbox"], []
+        attributes = vars(self)
+        outbox, attributes["_outbox"] = attributes["_outbox"], []
         if m is None:
             ProjectClient.on_start(self)
         elif src == WORLD and isinstance(m, Invoke):
@@ -206,8 +267,8 @@ class _Client(_Proxy, ProjectClient):
         for effect in effects:
             if isinstance(effect[-1], Returned) and self.operation is not None:
                 self.finish(effect[-1].value)
-        expected, own["_outbox"] = own["_outbox"], outbox
-        if effects != [[kind.__name__, *parts] for kind, *parts in expected]:
+        expected, attributes["_outbox"] = attributes["_outbox"], outbox
+        if effects != list_effects(expected):
             self._code.fail(FORGED)
 
 
@@ -221,3 +282,11 @@ def _is_bookkeeping(effect: list[Any]) -> bool:
         return isinstance(effect[2], Invoked | Returned) and effect[1] == WORLD
     is_timer = effect[0] in (SetTimer.__name__, CancelTimer.__name__)
     return is_timer and isinstance(effect[1], OperationDue)
+
+
+def _message(error: RemoteError) -> str:
+    if error.name == MemoryError.__name__:
+        return "Your code ran out of memory. Look for something that grows without limit."
+    if error.name == HandlerTimeout.__name__:
+        return f"A handler never returns. Look for an infinite loop in {error.text}"
+    return str(error)[:ERROR_LENGTH_MAX]

@@ -17,7 +17,7 @@ from clusterlab.project.runner import seeds_of
 from clusterlab.project.stage import ProjectTest, Stage
 from clusterlab.project.stages import STAGES, find_stage, find_tests
 
-JUDGE = "clusterlab.classroom.grading.checkers.project:judge"
+CHECKER = "clusterlab.classroom.grading.checkers.project:check_stage"
 TIME_FACTOR = 3
 """How many times longer than an exercise a stage may take."""
 SOURCE_MAX = 2_000_000
@@ -76,7 +76,7 @@ class ProjectTask(Task):
         files = _project_files(work)
         if not files or _size(files) > SOURCE_MAX:
             return []
-        common = {"judge": JUDGE, "time_factor": TIME_FACTOR, "reports_parts": True, "files": files}
+        common = {"checker": CHECKER, "time_factor": TIME_FACTOR, "files": files}
         return [
             Candidate(
                 {**common, "stage": stage.number, "seeds": {t.id: self.seeds(t) for t in tests}}

@@ -18,8 +18,8 @@ class Candidate(NamedTuple):
     request: Request
     """The input of the process that checks the answer, as JSON data.
 
-    `request["judge"]` can name the function that the process calls, as "module:function". The
-    function takes the request and returns the verdict. By default, it checks an exercise.
+    `request["checker"]` can name the function that the process calls, as "module:function" (see
+    `checkers.worker`). The default checks an exercise.
     """
     error: str = ""
     """Why the answer can't be checked. If this is set, the answer fails without a check."""

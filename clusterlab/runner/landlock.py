@@ -72,7 +72,7 @@ def restrict() -> None:
     os.close(ruleset)
 
 
-def sandboxed(command: list[str]) -> list[str]:
+def restricted_command(command: list[str]) -> list[str]:
     """The command line that runs `command` under Landlock, if Landlock is available."""
     return [sys.executable, "-I", "-S", __file__, *command] if version() else command
 
