@@ -332,7 +332,7 @@ def test_a_prestarted_worker_checks_one_answer_and_exits(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(subprocess_check, "Job", None)  # no other process may be started
         sentence = check_exercise("12/merge", Borrows).sentence
-    assert "merged" in sentence
+    assert "latest_versions" in sentence
     assert "is part of what this exercise asks you to write" in sentence
     assert ready.popen.returncode is not None
     assert not subprocess_check._waiting

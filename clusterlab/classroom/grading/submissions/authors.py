@@ -24,7 +24,7 @@ from clusterlab.classroom.grading.submissions import layouts
 from clusterlab.classroom.grading.submissions.archives import GRADED, SUBMISSION_MIB, Entry
 from clusterlab.classroom.grading.submissions.layouts import GRADESCOPE_METADATA, Student, Upload
 from clusterlab.project.code import FILE as PROJECT_FILE
-from clusterlab.workspace.my_labs import lab_names as lab_names
+from clusterlab.workspace.my_labs import lab_names
 
 BY_NAME = "folder and file names"
 """The layout in which students have no IDs."""
