@@ -166,7 +166,7 @@ def test_ray_applies_and_records_every_fault():
 
 
 def test_a_counterexample_has_the_declared_types():
-    @always
+    @always("the logs are short")
     def is_short(world):
         return len(world["a"].log) + len(world["b"].log) < 4
 
