@@ -2,12 +2,8 @@
 
 The names in their `__all__` are supported in all future releases. Everything else is internal.
 The labs and the manual import only from these modules, and the API reference lists them.
+A module is public only if it is listed here, so add one only when a lab or the manual needs it.
 """
-
-from pathlib import Path
-from pkgutil import iter_modules
-
-_PROTOCOLS = iter_modules([str(Path(__file__).parent / "protocols")], "clusterlab.protocols.")
 
 PUBLIC_MODULES = (
     "clusterlab",
@@ -49,5 +45,39 @@ PUBLIC_MODULES = (
     "clusterlab.project",
     "clusterlab.project.provided",
     "clusterlab.interviews.incidents",
-    *(protocol.name for protocol in _PROTOCOLS),
+    "clusterlab.protocols.active_active",
+    "clusterlab.protocols.asynchronous",
+    "clusterlab.protocols.byzantine",
+    "clusterlab.protocols.calls",
+    "clusterlab.protocols.client",
+    "clusterlab.protocols.clocks",
+    "clusterlab.protocols.computing",
+    "clusterlab.protocols.convergent",
+    "clusterlab.protocols.crdt",
+    "clusterlab.protocols.delivery",
+    "clusterlab.protocols.distinguished_proposer",
+    "clusterlab.protocols.dynamo",
+    "clusterlab.protocols.election",
+    "clusterlab.protocols.failover",
+    "clusterlab.protocols.lease",
+    "clusterlab.protocols.load_balancing",
+    "clusterlab.protocols.lock_service",
+    "clusterlab.protocols.log_shipping",
+    "clusterlab.protocols.membership",
+    "clusterlab.protocols.monitoring",
+    "clusterlab.protocols.multi_paxos",
+    "clusterlab.protocols.paxos",
+    "clusterlab.protocols.primary_backup",
+    "clusterlab.protocols.raft",
+    "clusterlab.protocols.records",
+    "clusterlab.protocols.replicated_log",
+    "clusterlab.protocols.replication",
+    "clusterlab.protocols.sharding",
+    "clusterlab.protocols.shared_storage",
+    "clusterlab.protocols.snapshot",
+    "clusterlab.protocols.storage",
+    "clusterlab.protocols.systems",
+    "clusterlab.protocols.transactions",
+    "clusterlab.protocols.two_phase_commit",
+    "clusterlab.protocols.view_service",
 )

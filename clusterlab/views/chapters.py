@@ -19,6 +19,7 @@ from typing import NamedTuple, TypeAlias
 from clusterlab.core.cluster import LEADER_ROLES
 from clusterlab.core.errors import TraceError
 from clusterlab.core.faults import Fault, MessageFault, Partition
+from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import WORLD
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, StateEvent, endpoints
@@ -124,11 +125,11 @@ def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
         words = [event.kind, event.node]
         if event.kind in ("send", "duplicate", "deliver", "drop"):
             src, dst = endpoints(event)
-            words += [type_of(event.data["msg"]), f"from:{src}", f"to:{dst}"]
+            words += [*_names_of(event.data["msg"]), f"from:{src}", f"to:{dst}"]
         elif (
             event.kind == "fire"
         ):  # a timer's name matches when the timer fires, not when it is set
-            words.append(type_of(event.data["timer"]))
+            words += _names_of(event.data["timer"])
         elif event.kind == "note":
             words += str(event.data["name"]).split()
         elif event.kind == "state" and _takes_new_role(event, roles):
@@ -140,6 +141,11 @@ def _events_with_keywords(trace: Trace) -> Iterator[tuple[AnyEvent, set[str]]]:
         elif event.kind in ("kill", "error"):
             roles.pop(event.node, None)
         yield event, {str(word).lower() for word in words if word}
+
+
+def _names_of(message: object) -> tuple[str, ...]:
+    """The name of a message's class, followed by its other name if it was renamed."""
+    return (type_of(message), *class_names(type(message))[1:])
 
 
 def _validate_entry(number: int, entry: object) -> tuple[Anchor, str]:

@@ -38,7 +38,7 @@ ANSWER = "#009E73"
 HALO = "0 0 2px white, 0 0 3px white, 0 0 4px white"
 
 
-@aliases(outcome="outcome")
+@aliases(became="outcome")
 class Task(NamedTuple):
     """One execution of a task on one worker."""
 
