@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab import Cluster, Network, check_exercise, run_experiment
 from clusterlab.core.errors import ScenarioError
-from clusterlab.course.lab_19_watching_a_cluster.exercises import _rings
+from clusterlab.course.lab_19_watching_a_cluster.exercises import _firing_periods
 from clusterlab.course.lab_19_watching_a_cluster.faults import LOGS, SCENARIOS
 from clusterlab.exercises.catalog import answers, questions
 from clusterlab.experiments.detection.detection_run import DetectionRun
@@ -220,7 +220,7 @@ def test_right_alarms_are_right_in_any_nights() -> None:
     for seed in range(100, 106):
         measured = generate_nights(seed)
         for alarm in (Alarm, *answers("19/alarm")[0]):
-            rung = score_alerts(_rings(alarm, measured.samples), measured.outages)
+            rung = score_alerts(_firing_periods(alarm, measured.samples), measured.outages)
             assert all(one is not None and one <= 5 for one in rung.noticed), (seed, alarm)
             assert not rung.false, (seed, alarm)
 

@@ -54,11 +54,11 @@ def test_the_picture_of_a_question_does_not_give_the_answer(name):
 
 
 def test_lab_20_uses_every_label_and_explains_every_wrong_one():
-    found = {name: real.broken(one.history) for name, one in real.HISTORIES.items()}
-    assert set(found.values()) == set(real.WORDS)
+    found = {name: real.worst_violation(one.history) for name, one in real.HISTORIES.items()}
+    assert set(found.values()) == set(real.LABELS)
     assert real.classify(found).ok
     for name, right in found.items():
-        for word in set(real.WORDS) - {right}:
+        for word in set(real.LABELS) - {right}:
             judged = real.classify({name: word})
             assert not judged
             assert judged.sentence.startswith(f"{name} ")

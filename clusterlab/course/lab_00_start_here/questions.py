@@ -15,19 +15,19 @@ from clusterlab.core.message import Message
 from clusterlab.core.trace_events import AnyEvent, EventKind, fault_of
 from clusterlab.histories.durability import lost_writes
 
-WRITER_WAITS = 2.0
+LATENCY_FACTOR = 2.0
 """A gap between writes counts as a pause if it exceeds the median gap times this factor."""
 
 
-def _pause(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) -> bool:
+def _had_write_stall(cluster: BaseCluster, since_ms: float, until_ms: float = math.inf) -> bool:
     """Return whether a write that completed in this interval took much longer than usual."""
     acked_ms = [op.returned_ms or 0.0 for op in cluster.history.ok() if op.client == "writer"]
     waits = [(b, b - a) for a, b in pairwise(acked_ms)]
     usual = median(wait for _, wait in waits)
-    return any(since_ms <= at <= until_ms and wait > WRITER_WAITS * usual for at, wait in waits)
+    return any(since_ms <= at <= until_ms and wait > LATENCY_FACTOR * usual for at, wait in waits)
 
 
-def _last(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
+def _last_event(cluster: BaseCluster, kind: EventKind) -> AnyEvent | None:
     return next(reversed(cluster.trace.of(kind)), None)
 
 
@@ -38,24 +38,24 @@ def _leader_at(cluster: BaseCluster, at_ms: float) -> str | None:
 
 
 def leader_dies(cluster: BaseCluster) -> str | None:
-    kill = _last(cluster, "kill")
+    kill = _last_event(cluster, "kill")
     if kill is None:
         return None
     if lost_writes(cluster):
         return "writes-lost"
-    return "pause" if _pause(cluster, kill.at_ms) else "no-effect"
+    return "pause" if _had_write_stall(cluster, kill.at_ms) else "no-effect"
 
 
 def two_and_three(cluster: BaseCluster) -> str | None:
     """Report which side of the last partition holds the most recently acknowledged write."""
-    partition = _last(cluster, "partition")
+    partition = _last_event(cluster, "partition")
     if partition is None:
         return None
     done = [op.call for op in cluster.history.ok() if op.invoked_ms > partition.at_ms]
     if not done:
         return "neither-side"
     few, many = sorted(fault_of(partition, Partition).groups, key=len)
-    has = {node for node in cluster.servers if _wrote(cluster.state(node)["log"], done[-1])}
+    has = {node for node in cluster.servers if _has_written(cluster.state(node)["log"], done[-1])}
     if has >= {*few, *many}:
         return "both-sides"
     if len(has & {*many}) > len(has & {*few}):
@@ -63,7 +63,7 @@ def two_and_three(cluster: BaseCluster) -> str | None:
     return "old-leader-side"
 
 
-def _wrote(log: tuple[Any, ...], operation: Message) -> bool:
+def _has_written(log: tuple[Any, ...], operation: Message) -> bool:
     return any(item.command is not None and item.command.operation == operation for item in log)
 
 
@@ -96,7 +96,7 @@ def try_three_dead(cluster: BaseCluster) -> str | None:
 
 def try_paused_leader(cluster: BaseCluster) -> str | None:
     """Report what a leader does after being paused and resumed."""
-    pause, resume = _last(cluster, "pause"), _last(cluster, "resume")
+    pause, resume = _last_event(cluster, "pause"), _last_event(cluster, "resume")
     if pause is None or resume is None or resume.at_ms < pause.at_ms:
         return None
     if pause.node != _leader_at(cluster, pause.at_ms):
@@ -113,7 +113,7 @@ def try_majority_leader(cluster: BaseCluster) -> str | None:
 
     Returns None unless both the leader and the writer were on the majority side.
     """
-    partition = _last(cluster, "partition")
+    partition = _last_event(cluster, "partition")
     if partition is None:
         return None
     leader = _leader_at(cluster, partition.at_ms)
@@ -126,6 +126,6 @@ def try_majority_leader(cluster: BaseCluster) -> str | None:
     healed = (event.at_ms for event in cluster.trace.of("heal") if event.at_ms > partition.at_ms)
     return (
         "election-timeout"
-        if _pause(cluster, partition.at_ms, next(healed, math.inf))
+        if _had_write_stall(cluster, partition.at_ms, next(healed, math.inf))
         else "no-pause"
     )

@@ -6,7 +6,7 @@ from clusterlab.protocols.load_balancing import Coordinator
 # --- scatter-gather with a deadline --------------------------------------------------------------
 
 
-class Deadline(Coordinator):
+class DeadlineSolution(Coordinator):
     def on_done(self, src, m):
         missing = self.missing.get(m.request.number)
         if missing is not None:
@@ -19,7 +19,7 @@ class Deadline(Coordinator):
             self.respond(t.number)
 
 
-class Gathers(Coordinator):
+class TracksReceivedParts(Coordinator):
     come: dict[int, set[int]] = volatile({})
     told: set[int] = volatile(set())
 
@@ -41,13 +41,13 @@ class Gathers(Coordinator):
 # --- hedged requests -----------------------------------------------------------------------------
 
 
-class Hedge(Coordinator):
+class HedgeSolution(Coordinator):
     def on_hedge_due(self, t):
         for part in sorted(self.missing[t.number]):
             self.hedge(t.number, part, self.workers[(part + 1) % len(self.workers)])
 
 
 RIGHT = {
-    "01/deadline": (Deadline, Gathers),
-    "01/hedge": (Hedge,),
+    "01/deadline": (DeadlineSolution, TracksReceivedParts),
+    "01/hedge": (HedgeSolution,),
 }

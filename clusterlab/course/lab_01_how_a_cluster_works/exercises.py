@@ -17,12 +17,12 @@ from clusterlab.protocols.load_balancing.fan_out import DeadlineOver, HedgeDue
 from clusterlab.protocols.load_balancing.server import Finished
 
 WORKERS = ("n1", "n2", "n3")
-MANY = ("n4", "n2", "n5", "n1", "n3")
+FIVE_WORKERS = ("n4", "n2", "n5", "n1", "n3")
 """Five workers, deliberately out of order.
 
 They catch answers that assume there are three workers, or that the workers are sorted.
 """
-HAPPENS = {
+EVENT_LABELS = {
     Done: "part {m.request.key} of request {m.request.number} from {src}",
     DeadlineOver: "the deadline for request {m.number}",
     HedgeDue: "the hedging delay for request {m.number}",
@@ -33,7 +33,7 @@ def _leader(workers: tuple[str, ...] = WORKERS, **options: Any) -> Callable[[Ans
     return lambda answer: answer("leader", workers=workers, **options)
 
 
-def _scattered(requests: int) -> tuple[Event, ...]:
+def _scatter_events(requests: int) -> tuple[Event, ...]:
     """Return the events in which the leader receives and scatters `requests` requests."""
     each = (
         (Deliver("users", Work(number, "users", f"query {number}")), Fire(Finished(0)))
@@ -42,7 +42,7 @@ def _scattered(requests: int) -> tuple[Event, ...]:
     return tuple(event for events in each for event in events)
 
 
-def _part(number: int, part: int, worker: str = "") -> Deliver:
+def _part_reply(number: int, part: int, worker: str = "") -> Deliver:
     """Return the event that delivers a completed part.
 
     The sender is `worker` if that is given, and otherwise the part's owner.
@@ -64,12 +64,17 @@ def _describe_responses(_: Any, effects: Sequence[Effect]) -> str:
     return " and ".join(phrases) or "no response"
 
 
-TELLS = comes_to("send the client", "it sends", _describe_responses)
+SAME_RESPONSES = comes_to("send the client", "it sends", _describe_responses)
 
 # --- scatter-gather with a deadline --------------------------------------------------------------
 
 PARTS_AND_DEADLINES = (
-    *(_part(1, 0, "n2"), _part(1, 1), _part(1, 2), _part(2, 0)),  # n2 computes n1's part
+    *(
+        _part_reply(1, 0, "n2"),
+        _part_reply(1, 1),
+        _part_reply(1, 2),
+        _part_reply(2, 0),
+    ),  # n2 computes n1's part
     *(Fire(DeadlineOver(1)), Fire(DeadlineOver(2))),
 )
 
@@ -78,10 +83,12 @@ def _other_sizes() -> Iterator[Try]:
     """Yield tests for other cluster sizes, with and without the last part."""
     for size in (1, 2, 5, 7):
         workers = tuple(f"w{number}" for number in range(size, 0, -1))
-        parts = [_part(1, part, worker) for part, worker in enumerate(workers)]
+        parts = [_part_reply(1, part, worker) for part, worker in enumerate(workers)]
         for arrived in (parts[:-1], parts):
-            node, events = _leader(workers, deadline_ms=80), (*_scattered(1), *arrived)
-            yield Try("", node, events, TELLS, f"The number of workers is {size}.", HAPPENS)
+            node, events = _leader(workers, deadline_ms=80), (*_scatter_events(1), *arrived)
+            yield Try(
+                "", node, events, SAME_RESPONSES, f"The number of workers is {size}.", EVENT_LABELS
+            )
 
 
 def _four_workers(answer: Answer, **options: Any) -> list[Node]:
@@ -112,36 +119,36 @@ DEADLINE = Exercise(
         Try(
             "the leader responds when the last part arrives",
             _leader(deadline_ms=50),
-            (*_scattered(1), _part(1, 0), _part(1, 1), _part(1, 2)),
-            TELLS,
+            (*_scatter_events(1), _part_reply(1, 0), _part_reply(1, 1), _part_reply(1, 2)),
+            SAME_RESPONSES,
             "`self.respond(number)` combines the parts received so far and sends the response.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
         Try(
             "the leader waits while parts are missing",
             _leader(deadline_ms=50),
-            (*_scattered(1), _part(1, 2)),
-            TELLS,
+            (*_scatter_events(1), _part_reply(1, 2)),
+            SAME_RESPONSES,
             "Two of the three parts are still outstanding, and the deadline hasn't passed.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
         Try(
             "the leader sends a partial response at the deadline",
             _leader(deadline_ms=50),
-            (*_scattered(1), _part(1, 0), _part(1, 2), Fire(DeadlineOver(1))),
-            TELLS,
+            (*_scatter_events(1), _part_reply(1, 0), _part_reply(1, 2), Fire(DeadlineOver(1))),
+            SAME_RESPONSES,
             "A prompt response with two parts is more useful than a complete one much later.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
     ),
     looks=(
         in_every_case(
             "parts of two requests arrive in any order, including duplicates and late arrivals",
             _leader(deadline_ms=50),
-            lambda: in_every_order(PARTS_AND_DEADLINES, 4, TELLS, _scattered(2)),
+            lambda: in_every_order(PARTS_AND_DEADLINES, 4, SAME_RESPONSES, _scatter_events(2)),
             "Respond to each request exactly once, either when all its parts have arrived or at "
             "its deadline.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
         ByHand("the leader handles any number of workers", _other_sizes),
     ),
@@ -157,7 +164,7 @@ def _describe_requests(_: Any, effects: Sequence[Effect]) -> str:
     return f"{', '.join(phrases) or 'nothing'}{''.join(sorted(numbers))}"
 
 
-ASKS = comes_to("request", "it requests", _describe_requests, "missing")
+SAME_REQUESTS = comes_to("request", "it requests", _describe_requests, "missing")
 
 
 def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
@@ -168,9 +175,9 @@ def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
     count = range(len(workers))
     for number, other in ((1, 2), (2, 1)):
         for arrived in (some for n in count for some in combinations(count, n)):
-            parts = [_part(number, part, workers[part]) for part in arrived]
-            others = [_part(other, part, workers[part]) for part in (0, 1)]
-            yield (*_scattered(2), *parts, *others, Fire(HedgeDue(number))), ASKS
+            parts = [_part_reply(number, part, workers[part]) for part in arrived]
+            others = [_part_reply(other, part, workers[part]) for part in (0, 1)]
+            yield (*_scatter_events(2), *parts, *others, Fire(HedgeDue(number))), SAME_REQUESTS
 
 
 def _hedge_demo(answer: Answer) -> Demo:
@@ -195,11 +202,11 @@ HEDGE = Exercise(
         Try(
             "a missing part is requested from the next worker",
             _leader(hedge_ms=20),
-            (*_scattered(1), _part(1, 1), _part(1, 2), Fire(HedgeDue(1))),
-            ASKS,
+            (*_scatter_events(1), _part_reply(1, 1), _part_reply(1, 2), Fire(HedgeDue(1))),
+            SAME_REQUESTS,
             "n2 has a replica of n1's data. Send it a hedged request with `self.hedge(number, "
             "part, worker)`.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
     ),
     looks=(
@@ -211,9 +218,9 @@ HEDGE = Exercise(
                 partial(_missing_part_cases, workers),
                 f"The workers are {', '.join(workers)}. Each worker's data is replicated on the "
                 "next worker, and the last worker's data on the first.",
-                HAPPENS,
+                EVENT_LABELS,
             )
-            for workers in (MANY, WORKERS)
+            for workers in (FIVE_WORKERS, WORKERS)
         ),
     ),
 )

@@ -8,7 +8,7 @@ from clusterlab.protocols.clocks import LamportStore, VectorStore
 # --- a vector clock ------------------------------------------------------------------------------
 
 
-class Vector(VectorStore):
+class VectorSolution(VectorStore):
     def tick(self):
         self.counts[self.id] += 1
 
@@ -24,7 +24,7 @@ class _Clock:
     others: dict[str, int] = field(default_factory=dict)
 
 
-class HasAClock(VectorStore):
+class WithClockObject(VectorStore):
     clock: _Clock = durable(_Clock())
 
     def tick(self):
@@ -41,13 +41,13 @@ class HasAClock(VectorStore):
 # --- the happens-before relation -----------------------------------------------------------------
 
 
-class Before(VectorStore):
+class HappenedBeforeSolution(VectorStore):
     def happened_before(self, first, second):
         none_is_higher = all(first[member] <= second[member] for member in first)
         return none_is_higher and first != second
 
 
-class NeedsNoStore(VectorStore):
+class AsStaticMethod(VectorStore):
     """A static method, because the comparison needs only the two clocks."""
 
     @staticmethod
@@ -57,7 +57,7 @@ class NeedsNoStore(VectorStore):
         }
 
 
-class ChangesWhatItIsGiven(VectorStore):
+class ModifiesArgument(VectorStore):
     """Computes the differences in place, modifying its argument."""
 
     def happened_before(self, first, second):
@@ -69,7 +69,7 @@ class ChangesWhatItIsGiven(VectorStore):
 # --- a Lamport clock ------------------------------------------------------------------------------
 
 
-class Lamport(LamportStore):
+class LamportSolution(LamportStore):
     def tick(self):
         self.time += 1
 
@@ -78,7 +78,7 @@ class Lamport(LamportStore):
 
 
 RIGHT = {
-    "02/vector": (Vector, HasAClock),
-    "02/concurrent": (Before, NeedsNoStore, ChangesWhatItIsGiven),
-    "02/lamport": (Lamport,),
+    "02/vector": (VectorSolution, WithClockObject),
+    "02/concurrent": (HappenedBeforeSolution, AsStaticMethod, ModifiesArgument),
+    "02/lamport": (LamportSolution,),
 }

@@ -29,7 +29,7 @@ from clusterlab.protocols.clocks import LamportStore, VectorStore, Written
 
 MEMBERS = ("n1", "n2", "n3")
 ALTERNATING_WRITES = (("n1", Put("x", "red")), ("n2", Put("x", "blue")))
-HERE = Deliver(WORLD, Invoke(Put(KEY, "here")))
+LOCAL_WRITE = Deliver(WORLD, Invoke(Put(KEY, "here")))
 """A client's write at the node under test."""
 
 
@@ -84,18 +84,18 @@ def _model_checks(properties: Any, crash_properties: Any) -> tuple[Look, ...]:
     )
 
 
-def _sent_at(m: Written) -> str:
+def _describe_message(m: Written) -> str:
     time = dict(m.time) if isinstance(m.time, tuple) else m.time
     return f"a message with timestamp {time}".replace("'", "")
 
 
-HAPPENS: Words = {Put: "a local write on n1", Written: _sent_at}
+EVENT_LABELS: Words = {Put: "a local write on n1", Written: _describe_message}
 
 
 # --- a Lamport clock -----------------------------------------------------------------------------
 
 
-def _more_than(least: int) -> Want:
+def _clock_exceeds(least: int) -> Want:
     def want(node: Node, _: Sequence[Effect]) -> str:
         time = node.state()["time"]
         if type(time) in (int, float) and time > least:
@@ -105,20 +105,29 @@ def _more_than(least: int) -> Want:
     return want
 
 
-def _at(time: int) -> Callable[[Answer], Any]:
+def _lamport_node(time: int) -> Callable[[Answer], Any]:
     """Return a factory for a node whose Lamport clock has this value."""
-    heard = [Deliver("n3", Written(KEY, "early", time - 1, "n3"))] * bool(time)
-    return lived_through(lambda answer: answer("n1", members=MEMBERS), heard, time=time)
+    received = [Deliver("n3", Written(KEY, "early", time - 1, "n3"))] * bool(time)
+    return lived_through(lambda answer: answer("n1", members=MEMBERS), received, time=time)
 
 
-def _times() -> Iterator[Try]:
+def _lamport_cases() -> Iterator[Try]:
     """Yield tests with message timestamps below, equal to and above the node's clock."""
     says = "an event's timestamp is greater than the timestamps of its causes"
     for own in (0, 3, 7):
-        yield Try(says, _at(own), (HERE,), (_more_than(own),), "", HAPPENS)
+        yield Try(
+            says, _lamport_node(own), (LOCAL_WRITE,), (_clock_exceeds(own),), "", EVENT_LABELS
+        )
         for sent in (1, 3, 5, 9):
             message = Deliver("n2", Written(KEY, "there", sent, "n2"))
-            yield Try(says, _at(own), (message,), (_more_than(max(own, sent)),), "", HAPPENS)
+            yield Try(
+                says,
+                _lamport_node(own),
+                (message,),
+                (_clock_exceeds(max(own, sent)),),
+                "",
+                EVENT_LABELS,
+            )
 
 
 def _lamport_demo(answer: Answer) -> Demo:
@@ -143,7 +152,7 @@ LAMPORT = Exercise(
     source="Lamport 1978, rules IR1 and IR2",
     tries=(),
     looks=(
-        ByHand("every event has a later timestamp than its causes", _times),
+        ByHand("every event has a later timestamp than its causes", _lamport_cases),
         *_model_checks(EFFECTS_ARE_LATER, EFFECTS_ARE_LATER),
     ),
 )
@@ -151,13 +160,13 @@ LAMPORT = Exercise(
 # --- a vector clock ------------------------------------------------------------------------------
 
 
-def _knows(before: Mapping[NodeId, int], heard: Mapping[NodeId, int]) -> Want:
+def _has_merged_vector(before: Mapping[NodeId, int], received: Mapping[NodeId, int]) -> Want:
     """Require that the node takes the element-wise maximum and increases its own entry."""
 
     def want(node: Node, _: Sequence[Effect]) -> str:
         counts = node.state()["counts"]
         for member in before:
-            highest, now = max(before[member], heard.get(member, 0)), counts.get(member, 0)
+            highest, now = max(before[member], received.get(member, 0)), counts.get(member, 0)
             if member == node.id and not now > highest:
                 return f"{member}'s own counter should be greater than {highest}, but it is {now}"
             if member != node.id and now != highest:
@@ -167,16 +176,20 @@ def _knows(before: Mapping[NodeId, int], heard: Mapping[NodeId, int]) -> Want:
     return want
 
 
-def _with(counts: Mapping[NodeId, int]) -> Callable[[Answer], Any]:
+def _vector_node(counts: Mapping[NodeId, int]) -> Callable[[Answer], Any]:
     """Return a factory for a node whose vector clock has these counters."""
     own, *others = counts
-    heard = tuple({own: 0, **{name: counts[name] for name in others}}.items())
-    comes = [Deliver(others[0], Written(KEY, "early", heard, others[0]))]
-    events: list[Event] = [Start(), *comes * any(counts.values()), *[HERE] * (counts[own] - 1)]
+    received = tuple({own: 0, **{name: counts[name] for name in others}}.items())
+    comes = [Deliver(others[0], Written(KEY, "early", received, others[0]))]
+    events: list[Event] = [
+        Start(),
+        *comes * any(counts.values()),
+        *[LOCAL_WRITE] * (counts[own] - 1),
+    ]
     return lived_through(lambda answer: answer(own, members=(*counts,)), events, counts=counts)
 
 
-def _counts(*numbers: int) -> dict[NodeId, int]:
+def _vector(*numbers: int) -> dict[NodeId, int]:
     """Build a vector clock from these counters.
 
     With three counters, the nodes are n1 to n3. Clocks of other sizes use different node names.
@@ -187,17 +200,31 @@ def _counts(*numbers: int) -> dict[NodeId, int]:
     return dict(zip(members, numbers, strict=True))
 
 
-def _vectors() -> Iterator[Try]:
+def _vector_cases() -> Iterator[Try]:
     """Yield tests in which a received timestamp is ahead of the node's clock in some entries."""
     says = "each counter is the highest value seen for that node"
-    clocks = [_counts(0, 0, 0), _counts(2, 1, 0), _counts(3, 0, 4), _counts(2, 0, 7, 1, 1, 0, 3)]
+    clocks = [_vector(0, 0, 0), _vector(2, 1, 0), _vector(3, 0, 4), _vector(2, 0, 7, 1, 1, 0, 3)]
     for own in clocks:
-        yield Try(says, _with(own), (HERE,), (_knows(own, {}),), "", HAPPENS)
+        yield Try(
+            says,
+            _vector_node(own),
+            (LOCAL_WRITE,),
+            (_has_merged_vector(own, {}),),
+            "",
+            EVENT_LABELS,
+        )
         here, other, *_ = own
         for sent in ((0, 1, 0), (1, 3, 2), (0, 2, 5)):
-            heard = _counts(min(sent[0], own[here]), *sent[1:], *range(len(own) - 3))
-            message = Deliver(other, Written(KEY, "there", tuple(heard.items()), other))
-            yield Try(says, _with(own), (message,), (_knows(own, heard),), "", HAPPENS)
+            received = _vector(min(sent[0], own[here]), *sent[1:], *range(len(own) - 3))
+            message = Deliver(other, Written(KEY, "there", tuple(received.items()), other))
+            yield Try(
+                says,
+                _vector_node(own),
+                (message,),
+                (_has_merged_vector(own, received),),
+                "",
+                EVENT_LABELS,
+            )
 
 
 def _vector_demo(answer: Answer) -> Demo:
@@ -223,7 +250,7 @@ VECTOR = Exercise(
     source="Fidge 1988; Mattern 1989",
     tries=(),
     looks=(
-        ByHand("the clock tracks the highest counter seen for each node", _vectors),
+        ByHand("the clock tracks the highest counter seen for each node", _vector_cases),
         *_model_checks(COUNTS_TELL, EFFECTS_HAVE_MORE),
     ),
 )
@@ -231,19 +258,19 @@ VECTOR = Exercise(
 # --- the happens-before relation -----------------------------------------------------------------
 
 
-def _pairs() -> Iterator[Ask]:
+def _comparison_tests() -> Iterator[Ask]:
     """Yield a test for every pair of small vector clocks, including equal pairs."""
     says = (
         "event A happens before event B if none of A's counters is higher than B's and at least "
         "one is lower"
     )
-    three = [_counts(*numbers) for numbers in product(range(3), repeat=3)]
+    three = [_vector(*numbers) for numbers in product(range(3), repeat=3)]
     four = [
         dict(zip((*MEMBERS, "n4"), numbers, strict=True)) for numbers in product(range(2), repeat=4)
     ]
-    for one, other in (*product(three, repeat=2), *product(four, repeat=2)):
-        higher = [member for member in one if one[member] > other[member]]
-        if one == other:
+    for first, second in (*product(three, repeat=2), *product(four, repeat=2)):
+        higher = [member for member in first if first[member] > second[member]]
+        if first == second:
             because = "The clocks are equal, and an event doesn't happen before itself."
         elif higher:
             because = (
@@ -254,8 +281,8 @@ def _pairs() -> Iterator[Ask]:
             because = (
                 "The second clock is at least as high for every node, and higher for at least one."
             )
-        node, setup = _with(dict.fromkeys(one, 0)), "n1 compares two writes"
-        yield Ask(says, node, "happened_before", (one, other), because, setup)
+        node, setup = _vector_node(dict.fromkeys(first, 0)), "n1 compares two writes"
+        yield Ask(says, node, "happened_before", (first, second), because, setup)
 
 
 def _siblings_demo(answer: Answer) -> Demo:
@@ -280,7 +307,7 @@ CONCURRENT = Exercise(
     source="Mattern 1989",
     tries=(),
     looks=(
-        ByHand("two events are either ordered or concurrent", _pairs),
+        ByHand("two events are either ordered or concurrent", _comparison_tests),
         _model_check("two writes on three nodes", 3, "n1", "n2", properties=NOTHING_IS_LOST),
         _model_check(
             "three writes, two of them on the same node",

@@ -6,7 +6,7 @@ from clusterlab.protocols.delivery import IdempotentBank, Paid, Shop
 # --- the shop ------------------------------------------------------------------------------------
 
 
-class Retries(Shop):
+class RetrySolution(Shop):
     def pay(self, amount):
         self.last += 1
         self.waiting[self.last] = amount
@@ -23,7 +23,7 @@ class Retries(Shop):
 # --- the bank -------------------------------------------------------------------------------------
 
 
-class Remembers(IdempotentBank):
+class DedupSolution(IdempotentBank):
     def on_pay(self, src, m):
         oldest = max(m.oldest, self.oldest.get(src, 1))
         if m.number < oldest:
@@ -36,7 +36,7 @@ class Remembers(IdempotentBank):
         self.made = {(shop, n) for shop, n in self.made if shop != src or n >= oldest}
 
 
-class InSteps(IdempotentBank):
+class WithHelperMethods(IdempotentBank):
     """Uses helper methods, and acknowledges late duplicates."""
 
     def on_pay(self, src, m):
@@ -54,7 +54,7 @@ class InSteps(IdempotentBank):
         return number >= self.oldest[src] and (src, number) not in self.made
 
 
-class AnswersLateCopies(IdempotentBank):
+class AcknowledgesLateDuplicates(IdempotentBank):
     """Acknowledges late duplicates, which is harmless because the shop ignores the reply."""
 
     def on_pay(self, src, m):
@@ -69,7 +69,7 @@ class AnswersLateCopies(IdempotentBank):
                 self.made.remove(one)
 
 
-class WithFieldsOfItsOwn(IdempotentBank):
+class WithOwnFields(IdempotentBank):
     """Stores one tuple per shop: the lowest unsettled number, then the processed numbers."""
 
     numbers: dict[NodeId, tuple[int, ...]] = durable({})
@@ -86,6 +86,6 @@ class WithFieldsOfItsOwn(IdempotentBank):
 
 
 RIGHT = {
-    "03/retry": (Retries,),
-    "03/remember": (Remembers, InSteps, AnswersLateCopies, WithFieldsOfItsOwn),
+    "03/retry": (RetrySolution,),
+    "03/remember": (DedupSolution, WithHelperMethods, AcknowledgesLateDuplicates, WithOwnFields),
 }

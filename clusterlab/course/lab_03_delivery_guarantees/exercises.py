@@ -39,7 +39,7 @@ They are powers of ten, so each digit of the total shows how many times one paym
 """
 
 
-def _schedules(
+def _model_checks(
     says: str,
     nodes: Callable[[Answer], list[Node]],
     idle: str,
@@ -72,7 +72,7 @@ def _shop(answer: Answer) -> Any:
     return answer("shop", sales=3)
 
 
-SALES = {
+SHOP_EVENT_LABELS = {
     Crash: "a restart",
     PaymentOverdue: "a timeout for payment {m.number}",
     NextSale: f"a sale of {PRICE}",
@@ -125,7 +125,7 @@ RETRY = Exercise(
             (has(waiting={1: PRICE}), sends("bank", Pay(1, PRICE, 1))),
             "Store the amount in `self.waiting`, which is durable. "
             "`self.send_payment(number)` then sends the request.",
-            SALES,
+            SHOP_EVENT_LABELS,
         ),
         Try(
             "the customer is notified when the bank confirms the payment",
@@ -133,11 +133,11 @@ RETRY = Exercise(
             (Fire(NextSale()), Deliver("bank", Paid(1))),
             (sends(WORLD, Returned("ok", PRICE, Payment(1, PRICE))),),
             'Call `self.settle(number, "ok")`.',
-            SALES,
+            SHOP_EVENT_LABELS,
         ),
     ),
     looks=(
-        *_schedules(
+        *_model_checks(
             "three sales with lost, duplicated and delayed messages",
             lambda answer: [answer("shop"), IdempotentBank("bank")],
             idle="When does your shop tell the customer that the payment succeeded?",
@@ -149,18 +149,18 @@ RETRY = Exercise(
             lambda answer: answer("shop"),
             _every_order,
             "A new payment gets the next number, and a retry keeps its original number.",
-            SALES,
+            SHOP_EVENT_LABELS,
         ),
     ),
 )
 
 # --- the bank ------------------------------------------------------------------------------------
 
-MANY = 30
+PAYMENT_COUNT = 30
 """How many payments to make before testing the bank's memory use."""
-ROOM = 8
+ENTRIES_MAX = 8
 """A generous limit on how many entries a bank may store for a shop with one pending payment."""
-REQUESTS = {Crash: "a restart", Pay: "payment {m.number} from {src} (oldest={m.oldest})"}
+BANK_EVENT_LABELS = {Crash: "a restart", Pay: "payment {m.number} from {src} (oldest={m.oldest})"}
 
 
 def _pay(number: int, oldest: int, shop: NodeId = "shop") -> Deliver:
@@ -170,8 +170,8 @@ def _pay(number: int, oldest: int, shop: NodeId = "shop") -> Deliver:
 def _stays_small(node: Node, _: Sequence[Effect]) -> str:
     """Require that the bank stores only a few entries, whichever fields it uses."""
     fields = {name: value for name, value in node.state().items() if name != "taken"}
-    sizes = {name: _entries(value) for name, value in fields.items()}
-    if sum(sizes.values()) <= ROOM:
+    sizes = {name: _count_entries(value) for name, value in fields.items()}
+    if sum(sizes.values()) <= ENTRIES_MAX:
         return ""
     most = max(sizes, key=lambda name: sizes[name])
     return (
@@ -179,24 +179,26 @@ def _stays_small(node: Node, _: Sequence[Effect]) -> str:
     )
 
 
-def _entries(value: Any) -> int:
+def _count_entries(value: Any) -> int:
     if isinstance(value, dict):
-        return sum(_entries(one) for one in value.values())
+        return sum(_count_entries(item) for item in value.values())
     if isinstance(value, list | set | frozenset):
-        return sum(map(_entries, value))
+        return sum(map(_count_entries, value))
     if isinstance(value, tuple) and value and isinstance(value[0], tuple):
-        return sum(map(_entries, value))
+        return sum(map(_count_entries, value))
     return 1
 
 
-def _forgets(says: str, payments: Iterable[Deliver], begins: str, because: str) -> Look:
+def _garbage_collection_check(
+    says: str, payments: Iterable[Deliver], begins: str, because: str
+) -> Look:
     """Return a check that the bank forgets settled payments but still ignores late duplicates."""
     bank = lived_through(lambda answer: answer("bank"), payments)
-    last, made = _pay(MANY, MANY), has(taken={"shop": 5 * MANY})
-    small = (sends("shop", Paid(MANY)), made, _stays_small)
+    last, made = _pay(PAYMENT_COUNT, PAYMENT_COUNT), has(taken={"shop": 5 * PAYMENT_COUNT})
+    small = (sends("shop", Paid(PAYMENT_COUNT)), made, _stays_small)
     tries = (
-        Try(says, bank, (last,), small, because, REQUESTS, begins),
-        Try(says, bank, (last, _pay(1, 1)), (made,), because, REQUESTS, begins),
+        Try(says, bank, (last,), small, because, BANK_EVENT_LABELS, begins),
+        Try(says, bank, (last, _pay(1, 1)), (made,), because, BANK_EVENT_LABELS, begins),
     )
     return ByHand(says, lambda: tries)
 
@@ -229,7 +231,7 @@ def _bank_demo(answer: Answer) -> Demo:
     )
 
 
-REMEMBER = Exercise(
+DEDUPLICATION = Exercise(
     name="03/remember",
     base=IdempotentBank,
     demo=_bank_demo,
@@ -238,7 +240,7 @@ REMEMBER = Exercise(
     source="Lee et al. 2015 (RIFL), sections 3 and 4",
     tries=(),  # a counterexample with a double payment explains more than a unit test
     looks=(
-        *_schedules(
+        *_model_checks(
             "four sales at two shops with lost, duplicated and delayed messages",
             lambda answer: [answer("bank"), Shop("north"), Shop("south")],
             idle="Does your bank reply to the shop that sent the request?",
@@ -250,21 +252,21 @@ REMEMBER = Exercise(
             lambda answer: answer("bank"),
             _duplicate_cases,
             "Payments below `m.oldest` are settled. The shop may still retry any of the others.",
-            REQUESTS,
+            BANK_EVENT_LABELS,
         ),
-        _forgets(
+        _garbage_collection_check(
             "settled payment numbers are discarded",
-            [_pay(number, number) for number in range(1, MANY)],
-            f"the bank has processed {MANY - 1} payments, one at a time",
+            [_pay(number, number) for number in range(1, PAYMENT_COUNT)],
+            f"the bank has processed {PAYMENT_COUNT - 1} payments, one at a time",
             "The shop will never retry a payment whose number is below `m.oldest`.",
         ),
-        _forgets(
+        _garbage_collection_check(
             "all settled numbers are discarded, even if many are settled at once",
-            [_pay(number, 1) for number in range(1, MANY)],
-            f"the bank has processed {MANY - 1} payments that were all in flight at once",
+            [_pay(number, 1) for number in range(1, PAYMENT_COUNT)],
+            f"the bank has processed {PAYMENT_COUNT - 1} payments that were all in flight at once",
             "`m.oldest` can advance by more than one.",
         ),
     ),
 )
 
-EXERCISES = (RETRY, REMEMBER)
+EXERCISES = (RETRY, DEDUPLICATION)

@@ -8,14 +8,14 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.trace import Trace
 from clusterlab.protocols.delivery import deliveries
 
-ENOUGH = 20
+PAYMENTS_MIN = 20
 """The minimum number of payments in a run. With fewer, the outcome depends too much on chance."""
 
 
 def one_link(cluster: BaseCluster) -> str | None:
     """Report how many times payments were processed when each request was sent only once."""
     seen = deliveries(cluster.trace)
-    if seen["payments"] < ENOUGH:
+    if seen["payments"] < PAYMENTS_MIN:
         return None
     never, twice = seen["never"] > 0, seen["twice or more"] > 0
     if never and twice:
@@ -30,7 +30,7 @@ def one_link(cluster: BaseCluster) -> str | None:
 def retries(cluster: BaseCluster) -> str | None:
     """Report whether the bank charged too little or too much when requests were retried."""
     seen = deliveries(cluster.trace)  # a stopped live bank can't report its state
-    if seen["payments"] < ENOUGH:
+    if seen["payments"] < PAYMENTS_MIN:
         return None
     return "fewer" if seen["never"] else "more" if seen["twice or more"] else "exact"
 

@@ -7,7 +7,7 @@ from clusterlab.protocols.membership.swim import ALIVE, DEAD, SUSPECT, MemberUpd
 # --- the detector --------------------------------------------------------------------------------
 
 
-class Detector(HeartbeatDetector):
+class DetectorSolution(HeartbeatDetector):
     def on_heartbeat_timeout(self, t):
         self.suspected.add(t.node)
 
@@ -19,7 +19,7 @@ class Detector(HeartbeatDetector):
         self.set_timer(HeartbeatTimeout(src), self.timeouts_ms[src])
 
 
-class WithAHelper(Detector):
+class WithHelperMethod(DetectorSolution):
     def forgive(self, node):
         self.suspected.discard(node)
         self.timeouts_ms.update({node: self.timeouts_ms[node] + self.timeout_increment_ms})
@@ -36,7 +36,7 @@ class WithAHelper(Detector):
 # --- SWIM suspicion ------------------------------------------------------------------------------
 
 
-class Suspicion(Swim):
+class SuspicionSolution(Swim):
     def handle_update(self, update):
         if update.member != self.id:
             if self.is_new(update, self.known[update.member]):
@@ -50,6 +50,6 @@ class Suspicion(Swim):
 
 
 RIGHT = {
-    "04/detector": (Detector, WithAHelper),
-    "04/suspicion": (Suspicion,),
+    "04/detector": (DetectorSolution, WithHelperMethod),
+    "04/suspicion": (SuspicionSolution,),
 }

@@ -24,32 +24,35 @@ from clusterlab.protocols.membership.swim import ALIVE, STATES, SUSPECT, Ack, Me
 
 # --- the detector --------------------------------------------------------------------------------
 
-PATIENCE_MS, MORE_MS = 350, 130
+TIMEOUT_MS, INCREMENT_MS = 350, 130
 
 
 def _detector(answer: Answer) -> Any:
     """Create n1 in a group of three detectors."""
-    return answer.group(3, timeout_ms=PATIENCE_MS, timeout_increment_ms=MORE_MS)[0]
+    return answer.group(3, timeout_ms=TIMEOUT_MS, timeout_increment_ms=INCREMENT_MS)[0]
 
 
-def _heard(node: NodeId) -> Event:
+def _heartbeat(node: NodeId) -> Event:
     return Deliver(node, Heartbeat())
 
 
-HEARD = {Heartbeat: "a heartbeat from {src}", HeartbeatTimeout: "a timeout for {m.node}"}
+DETECTOR_EVENT_LABELS = {
+    Heartbeat: "a heartbeat from {src}",
+    HeartbeatTimeout: "a timeout for {m.node}",
+}
 
 
-def suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
     """Require the same suspects and timers as the reference node.
 
     The timeout must also increase after a false positive.
     """
     yield has(suspected=kit.suspected)
-    heard = _timeouts(expected_effects)
+    expected_timeouts = _timeouts(expected_effects)
 
     def want(me: Any, effects: Sequence[Effect]) -> str:
         timeouts = _timeouts(effects)
-        for node, least_ms in heard.items():
+        for node, least_ms in expected_timeouts.items():
             waited = timeouts.get(node)
             if waited is None:
                 timer = f"HeartbeatTimeout({node!r})"
@@ -64,8 +67,8 @@ def suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
                     f"{me.id} should use a timeout of {least_ms} ms for {node} ({why}), but it "
                     f"uses {waited} ms"
                 )
-        others = [node for node in timeouts if node not in heard]
-        if heard and others:
+        others = [node for node in timeouts if node not in expected_timeouts]
+        if expected_timeouts and others:
             return f"{me.id} should not reset the timer for {others[0]}, which sent no heartbeat"
         return ""
 
@@ -74,13 +77,17 @@ def suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
 
 def _timeouts(effects: Sequence[Effect]) -> dict[NodeId, Any]:
     """Return the heartbeat timeouts that these effects set, by node."""
-    timers = [one for one in effects if isinstance(one, SetTimer)]
+    timers = [effect for effect in effects if isinstance(effect, SetTimer)]
     return {
-        one.timer.node: one.after_ms for one in timers if isinstance(one.timer, HeartbeatTimeout)
+        effect.timer.node: effect.after_ms
+        for effect in timers
+        if isinstance(effect.timer, HeartbeatTimeout)
     }
 
 
-BEATS = [event for node in ("n2", "n3") for event in (_heard(node), Fire(HeartbeatTimeout(node)))]
+HEARTBEAT_EVENTS = [
+    event for node in ("n2", "n3") for event in (_heartbeat(node), Fire(HeartbeatTimeout(node)))
+]
 
 
 def _simulated_run(says: str, ms: float, *faults: tuple[float, Fault]) -> Look:
@@ -91,7 +98,7 @@ def _simulated_run(says: str, ms: float, *faults: tuple[float, Fault]) -> Look:
 
     def look(answer: Answer, say: Say) -> Finding:
         say(says)
-        nodes = answer.group(3, timeout_ms=PATIENCE_MS, timeout_increment_ms=MORE_MS)
+        nodes = answer.group(3, timeout_ms=TIMEOUT_MS, timeout_increment_ms=INCREMENT_MS)
         with Cluster(nodes, engine="sim") as cluster:
             play(cluster, [*faults])
             cluster.run(until_ms=ms)
@@ -144,15 +151,15 @@ DETECTOR = Exercise(
             (Start(), Fire(HeartbeatTimeout("n2"))),
             (has(suspected={"n2"}),),
             "`t.node` is the node that timed out.",
-            HEARD,
+            DETECTOR_EVENT_LABELS,
         ),
         Try(
             "a heartbeat resets the sender's timer",
             _detector,
-            (Start(), _heard("n2")),
+            (Start(), _heartbeat("n2")),
             (sets("HeartbeatTimeout"),),
             "Reset it with `self.set_timer(HeartbeatTimeout(src), ms)`.",
-            HEARD,
+            DETECTOR_EVENT_LABELS,
         ),
     ),
     looks=(
@@ -166,18 +173,18 @@ DETECTOR = Exercise(
         in_every_case(
             "heartbeats and timeouts for two peers are handled in any order",
             _detector,
-            lambda: in_every_order(BEATS, 5, suspects, [Start()]),
+            lambda: in_every_order(HEARTBEAT_EVENTS, 5, same_suspects, [Start()]),
             "Each peer has its own timer and its own timeout.",
-            HEARD,
+            DETECTOR_EVENT_LABELS,
         ),
         afterwards(
             Try(
                 "a false positive adds `timeout_increment_ms` to the timeout",
                 lambda answer: answer.group(5, timeout_ms=300, timeout_increment_ms=200)[4],
-                (Start(), Fire(HeartbeatTimeout("n2")), _heard("n2")),
-                suspects,
+                (Start(), Fire(HeartbeatTimeout("n2")), _heartbeat("n2")),
+                same_suspects,
                 "",
-                HEARD,
+                DETECTOR_EVENT_LABELS,
             )
         ),
     ),
@@ -185,7 +192,7 @@ DETECTOR = Exercise(
 
 # --- SWIM suspicion ------------------------------------------------------------------------------
 
-ME, OTHER = "n1", "n3"
+SELF_ID, PEER_ID = "n1", "n3"
 
 
 def _member(answer: Answer) -> Any:
@@ -197,7 +204,7 @@ def _gossip(news: MemberUpdate) -> Event:
     return Deliver("n2", Ping(1, "n2", (news,)))
 
 
-NEWS = {
+SWIM_EVENT_LABELS = {
     Ping: (
         "an update that {m.news[0].member} is {m.news[0].state} in incarnation "
         "{m.news[0].incarnation}"
@@ -205,7 +212,7 @@ NEWS = {
 }
 
 
-def believes(expected: MemberUpdate, *, is_new: bool) -> Want:
+def stores_update(expected: MemberUpdate, *, is_new: bool) -> Want:
     """Require that the node stores this update, and gossips the update only if it is new."""
 
     def want(me: Any, effects: Sequence[Effect]) -> str:
@@ -215,10 +222,12 @@ def believes(expected: MemberUpdate, *, is_new: bool) -> Want:
                 f"`self.known[{member!r}]` on {me.id} should be {expected}, but it is "
                 f"{me.known[member]}"
             )
-        answers = [one.msg for one in effects if isinstance(one, Send)]
-        if is_new and not any(expected in one.news for one in answers if isinstance(one, Ack)):
+        answers = [effect.msg for effect in effects if isinstance(effect, Send)]
+        if is_new and not any(
+            expected in reply.news for reply in answers if isinstance(reply, Ack)
+        ):
             return f"{me.id} should gossip the update {expected}, but it doesn't"
-        timers = [one for one in effects if isinstance(one, SetTimer)]
+        timers = [effect for effect in effects if isinstance(effect, SetTimer)]
         if is_new and expected.state == SUSPECT and not timers:
             return (
                 f"{me.id} should start a suspicion timer for {member} by calling "
@@ -234,22 +243,22 @@ def believes(expected: MemberUpdate, *, is_new: bool) -> Want:
     return want
 
 
-def hears(kit: Any, _: Sequence[Effect]) -> Iterable[Want]:
+def same_peer_updates(kit: Any, _: Sequence[Effect]) -> Iterable[Want]:
     """Require that the node handles updates about the third member as the reference node does."""
-    return (believes(kit.known[OTHER], is_new=kit.fresh.get(OTHER) == 1),)
+    return (stores_update(kit.known[PEER_ID], is_new=kit.fresh.get(PEER_ID) == 1),)
 
 
 def _peer_update_cases() -> Iterator[Case]:
     """Yield every sequence of up to three updates about another member."""
-    news = [_gossip(MemberUpdate(OTHER, *one)) for one in product(range(3), STATES)]
-    yield from in_every_order(news, 3, hears, [Start()])
+    news = [_gossip(MemberUpdate(PEER_ID, *claim)) for claim in product(range(3), STATES)]
+    yield from in_every_order(news, 3, same_peer_updates, [Start()])
     third = _gossip(MemberUpdate("n2", 5, ALIVE))  # incarnations are per member
-    yield from (([Start(), third, one], hears) for one in news)
+    yield from (([Start(), third, update], same_peer_updates) for update in news)
 
 
 def _self_update_cases() -> Iterator[Case]:
     """Yield every possible sequence of up to three updates about the node itself."""
-    every = [MemberUpdate(ME, *one) for one in product(range(3), STATES)]
+    every = [MemberUpdate(SELF_ID, *claim) for claim in product(range(3), STATES)]
     for length in range(1, 4):
         for order in product(every, repeat=length):
             own, is_new = 0, False
@@ -261,7 +270,7 @@ def _self_update_cases() -> Iterator[Case]:
             else:
                 wants = (
                     has(incarnation=own),
-                    believes(MemberUpdate(ME, own, ALIVE), is_new=is_new),
+                    stores_update(MemberUpdate(SELF_ID, own, ALIVE), is_new=is_new),
                 )
                 yield [Start(), *map(_gossip, order)], wants
 
@@ -269,7 +278,9 @@ def _self_update_cases() -> Iterator[Case]:
 def _restart_cases() -> Iterator[Case]:
     """Yield cases in which the node refutes suspicions, restarts, and is suspected again."""
     for refuted in range(3):
-        before = [_gossip(MemberUpdate(ME, incarnation, SUSPECT)) for incarnation in range(refuted)]
+        before = [
+            _gossip(MemberUpdate(SELF_ID, incarnation, SUSPECT)) for incarnation in range(refuted)
+        ]
         own = refuted + 1  # a restart begins a new incarnation
         for suspected in range(own + 1):
             events = [
@@ -277,7 +288,7 @@ def _restart_cases() -> Iterator[Case]:
                 *before,
                 Crash(),
                 Start(),
-                _gossip(MemberUpdate(ME, suspected, SUSPECT)),
+                _gossip(MemberUpdate(SELF_ID, suspected, SUSPECT)),
             ]
             yield events, (has(incarnation=own + (suspected == own)),)
 
@@ -307,19 +318,19 @@ SUSPICION = Exercise(
         Try(
             "a new suspicion is accepted",
             _member,
-            (Start(), _gossip(MemberUpdate(OTHER, 0, SUSPECT))),
-            (has(incarnation=0), believes(MemberUpdate(OTHER, 0, SUSPECT), is_new=True)),
+            (Start(), _gossip(MemberUpdate(PEER_ID, 0, SUSPECT))),
+            (has(incarnation=0), stores_update(MemberUpdate(PEER_ID, 0, SUSPECT), is_new=True)),
             "`self.apply_update(update)` stores the update and gossips it.",
-            NEWS,
+            SWIM_EVENT_LABELS,
         ),
         Try(
             "a suspected node refutes the suspicion",
             _member,
-            (Start(), _gossip(MemberUpdate(ME, 0, SUSPECT))),
-            (has(incarnation=1), believes(MemberUpdate(ME, 1, ALIVE), is_new=True)),
+            (Start(), _gossip(MemberUpdate(SELF_ID, 0, SUSPECT))),
+            (has(incarnation=1), stores_update(MemberUpdate(SELF_ID, 1, ALIVE), is_new=True)),
             "The node increments its incarnation and gossips that it is alive in the new "
             "incarnation.",
-            NEWS,
+            SWIM_EVENT_LABELS,
         ),
     ),
     looks=(
@@ -335,7 +346,7 @@ SUSPICION = Exercise(
             _peer_update_cases,
             "A higher incarnation always wins. Within an incarnation, dead overrides suspect, and "
             "suspect overrides alive.",
-            NEWS,
+            SWIM_EVENT_LABELS,
         ),
         in_every_case(
             "updates about the node itself are handled in any order",
@@ -343,14 +354,14 @@ SUSPICION = Exercise(
             _self_update_cases,
             "A node refutes suspicions about its current incarnation and ignores those about "
             "older ones.",
-            NEWS,
+            SWIM_EVENT_LABELS,
         ),
         in_every_case(
             "suspicions are refuted both before and after a restart",
             _member,
             _restart_cases,
             "Use `self.incarnation`: it survives a crash, and each restart increases it by one.",
-            {**NEWS, Crash: "a crash and a restart"},
+            {**SWIM_EVENT_LABELS, Crash: "a crash and a restart"},
         ),
     ),
 )

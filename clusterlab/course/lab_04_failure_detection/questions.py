@@ -16,7 +16,7 @@ from clusterlab.experiments.detection.plots import wrongly_suspected
 from clusterlab.protocols.membership import Swim
 
 
-def _suspects(cluster: BaseCluster) -> dict[NodeId, set[NodeId]]:
+def _suspects_by_node(cluster: BaseCluster) -> dict[NodeId, set[NodeId]]:
     """Map each running node to the nodes that it suspects."""
     up = (node for node in cluster.servers if cluster.health(node) == "up")
     return {node: set(cluster.status(node).get("suspects", ())) for node in up}
@@ -27,7 +27,7 @@ def slow_or_dead(cluster: BaseCluster) -> str | None:
     health = {node: cluster.health(node) for node in cluster.servers}
     dead = {node for node, state in health.items() if state == "dead"}
     paused = {node for node, state in health.items() if state == "paused"}
-    seen = {frozenset(suspected) for suspected in _suspects(cluster).values()}
+    seen = {frozenset(suspected) for suspected in _suspects_by_node(cluster).values()}
     if not dead or not paused or len(seen) != 1:
         return None
     return {
@@ -43,7 +43,7 @@ def one_way(cluster: BaseCluster) -> str | None:
     blocked = [link for link in links if link.block]
     if not blocked:
         return None
-    suspects, src, dst = _suspects(cluster), blocked[-1].src, blocked[-1].dst
+    suspects, src, dst = _suspects_by_node(cluster), blocked[-1].src, blocked[-1].dst
     if src not in suspects or dst not in suspects:
         return None
     suspected = (dst in suspects[src], src in suspects[dst])
@@ -57,8 +57,12 @@ def one_way(cluster: BaseCluster) -> str | None:
 def gossip(cluster: BaseCluster) -> str | None:
     """Report how many protocol periods it took for every node to learn of a crash."""
     dead = [node for node in cluster.servers if cluster.health(node) == "dead"]
-    known = [one for one in suspicion_events(cluster.trace) if one.of in dead[:1] and one.since_ms]
-    if not known or len({one.by for one in known}) < len(cluster.servers) - len(dead):
+    known = [
+        event
+        for event in suspicion_events(cluster.trace)
+        if event.of in dead[:1] and event.since_ms
+    ]
+    if not known or len({event.by for event in known}) < len(cluster.servers) - len(dead):
         return None
     periods = (known[-1].at_ms - known[0].at_ms) / Swim.period_ms
     return "4-periods" if periods < 12 else "25-periods" if periods < 37 else "49-periods"

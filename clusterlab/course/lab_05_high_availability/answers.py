@@ -9,7 +9,7 @@ from clusterlab.protocols.replication import Asynchronous
 # --- the manager ---------------------------------------------------------------------------------
 
 
-class Manager(FailoverManager):
+class ManagerSolution(FailoverManager):
     def has_enough_replies(self):
         return len(self.ends) >= len(self.complete) - 1
 
@@ -17,7 +17,7 @@ class Manager(FailoverManager):
         return max(self.ends, key=self.ends.get)
 
 
-class KeepsWhoLed(FailoverManager):
+class PrefersPreviousLeader(FailoverManager):
     """Breaks ties in favor of the previous leader, which avoids an unnecessary failover."""
 
     def has_enough_replies(self):
@@ -33,7 +33,7 @@ class KeepsWhoLed(FailoverManager):
 # --- catching up ---------------------------------------------------------------------------------
 
 
-class CatchUp(Asynchronous):
+class CatchUpSolution(Asynchronous):
     def store_records(self, src, m):
         if m.at > 0 and not (self.is_prefix_in_epoch(m.epoch) and m.at <= len(self.log)):
             self.send(src, LogGap(m.epoch))
@@ -44,7 +44,7 @@ class CatchUp(Asynchronous):
         self.send(src, ReplicateAck(m.epoch, m.at + len(m.records)))
 
 
-class ConfirmsAllThatItHas(Asynchronous):
+class AcknowledgesWholeLog(Asynchronous):
     def store_records(self, src, m):
         mine = self.log if self.is_prefix_in_epoch(m.epoch) else ()
         if m.at > len(mine):
@@ -54,7 +54,7 @@ class ConfirmsAllThatItHas(Asynchronous):
             self.send(src, ReplicateAck(m.epoch, len(self.log)))
 
 
-class KnowsWhomItCopies(Asynchronous):
+class TracksPrimary(Asynchronous):
     copy_of: int = volatile(0)
 
     def store_records(self, src, m):
@@ -70,6 +70,6 @@ class KnowsWhomItCopies(Asynchronous):
 
 
 RIGHT = {
-    "05/manager": (Manager, KeepsWhoLed),
-    "05/catch-up": (CatchUp, ConfirmsAllThatItHas, KnowsWhomItCopies),
+    "05/manager": (ManagerSolution, PrefersPreviousLeader),
+    "05/catch-up": (CatchUpSolution, AcknowledgesWholeLog, TracksPrimary),
 }

@@ -33,7 +33,7 @@ from clusterlab.protocols.replication import Asynchronous, SemiSynchronous
 
 # --- the manager ---------------------------------------------------------------------------------
 
-FIVE = ("n1", "n2", "n3", "n4", "n5")
+FIVE_SERVERS = ("n1", "n2", "n3", "n4", "n5")
 
 
 def _manager(members: Sequence[NodeId], complete: Sequence[NodeId]) -> Callable[[Answer], Node]:
@@ -45,7 +45,7 @@ def _manager(members: Sequence[NodeId], complete: Sequence[NodeId]) -> Callable[
     return lambda answer: restart(answer("m", members=tuple(members)), fields)
 
 
-def _ends(ends: Sequence[tuple[NodeId, tuple[int, int]]]) -> tuple[Deliver, ...]:
+def _log_end_replies(ends: Sequence[tuple[NodeId, tuple[int, int]]]) -> tuple[Deliver, ...]:
     return tuple(Deliver(node, LogEnd(2, *end)) for node, end in ends)
 
 
@@ -58,14 +58,16 @@ def _every_order() -> Iterator[Case]:
 
     Across the cases, each server takes a turn at having the most up-to-date log.
     """
-    for missing in FIVE:
-        alive = [node for node in FIVE if node != missing]
+    for missing in FIVE_SERVERS:
+        alive = [node for node in FIVE_SERVERS if node != missing]
         for ends in permutations(((1, 4), (1, 9), (2, 3), (2, 5))):
             answers = tuple(zip(alive, ends, strict=True))
-            yield from ((_ends(heard), same("leader")) for heard in (answers[:3], answers))
+            yield from (
+                (_log_end_replies(replies), same("leader")) for replies in (answers[:3], answers)
+            )
 
 
-ONLY_COMPLETE = "the manager waits for all but one of the up-to-date servers, in any cluster size"
+QUORUM_RULE = "the manager waits for all but one of the up-to-date servers, in any cluster size"
 
 
 def _every_size() -> Iterator[Try]:
@@ -76,16 +78,16 @@ def _every_size() -> Iterator[Try]:
             complete = members[-count:]
             ends = [(node, (1, length)) for length, node in enumerate(complete[1:], 3)]
             for answers in (ends, ends[::-1]):
-                for heard in (answers[:-1], answers):
+                for replies in (answers[:-1], answers):
                     because = (
                         "Servers that aren't in `self.complete` may lack acknowledged writes, so "
                         "they don't count."
                     )
                     node, wants = _manager(members, complete), same("leader")
-                    yield Try(ONLY_COMPLETE, node, _ends(heard), wants, because)
+                    yield Try(QUORUM_RULE, node, _log_end_replies(replies), wants, because)
 
 
-def three_and_a_manager(answer: Answer) -> list[Node]:
+def three_server_cluster(answer: Answer) -> list[Node]:
     """Create three semi-synchronous servers, a client and the learner's manager."""
     return servers_and_client(3, SemiSynchronous, manager_class=answer)
 
@@ -115,7 +117,7 @@ MANAGER = Exercise(
         Try(
             "the manager chooses a leader when two of three servers have replied",
             _manager(("n1", "n2", "n3"), ("n1", "n2", "n3")),
-            _ends((("n2", (1, 4)), ("n3", (1, 4)))),
+            _log_end_replies((("n2", (1, 4)), ("n3", (1, 4)))),
             (_chooses_leader,),
             "The third server has crashed, so a manager that waits for it will wait forever.",
         ),
@@ -123,23 +125,23 @@ MANAGER = Exercise(
     looks=(
         ModelCheck(
             "every interleaving of three servers, one semi-synchronous write and one crash",
-            lambda answer: primary_crash_model(three_and_a_manager(answer)),
+            lambda answer: primary_crash_model(three_server_cluster(answer)),
             no_progress_hint="The manager must eventually promote a server, or the service stays "
             "down.",
         ),
         in_every_case(
             "the most up-to-date log wins once four of five servers have replied",
-            _manager(FIVE, FIVE),
+            _manager(FIVE_SERVERS, FIVE_SERVERS),
             _every_order,
             "An acknowledged write may be stored only on the standby with the most up-to-date "
             "log. As long as two servers haven't replied, that standby could be one of the two.",
         ),
-        ByHand(ONLY_COMPLETE, _every_size),
+        ByHand(QUORUM_RULE, _every_size),
         afterwards(
             Try(
                 "the only up-to-date server is promoted as soon as it replies",
                 _manager(("n1", "n2", "n3"), ("n2",)),
-                _ends((("n2", (1, 4)),)),
+                _log_end_replies((("n2", (1, 4)),)),
                 (has(leader="n2"),),
                 "That server was running alone, became unreachable and has now returned. There is "
                 "no other server to wait for.",
@@ -150,35 +152,35 @@ MANAGER = Exercise(
 
 # --- catching up ---------------------------------------------------------------------------------
 
-OLD = (Record(1), Record(1, "c1", 1), Record(1, "c1", 2), Record(1, "c1", 3))
+OLD_LOG = (Record(1), Record(1, "c1", 1), Record(1, "c1", 2), Record(1, "c1", 3))
 """The crashed primary's log. Its last two writes were never replicated."""
-NEW = (*OLD[:2], Record(2), Record(2, "c1", 4), Record(2, "c1", 5))
+NEW_LOG = (*OLD_LOG[:2], Record(2), Record(2, "c1", 4), Record(2, "c1", 5))
 """The new primary's log."""
 
 
-def _with(log: Sequence[Record]) -> Callable[[Answer], Node]:
+def _standby(log: Sequence[Record]) -> Callable[[Answer], Node]:
     disk = {"epoch": 2, "log": tuple(log)}
     return lambda answer: restart(answer("n1", members=("n1", "n2")), disk)
 
 
 def _replicate(at: int, upto: int) -> Deliver:
-    return Deliver("n2", Replicate(2, at, NEW[at:upto]))
+    return Deliver("n2", Replicate(2, at, NEW_LOG[at:upto]))
 
 
-def keeps(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
     """Require the same log and reply as the reference node.
 
     The node may also acknowledge its whole log.
     """
     yield has(log=kit.log)
-    (answer,) = (one for one in expected_effects if isinstance(one, Send))
+    (answer,) = (effect for effect in expected_effects if isinstance(effect, Send))
     if not isinstance(answer.msg, ReplicateAck):
         yield from (sends(*answer), sends_no("ReplicateAck"))
         return
     epoch, least = answer.msg.epoch, answer.msg.length
 
     def want(node: Node, effects: Sequence[Effect]) -> str:
-        sent = [one.msg for one in effects if isinstance(one, Send)]
+        sent = [effect.msg for effect in effects if isinstance(effect, Send)]
         lengths = [
             msg.length for msg in sent if isinstance(msg, ReplicateAck) and msg.epoch == epoch
         ]
@@ -194,28 +196,29 @@ def _second_segment_cases() -> Iterator[Case]:
     """Yield cases in which a prefix of the new log arrives, followed by any other segment."""
     parts = [_replicate(at, upto) for at, upto in product(range(5), range(3, 6)) if at < upto]
     for begun, segment in product([_replicate(0, upto) for upto in (3, 4, 5)], parts):
-        yield (begun, segment), keeps
+        yield (begun, segment), same_log_and_reply
 
 
 def _every_part() -> Iterator[Case]:
     """Yield cases in which a later segment of the new log arrives without the first one."""
     for at, upto in product(range(1, 5), range(3, 6)):
         if at < upto:
-            yield (_replicate(at, upto),), keeps
+            yield (_replicate(at, upto),), same_log_and_reply
 
 
 def _every_leader() -> Iterator[Case]:
     """Yield cases in which the leader of a later epoch sends all or part of its log."""
     for epoch, leader in ((3, "n3"), (8, "n5")):
-        log = (*OLD[:2], Record(epoch), Record(epoch, "c1", 4))
+        log = (*OLD_LOG[:2], Record(epoch), Record(epoch, "c1", 4))
         begun = Deliver(leader, Replicate(epoch, 0, log[:3]))
-        yield (begun,), keeps
+        yield (begun,), same_log_and_reply
         yield from (
-            ((begun, Deliver(leader, Replicate(epoch, at, log[3:]))), keeps) for at in (3, 4)
+            ((begun, Deliver(leader, Replicate(epoch, at, log[3:]))), same_log_and_reply)
+            for at in (3, 4)
         )
 
 
-RETURN = return_of_the_leader(Asynchronous)
+OLD_PRIMARY_RETURNS = return_of_the_leader(Asynchronous)
 
 
 def _catch_up_demo(answer: Answer) -> Demo:
@@ -238,40 +241,42 @@ CATCH_UP = Exercise(
     tries=(
         Try(
             "a new standby stores the records and acknowledges them",
-            _with(()),
+            _standby(()),
             (_replicate(0, 3),),
-            keeps,
+            same_log_and_reply,
             "The leader is waiting for `self.send(src, ReplicateAck(m.epoch, ...))`.",
         ),
         Try(
             "the next records are appended to the log",
-            lived_through(_with(()), (_replicate(0, 3),), log=NEW[:3]),
+            lived_through(_standby(()), (_replicate(0, 3),), log=NEW_LOG[:3]),
             (_replicate(3, 5),),
-            keeps,
+            same_log_and_reply,
             "`m.at` is the number of records that precede these in the log.",
         ),
     ),
     looks=(
         ModelCheck(
             "every interleaving in which the primary crashes during a write and restarts",
-            RETURN.model_for,
+            OLD_PRIMARY_RETURNS.model_for,
             no_progress_hint="A restarted server must catch up before it can act as a standby.",
         ),
         in_every_case(
             "a server whose log has diverged rejects a segment and requests the whole log",
-            _with(OLD),
+            _standby(OLD_LOG),
             _every_part,
             "Even if the log is long enough, its earlier records may differ from the leader's.",
         ),
         in_every_case(
             "delayed, duplicate and out-of-order segments are handled",
-            _with(OLD),
+            _standby(OLD_LOG),
             _second_segment_cases,
             "A server must keep every record that it has acknowledged, because the leader relies "
             "on it.",
         ),
         in_every_case(
-            "the server follows a different leader in a later epoch", _with(OLD), _every_leader
+            "the server follows a different leader in a later epoch",
+            _standby(OLD_LOG),
+            _every_leader,
         ),
     ),
 )

@@ -9,13 +9,13 @@ from clusterlab.protocols.load_balancing.ring import clockwise
 # --- two choices ---------------------------------------------------------------------------------
 
 
-class TwoChoices(Balancer):
+class TwoChoicesSolution(Balancer):
     def pick(self, m):
         one, other = self.choose(self.up), self.choose(self.up)
         return one if self.in_flight[one] <= self.in_flight[other] else other
 
 
-class NeverTheSameTwice(Balancer):
+class WithoutReplacement(Balancer):
     def pick(self, m):
         one = self.choose(self.up)
         others = [server for server in self.up if server != one]
@@ -30,7 +30,7 @@ class NeverTheSameTwice(Balancer):
 # --- bounded loads -------------------------------------------------------------------------------
 
 
-class Bounded(BoundedLoads):
+class BoundedLoadsSolution(BoundedLoads):
     def pick(self, m):
         way = list(clockwise(self.up, self.virtual_nodes, m.key))
         return next((one for one in way if self.in_flight[one] < self.bound()), way[0])
@@ -42,6 +42,6 @@ class Bounded(BoundedLoads):
 
 
 RIGHT = {
-    "06/two-choices": (TwoChoices, NeverTheSameTwice),
-    "06/bounded-loads": (Bounded,),
+    "06/two-choices": (TwoChoicesSolution, WithoutReplacement),
+    "06/bounded-loads": (BoundedLoadsSolution,),
 }

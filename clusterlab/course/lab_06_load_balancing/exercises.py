@@ -23,24 +23,24 @@ SERVERS = ("n1", "n2", "n3", "n4", "n5")
 
 def _balancer(loads: Mapping[str, int], **options: Any) -> Callable[[Answer], Any]:
     """Return a balancer factory. `loads` maps each healthy server to its in-flight requests."""
-    fields = {"up": tuple(loads), "in_flight": {one: loads.get(one, 1) for one in SERVERS}}
+    fields = {"up": tuple(loads), "in_flight": {server: loads.get(server, 1) for server in SERVERS}}
     return lambda answer: restart(answer("lb", servers=SERVERS, **options), fields)
 
 
 # --- two choices ---------------------------------------------------------------------------------
 
 DRAWS = 1_500
-SHARES = ((0.36, 0.40), (0.28, 0.30), (0.20, 0.20), (0.10, 0.12), (0.0, 0.04))
+EXPECTED_SHARES = ((0.36, 0.40), (0.28, 0.30), (0.20, 0.20), (0.10, 0.12), (0.0, 0.04))
 """The acceptable range for each server's share of the requests, least busy server first.
 
 The ranges allow for sampling with or without replacement.
 """
-CHANCE = 4
+STANDARD_DEVIATIONS = 4
 """The tolerance for sampling error, in standard deviations."""
 
 
 @dataclass(frozen=True)
-class Draws:
+class DistributionTest:
     """A statistical test of how a randomized policy distributes requests for fixed loads."""
 
     says: str
@@ -52,26 +52,31 @@ class Draws:
         got = Counter[str]()
         for seed in range(DRAWS):
             effects = step(node, request, Drawn(seed)).effects
-            got.update(one.dst for one in effects if isinstance(one, Send))
+            got.update(effect.dst for effect in effects if isinstance(effect, Send))
         by_load = sorted(self.loads, key=lambda server: self.loads[server])
         setup = f"when the in-flight requests are {_describe_loads(self.loads)}, "
         if down := [server for server in got if server not in self.loads]:
             return f"{setup}{down[0]} receives requests, although it isn't in `self.up`."
-        if all(_may_be(got[one], *shares) for one, shares in zip(by_load, SHARES, strict=True)):
+        if all(
+            _is_consistent(got[server], *shares)
+            for server, shares in zip(by_load, EXPECTED_SHARES, strict=True)
+        ):
             return ""
-        found = ", ".join(f"{got[one] / DRAWS:.0%} to {one}" for one in by_load)
+        found = ", ".join(f"{got[server] / DRAWS:.0%} to {server}" for server in by_load)
         return (
             f"{setup}your balancer sends {found}. The power of two choices gives about 40%, 30%, "
             "20%, 10% and 0%."
         )
 
 
-def _may_be(count: int, low: float, high: float) -> bool:
+def _is_consistent(count: int, low: float, high: float) -> bool:
     """Return whether `count` is consistent with a share between `low` and `high`.
 
     The comparison allows for sampling error.
     """
-    below, above = (CHANCE * math.sqrt(one * (1 - one) / DRAWS) for one in (low, high))
+    below, above = (
+        STANDARD_DEVIATIONS * math.sqrt(share * (1 - share) / DRAWS) for share in (low, high)
+    )
     return low - below <= count / DRAWS <= high + above
 
 
@@ -89,7 +94,7 @@ def _two_choices_demo(answer: Answer) -> Demo:
     )
 
 
-TWO = Exercise(
+TWO_CHOICES = Exercise(
     name="06/two-choices",
     base=Balancer,
     writes=("pick",),
@@ -107,13 +112,13 @@ TWO = Exercise(
     ),
     looks=(
         afterwards(
-            Draws(
+            DistributionTest(
                 "the less busy of two random servers is chosen",
                 {"n1": 3, "n2": 0, "n3": 4, "n4": 1, "n5": 2},
             )
         ),
         afterwards(
-            Draws(
+            DistributionTest(
                 "the choice doesn't depend on the order of the servers",
                 {"n1": 9, "n2": 7, "n3": 6, "n4": 8, "n5": 5},
             )
@@ -123,15 +128,15 @@ TWO = Exercise(
 
 # --- bounded loads -------------------------------------------------------------------------------
 
-NAMES = ("ann", "bob", "cem", "dia")
-BOUND = "a key goes to the first server clockwise that is below the load bound"
+KEYS = ("ann", "bob", "cem", "dia")
+BOUND_RULE = "a key goes to the first server clockwise that is below the load bound"
 
 
 def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100) -> Ask:
     most = math.ceil(cap * (sum(loads.values()) + 1) / len(loads))
     way = [*clockwise(tuple(loads), points, key)]
     return Ask(
-        BOUND,
+        BOUND_RULE,
         _balancer(loads, load_factor=cap, virtual_nodes=points),
         "pick",
         (Work(1, "users", key),),
@@ -145,7 +150,7 @@ def _every_load() -> Iterator[Ask]:
     for up in (SERVERS[:2], SERVERS[1:]):
         for busy in product(range(4), repeat=len(up)):
             loads = dict(zip(up, busy, strict=True))
-            for cap, key in product((1.25, 2.0), NAMES[:2]):
+            for cap, key in product((1.25, 2.0), KEYS[:2]):
                 yield _pick_test(loads, key, cap, points=100 if cap == 2 else 9)
 
 
@@ -159,7 +164,7 @@ def _hot_key_demo(answer: Answer) -> Demo:
     )
 
 
-BOUNDED = Exercise(
+BOUNDED_LOADS = Exercise(
     name="06/bounded-loads",
     base=BoundedLoads,
     writes=("pick",),
@@ -169,7 +174,7 @@ BOUNDED = Exercise(
         _pick_test(dict.fromkeys(SERVERS, 0), "ann", 1.25),
         _pick_test({server: 6 * (server == "n1") for server in SERVERS}, "ann", 1.25),
     ),
-    looks=(ByHand(BOUND, _every_load),),
+    looks=(ByHand(BOUND_RULE, _every_load),),
 )
 
-EXERCISES = (TWO, BOUNDED)
+EXERCISES = (TWO_CHOICES, BOUNDED_LOADS)

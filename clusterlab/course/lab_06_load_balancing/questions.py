@@ -6,7 +6,7 @@ the run doesn't answer the question.
 
 from clusterlab.core.cluster import BaseCluster
 
-NOTICED_MS = 2_000
+DETECTION_MS = 2_000
 """How long a balancer that runs health checks every 500 ms may take to detect a crash."""
 
 
@@ -22,6 +22,6 @@ def server_crash(cluster: BaseCluster) -> str | None:
         return None
     crashed_ms = cluster.trace.of("kill")[-1].at_ms
     lost = [op for op in cluster.history if op.outcome != "ok" and op.returned_ms is not None]
-    if any(op.invoked_ms > crashed_ms + NOTICED_MS for op in lost):
+    if any(op.invoked_ms > crashed_ms + DETECTION_MS for op in lost):
         return "until-repaired"
     return "brief-failures" if lost else "no-failures"

@@ -8,7 +8,7 @@ from clusterlab.protocols.computing import JobLeader
 # --- lost tasks and duplicate results ------------------------------------------------------------
 
 
-class Retry(JobLeader):
+class RetrySolution(JobLeader):
     def add_counts(self, piece, counts):
         if piece in self.missing:
             self.missing.remove(piece)
@@ -20,7 +20,7 @@ class Retry(JobLeader):
         self.kept = {piece: keeper for piece, keeper in self.kept.items() if keeper != worker}
 
 
-class KnowsWhatIsAdded(JobLeader):
+class TracksAddedPieces(JobLeader):
     added: set[int] = volatile(set())
 
     def reassign_work(self, worker):
@@ -38,7 +38,7 @@ class KnowsWhatIsAdded(JobLeader):
 # --- backup tasks --------------------------------------------------------------------------------
 
 
-class WithLists(JobLeader):
+class BackupTasksSolution(JobLeader):
     def pick(self):
         busy = list(self.doing.values())
         free = [piece for piece in self.unfinished() if piece not in busy]
@@ -47,6 +47,6 @@ class WithLists(JobLeader):
 
 
 RIGHT = {
-    "07/retry": (Retry, KnowsWhatIsAdded),
-    "07/copies": (WithLists,),
+    "07/retry": (RetrySolution, TracksAddedPieces),
+    "07/copies": (BackupTasksSolution,),
 }

@@ -32,7 +32,9 @@ COUNTS = {6: (("be", 2), ("to", 1)), 7: (("to", 1),), 8: (("be", 1), ("or", 1)),
 
 The piece numbers are chosen so that a `set` of them doesn't iterate in sorted order.
 """
-SCHEDULES = "every interleaving of two workers and two pieces, with one crash and one slow worker"
+MODEL_DESCRIPTION = (
+    "every interleaving of two workers and two pieces, with one crash and one slow worker"
+)
 
 
 def _results(*pieces: int) -> tuple[Deliver, ...]:
@@ -59,7 +61,7 @@ def _leader(
     )
 
 
-HAPPENS = {
+EVENT_LABELS = {
     Fetched: "the counts for piece {m.piece} from {src}",
     Silence: "a timeout for {m.worker}",
 }
@@ -75,10 +77,10 @@ def _every_loss() -> Iterator[Try]:
         for worker in WORKERS[:3]:
             node, events = _leader(doing, kept), (Fire(Silence(worker)),)
             because = "The other workers' tasks and results are not affected."
-            yield Try(LOST, node, events, same("kept", "doing"), because, HAPPENS)
+            yield Try(REASSIGNMENT_RULE, node, events, same("kept", "doing"), because, EVENT_LABELS)
 
 
-LOST = "only the failed worker's tasks and results are discarded"
+REASSIGNMENT_RULE = "only the failed worker's tasks and results are discarded"
 
 
 def _endless_jobs() -> JobClient:
@@ -108,12 +110,12 @@ RETRY = Exercise(
             (Fire(Silence("n1")),),
             (has(doing={"n2": 9, "n3": 7, "n4": 6}),),
             "A piece can be reassigned only after it is removed from `self.doing`.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
     ),
     looks=(
         ModelCheck(
-            SCHEDULES,
+            MODEL_DESCRIPTION,
             lambda answer: job_model(small_job(answer)),
             no_progress_hint="A piece is done only when its counts have been added to the total.",
         ),
@@ -124,7 +126,7 @@ RETRY = Exercise(
                 _results(6),
                 same("total", "missing"),
                 "Add the counts to `self.total` and remove the piece from `self.missing`.",
-                HAPPENS,
+                EVENT_LABELS,
             )
         ),
         in_every_case(
@@ -133,15 +135,15 @@ RETRY = Exercise(
             lambda: in_every_order(_results(6, 8, 7, 4), 3, same("total", "missing")),
             "A slow worker may still send its result after another worker has finished the same "
             "piece.",
-            HAPPENS,
+            EVENT_LABELS,
         ),
-        ByHand(LOST, _every_loss),
+        ByHand(REASSIGNMENT_RULE, _every_loss),
     ),
 )
 
 # --- backup tasks --------------------------------------------------------------------------------
 
-NEXT = "an idle worker gets an unassigned piece, or a backup task if all pieces are assigned"
+PICK_RULE = "an idle worker gets an unassigned piece, or a backup task if all pieces are assigned"
 
 
 def _pick_test(doing: Mapping[str, int], kept: Mapping[int, str]) -> Ask:
@@ -151,7 +153,7 @@ def _pick_test(doing: Mapping[str, int], kept: Mapping[int, str]) -> Ask:
         "piece that only one worker is running. Skip pieces that have two workers, are finished "
         "or belong to an earlier job."
     )
-    return Ask(NEXT, _leader(doing, kept), "pick", (), because)
+    return Ask(PICK_RULE, _leader(doing, kept), "pick", (), because)
 
 
 def _pick_tests() -> Iterator[Ask]:
@@ -173,7 +175,7 @@ def _backup_demo(answer: Answer) -> Demo:
     )
 
 
-COPIES = Exercise(
+BACKUP_TASKS = Exercise(
     name="07/copies",
     base=JobLeader,
     writes=("pick",),
@@ -188,12 +190,12 @@ COPIES = Exercise(
     ),
     looks=(
         ModelCheck(
-            SCHEDULES,
+            MODEL_DESCRIPTION,
             lambda answer: job_model(small_job(answer)),
             no_progress_hint="Every unfinished piece must eventually be assigned to a worker.",
         ),
-        ByHand(NEXT, _pick_tests),
+        ByHand(PICK_RULE, _pick_tests),
     ),
 )
 
-EXERCISES = (RETRY, COPIES)
+EXERCISES = (RETRY, BACKUP_TASKS)

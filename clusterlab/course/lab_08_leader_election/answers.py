@@ -14,7 +14,7 @@ from clusterlab.protocols.election.bully import (
 # --- the bully algorithm -------------------------------------------------------------------------
 
 
-class Answers(Bully):
+class BullySolution(Bully):
     def on_election(self, src, m):
         self.send(src, Alive())
         if self.role == LEADER:
@@ -28,7 +28,7 @@ class Answers(Bully):
             self.set_timer(CoordinatorOverdue(), self.timeout_ms)
 
 
-class TellsFirst(Answers):
+class AnnouncesFirst(BullySolution):
     def on_election(self, src, m):
         if self.role == LEADER:
             self.send(src, Coordinator())
@@ -37,7 +37,7 @@ class TellsFirst(Answers):
             self.start_election()
 
 
-class WaitsForALeader(Answers):
+class ChecksKnownLeader(BullySolution):
     """Checks whether a leader is known instead of checking its own role."""
 
     def on_alive(self, src, m):
@@ -50,7 +50,7 @@ class WaitsForALeader(Answers):
 # --- the lease -----------------------------------------------------------------------------------
 
 
-class Lease(LeaseCandidate):
+class LeaseSolution(LeaseCandidate):
     def may_acquire(self):
         return self.record.name is None or self.now_ms - self.seen_ms >= self.lease_ms
 
@@ -64,6 +64,6 @@ class Lease(LeaseCandidate):
 
 
 RIGHT = {
-    "08/bully": (Answers, TellsFirst, WaitsForALeader),
-    "08/lease": (Lease,),
+    "08/bully": (BullySolution, AnnouncesFirst, ChecksKnownLeader),
+    "08/lease": (LeaseSolution,),
 }

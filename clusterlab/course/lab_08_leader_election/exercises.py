@@ -40,20 +40,20 @@ from clusterlab.sim import Simulation
 # --- the bully algorithm -------------------------------------------------------------------------
 
 
-PATIENCE_MS = 450
+TIMEOUT_MS = 450
 
 
-def _third(answer: Answer) -> Any:
+def _middle_server(answer: Answer) -> Any:
     """Create n3 in a group of five, before it suspects any server."""
-    return answer.group(5, timeout_ms=PATIENCE_MS)[2]
+    return answer.group(5, timeout_ms=TIMEOUT_MS)[2]
 
 
-ASKED = Deliver("n1", Election())
-ANSWERED = Deliver("n5", Alive())
-FOLLOWS = Deliver("n5", Coordinator())
+ELECTION_FROM_N1 = Deliver("n1", Election())
+ALIVE_FROM_N5 = Deliver("n5", Alive())
+COORDINATOR_FROM_N5 = Deliver("n5", Coordinator())
 
 
-def answers(kit: Any, expected_effects: Sequence[Effect]) -> Iterable[Want]:
+def same_role_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterable[Want]:
     """Require the same role, replies and timer as the reference node.
 
     A leader may also notify the other servers.
@@ -67,12 +67,15 @@ def _every_order() -> Iterator[Case]:
 
     Cases with a duplicate `Alive` are skipped, because resetting the timer is optional there.
     """
-    happens = (ASKED, ANSWERED, FOLLOWS, Fire(AnswerOverdue()))
-    for first in (ASKED, FOLLOWS):
-        for events, wants in in_every_order(happens, 2, answers, [first]):
-            if events.count(ANSWERED) < 2:
+    happens = (ELECTION_FROM_N1, ALIVE_FROM_N5, COORDINATOR_FROM_N5, Fire(AnswerOverdue()))
+    for first in (ELECTION_FROM_N1, COORDINATOR_FROM_N5):
+        for events, wants in in_every_order(happens, 2, same_role_and_replies, [first]):
+            if events.count(ALIVE_FROM_N5) < 2:
                 yield events, wants
-    yield (ASKED, ANSWERED, Fire(CoordinatorOverdue()), ANSWERED), answers  # a second election
+    yield (
+        (ELECTION_FROM_N1, ALIVE_FROM_N5, Fire(CoordinatorOverdue()), ALIVE_FROM_N5),
+        same_role_and_replies,
+    )  # a second election
 
 
 def _leader_crash(answer: Answer) -> Model:
@@ -88,7 +91,7 @@ def _crash_after_reply(answer: Answer, _: Say) -> Finding:
     begun = len(run.trace)
 
     def answered() -> bool:
-        sent = (one.data["msg"] for one in run.trace.events[begun:] if one.kind == "send")
+        sent = (event.data["msg"] for event in run.trace.events[begun:] if event.kind == "send")
         return any(isinstance(message, Alive) for message in sent)
 
     with suppress(LimitReached):  # another check reports a missing reply
@@ -123,15 +126,15 @@ BULLY = Exercise(
     tries=(
         Try(
             "a server replies Alive to an Election from a server with a lower ID",
-            _third,
-            (ASKED,),
+            _middle_server,
+            (ELECTION_FROM_N1,),
             (sends("n1", Alive()),),
             "Otherwise, the server with the lower ID would become leader.",
         ),
         Try(
             "a server that receives an Election starts its own election",
-            _third,
-            (ASKED,),
+            _middle_server,
+            (ELECTION_FROM_N1,),
             (sends("n4", Election()), sends("n5", Election())),
             "`self.start_election()` sends an Election to every server with a higher ID.",
         ),
@@ -148,7 +151,7 @@ BULLY = Exercise(
         ),
         in_every_case(
             "Election and Alive messages are handled in every role",
-            _third,
+            _middle_server,
             _every_order,
             "A candidate has already started an election and waits for its result. A leader only "
             "needs to announce itself again.",
@@ -170,22 +173,27 @@ def _candidate(
         version=3,
         record=record,
         seen_ms=seen_ms,
-        asked_ms=OWN.renewed_ms,
+        asked_ms=HELD_BY_N1.renewed_ms,
     )
 
 
-def _leads_for(_: Node, effects: Sequence[Effect]) -> str:
-    timers = [one for one in effects if isinstance(one, SetTimer)]
-    times = [one.after_ms for one in timers if type(one.timer).__name__ == "DeadlineOver"]
+def _describe_leadership(_: Node, effects: Sequence[Effect]) -> str:
+    timers = [effect for effect in effects if isinstance(effect, SetTimer)]
+    times = [effect.after_ms for effect in timers if type(effect.timer).__name__ == "DeadlineOver"]
     return f"another {times[-1]} ms" if times else "no time at all"
 
 
-OTHERS, OWN = Holder("n2", 4, 70_000), Holder("n1", 5, -300)
-THIRD = Holder("n3", 6, 20_000)
+HELD_BY_N2, HELD_BY_N1 = Holder("n2", 4, 70_000), Holder("n1", 5, -300)
+HELD_BY_N3 = Holder("n3", 6, 20_000)
 
 
-LEADS = comes_to("lead for", "it leads for", _leads_for, "version", "record", "seen_ms", "role")
-RECORDS = [Deliver("store", LeaseIs(*one)) for one in product((2, 3, 4, 5), (OTHERS, OWN, THIRD))]
+SAME_LEADERSHIP = comes_to(
+    "lead for", "it leads for", _describe_leadership, "version", "record", "seen_ms", "role"
+)
+RECORDS = [
+    Deliver("store", LeaseIs(*fields))
+    for fields in product((2, 3, 4, 5), (HELD_BY_N2, HELD_BY_N1, HELD_BY_N3))
+]
 """Replies from the store that contain an older, equal or newer version of the lease record.
 
 Each version appears with each of three lease holders.
@@ -199,7 +207,7 @@ def _every_wait() -> Iterator[Ask]:
     times = [(lease_ms, waited_ms) for lease_ms, some in waits for waited_ms in some]
     for (lease_ms, waited_ms), renewed_ms in product(times, (-90_000, 0, 70_000)):
         yield Ask(
-            FREE,
+            EXPIRY_RULE,
             _candidate(Holder("n2", 4, renewed_ms), -waited_ms, lease_ms),
             "may_acquire",
             (),
@@ -208,16 +216,18 @@ def _every_wait() -> Iterator[Ask]:
         )
     for holder, waited_ms in product(("n3", "n4", "n5", "n12"), (0, 1499, 1501)):
         because = f"{holder} holds the lease, and the record changed {waited_ms} ms ago."
-        yield Ask(FREE, _candidate(Holder(holder, 4), -waited_ms), "may_acquire", (), because)
-    yield Ask(FREE, _candidate(Holder(), 0), "may_acquire", (), "No node holds the lease.")
+        yield Ask(
+            EXPIRY_RULE, _candidate(Holder(holder, 4), -waited_ms), "may_acquire", (), because
+        )
+    yield Ask(EXPIRY_RULE, _candidate(Holder(), 0), "may_acquire", (), "No node holds the lease.")
     since_0 = "The local clock reads 1600, and the node saw the record change at time 0."
-    yield Ask(FREE, _candidate(Holder("n2", 4), 0), "may_acquire", (), since_0, at_ms=1600)
+    yield Ask(EXPIRY_RULE, _candidate(Holder("n2", 4), 0), "may_acquire", (), since_0, at_ms=1600)
 
 
-FREE = "a lease expires once its full duration has passed on the local clock"
+EXPIRY_RULE = "a lease expires once its full duration has passed on the local clock"
 
 
-TICK = lease_of_a_tick(LeaseCandidate)
+SHORT_LEASE_MODEL = lease_of_a_tick(LeaseCandidate)
 
 
 def _lease_demo(answer: Answer) -> Demo:
@@ -242,7 +252,7 @@ LEASE = Exercise(
         Try(
             "a node becomes leader when a new record names that node as the holder",
             _candidate(Holder()),
-            (Deliver("store", LeaseIs(4, OWN)),),
+            (Deliver("store", LeaseIs(4, HELD_BY_N1)),),
             (has(role="leader"),),
             "Call `self.become_leader(until_ms)` to become leader.",
         ),
@@ -250,21 +260,21 @@ LEASE = Exercise(
     looks=(
         ModelCheck(
             "every interleaving of two candidates with a lease that lasts one clock tick",
-            TICK.model_for,
+            SHORT_LEASE_MODEL.model_for,
             no_progress_hint="A candidate must acquire the lease when it is free, or there is "
             "never a leader.",
         ),
         *(
             in_every_case(
                 "only a newer version of the record is accepted",
-                _candidate(OTHERS, deadline_ms=deadline_ms),
-                lambda: in_every_order(RECORDS, 2, LEADS),
+                _candidate(HELD_BY_N2, deadline_ms=deadline_ms),
+                lambda: in_every_order(RECORDS, 2, SAME_LEADERSHIP),
                 "Ignore a record unless its version is higher. Leadership ends `deadline_ms` "
                 f"({deadline_ms} ms here) after the renewal was requested.",
             )
             for deadline_ms in (1000, 1400)
         ),
-        ByHand(FREE, _every_wait),
+        ByHand(EXPIRY_RULE, _every_wait),
     ),
 )
 

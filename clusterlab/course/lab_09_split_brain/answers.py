@@ -7,7 +7,7 @@ from clusterlab.protocols.shared_storage import Fenced, Storage
 # --- fencing tokens ------------------------------------------------------------------------------
 
 
-class Fence(Storage):
+class FencingSolution(Storage):
     def on_write_block(self, src, m):
         if m.token < self.newest:
             self.send(src, Fenced(self.newest))
@@ -19,7 +19,7 @@ class Fence(Storage):
 # --- the witness ---------------------------------------------------------------------------------
 
 
-class Claims(Witness):
+class WitnessSolution(Witness):
     def on_claim(self, src, m):
         is_behind = (m.last, m.length) < (self.last, self.length)
         if m.epoch <= self.epoch:
@@ -29,7 +29,7 @@ class Claims(Witness):
             self.send(src, Granted(m.epoch))
 
 
-class GrantsItsOwnerAgain(Witness):
+class RepeatsGrant(Witness):
     """Can grant the same epoch to the same server twice, like a Raft vote, so retries are safe."""
 
     owner: str = durable("")
@@ -43,6 +43,6 @@ class GrantsItsOwnerAgain(Witness):
 
 
 RIGHT = {
-    "09/fencing": (Fence,),
-    "09/witness": (Claims, GrantsItsOwnerAgain),
+    "09/fencing": (FencingSolution,),
+    "09/witness": (WitnessSolution, RepeatsGrant),
 }

@@ -47,7 +47,7 @@ def _writer() -> Client:
 
 # --- fencing tokens ------------------------------------------------------------------------------
 
-ONE, TWO = Record(1, "c1", 1), Record(2, "c2", 1)
+EPOCH_1_RECORD, EPOCH_2_RECORD = Record(1, "c1", 1), Record(2, "c2", 1)
 
 
 def _disk(answer: Answer) -> Any:
@@ -58,11 +58,11 @@ def _every_token() -> Iterator[Case]:
     """Yield cases that write to a mounted disk with the newest token and with a stale one."""
     for newest, block in product((2, 9), (0, 1)):
         mounted = (Deliver("n1", ReadAll(1)), Deliver("n2", ReadAll(newest)))
-        late = Deliver("n1", WriteBlock(block, ONE, 1))
-        written = Deliver("n2", WriteBlock(block, TWO, newest))
+        late = Deliver("n1", WriteBlock(block, EPOCH_1_RECORD, 1))
+        written = Deliver("n2", WriteBlock(block, EPOCH_2_RECORD, newest))
         refusal, done = Send("n1", Fenced(newest)), Send("n2", BlockWritten(block, newest))
-        refuses, writes = ((sends(*one), sends_only(one)) for one in (refusal, done))
-        after = has(blocks=(None, TWO) if block else (TWO,))
+        refuses, writes = ((sends(*message), sends_only(message)) for message in (refusal, done))
+        after = has(blocks=(None, EPOCH_2_RECORD) if block else (EPOCH_2_RECORD,))
         yield (*mounted, late), (*refuses, has(blocks=()))
         yield (*mounted, late, late), (*refuses, has(blocks=()))
         yield (*mounted, written), (*writes, after)
@@ -81,7 +81,7 @@ def _leased_disk(answer: Answer) -> Demo:
     )
 
 
-FENCE = Exercise(
+FENCING_TOKEN = Exercise(
     name="09/fencing",
     base=Storage,
     writes=("on_write_block",),
@@ -92,8 +92,8 @@ FENCE = Exercise(
         Try(
             "a write with the newest token succeeds",
             _disk,
-            (Deliver("n1", ReadAll(1)), Deliver("n1", WriteBlock(0, ONE, 1))),
-            (sends("n1", BlockWritten(0, 1)), has(blocks=(ONE,))),
+            (Deliver("n1", ReadAll(1)), Deliver("n1", WriteBlock(0, EPOCH_1_RECORD, 1))),
+            (sends("n1", BlockWritten(0, 1)), has(blocks=(EPOCH_1_RECORD,))),
             "The disk hasn't seen a newer token, so call `self.write(src, m)` to perform the "
             "write.",
         ),
@@ -124,7 +124,7 @@ def _servers(world: GlobalState) -> list[NodeView]:
     return [node for node in world.nodes if hasattr(node, "vouched")]
 
 
-def _complete(world: GlobalState) -> PredicateResult:
+def _no_write_is_lost(world: GlobalState) -> PredicateResult:
     for later in _servers(world):
         for earlier in _servers(world):
             if later.role != PRIMARY or later.epoch <= earlier.epoch:
@@ -137,13 +137,13 @@ def _complete(world: GlobalState) -> PredicateResult:
     return True
 
 
-COMPLETE = always(
-    "NothingIsLost", _complete, reads=("role", "epoch", "log", "committed", "vouched")
+NOTHING_IS_LOST = always(
+    "NothingIsLost", _no_write_is_lost, reads=("role", "epoch", "log", "committed", "vouched")
 )
 """Every write that a primary acknowledged is in the log of every later primary."""
 
 
-def trio(answer: Answer) -> list[Node]:
+def pair_with_witness(answer: Answer) -> list[Node]:
     """Create two servers and the learner's witness."""
     return [*Witnessed.pair(witness="w"), answer("w")]
 
@@ -157,7 +157,7 @@ def up_to(epoch: int) -> Any:
     return bound
 
 
-DISPUTED = (
+BOTH_CLAIM = (
     "n1 fires PartnerSilent()",
     "n2 fires PartnerSilent()",
     "n1 -> w Claim(epoch=1, last=0, length=0)",
@@ -184,19 +184,21 @@ def _witness(epoch: int = 0, last: int = 0, length: int = 0) -> Any:
 
 def _every_claim() -> Iterator[Case]:
     """Yield claims for several epochs, with logs behind, equal to and ahead of the witness's."""
-    claims = [Claim(*one, n) for n, one in product((1, 2, 3, 4), product((1, 2, 3, 9), (1, 2, 3)))]
+    claims = [
+        Claim(*claim, n) for n, claim in product((1, 2, 3, 4), product((1, 2, 3, 9), (1, 2, 3)))
+    ]
     like_reference = same("epoch", "last", "length")
-    for one in claims:
-        yield (Deliver("n2", one),), like_reference
-        if (one.last, one.length) == (2, 3):
+    for claim in claims:
+        yield (Deliver("n2", claim),), like_reference
+        if (claim.last, claim.length) == (2, 3):
             for later in claims:
-                yield (Deliver("n2", one), Deliver("n1", later)), like_reference
+                yield (Deliver("n2", claim), Deliver("n1", later)), like_reference
 
 
 def _witnessed_pair(answer: Answer) -> Demo:
     """Create two servers, the learner's witness and a client."""
     return Demo(
-        trio(answer),
+        pair_with_witness(answer),
         clients=[_writer()],
         network=Network(delay_ms=(10, 30)),
         invitation="Crash the backup, and let the primary's log grow. Then crash the primary, "
@@ -254,9 +256,9 @@ WITNESS = Exercise(
         ModelCheck(
             "every interleaving with up to two epochs",
             lambda answer: Model(
-                trio(answer),
+                pair_with_witness(answer),
                 properties=(
-                    COMPLETE,
+                    NOTHING_IS_LOST,
                     ONE_WRITER_PER_EPOCH,
                     sometimes(
                         "a second epoch begins", lambda w: len(w.ghost) > 1, ghost=TERMS_OF_OFFICE
@@ -270,9 +272,9 @@ WITNESS = Exercise(
         ModelCheck(
             "runs that start with two logs from different epochs",
             lambda answer: Model(
-                trio(answer),
-                properties=(COMPLETE,),
-                bounds=Bounds(after=DISPUTED, constraint=up_to(3), states_max=60_000),
+                pair_with_witness(answer),
+                properties=(NOTHING_IS_LOST,),
+                bounds=Bounds(after=BOTH_CLAIM, constraint=up_to(3), states_max=60_000),
             ),
             allow_partial=True,
         ),
@@ -288,4 +290,4 @@ WITNESS = Exercise(
     ),
 )
 
-EXERCISES = (FENCE, WITNESS)
+EXERCISES = (FENCING_TOKEN, WITNESS)

@@ -26,7 +26,7 @@ def paused_primary(cluster: BaseCluster) -> str | None:
     woke = next(reversed(cluster.trace.of("resume")), None)
     if woke is None:
         return None
-    slept_ms = max(one.at_ms for one in cluster.trace.of("pause") if one.node == woke.node)
+    slept_ms = max(event.at_ms for event in cluster.trace.of("pause") if event.node == woke.node)
     then: dict[str | None, Any] = {}
     now: dict[str | None, Any] = {}
     for event in cluster.trace.of("state"):

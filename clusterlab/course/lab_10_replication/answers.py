@@ -7,7 +7,7 @@ from clusterlab.protocols.replication.reads import After, is_read
 # --- semi-synchronous replication ----------------------------------------------------------------
 
 
-class OneCopyIsEnough(SemiSynchronous):
+class SemiSynchronousSolution(SemiSynchronous):
     def committable_length(self):
         return max(self.confirmed_lengths(), default=len(self.log))
 
@@ -15,7 +15,7 @@ class OneCopyIsEnough(SemiSynchronous):
 # --- session tokens: the server ------------------------------------------------------------------
 
 
-class TurnsItRound(ReadReplicas):
+class FreshnessSolution(ReadReplicas):
     def is_fresh(self, position):
         return not position > self.committed
 
@@ -23,7 +23,7 @@ class TurnsItRound(ReadReplicas):
 # --- session tokens: the client ------------------------------------------------------------------
 
 
-class Compares(WithToken):
+class TokenSolution(WithToken):
     def request_payload(self):
         return After(self.operation, self.token) if is_read(self.operation) else self.operation
 
@@ -32,7 +32,7 @@ class Compares(WithToken):
 
 
 RIGHT = {
-    "10/semi-synchronous": (OneCopyIsEnough,),
-    "10/fresh": (TurnsItRound,),
-    "10/token": (Compares,),
+    "10/semi-synchronous": (SemiSynchronousSolution,),
+    "10/fresh": (FreshnessSolution,),
+    "10/token": (TokenSolution,),
 }

@@ -38,13 +38,13 @@ def _primary(standbys: Sequence[NodeId], copied: Mapping[NodeId, int]) -> Callab
     return lambda answer: restart(answer("n1", members=("n1", *STANDBYS)), fields)
 
 
-def _safe_length_test(
+def _committable_length_test(
     standbys: Sequence[NodeId], copied: Mapping[NodeId, int], because: str
 ) -> Ask:
-    return Ask(ONE_IS_ENOUGH, _primary(standbys, copied), "committable_length", (), because)
+    return Ask(ACKNOWLEDGMENT_RULE, _primary(standbys, copied), "committable_length", (), because)
 
 
-ONE_IS_ENOUGH = "a write can be acknowledged once one standby has it"
+ACKNOWLEDGMENT_RULE = "a write can be acknowledged once one standby has it"
 
 
 def _every_list() -> Iterator[Ask]:
@@ -59,8 +59,10 @@ def _every_list() -> Iterator[Ask]:
             else "The primary has no standbys, so it acknowledges writes on its own."
         )
         for standbys, lengths in product(combinations(STANDBYS, size), permutations((0, 2, 4, 6))):
-            yield _safe_length_test(standbys, dict(zip(STANDBYS, lengths, strict=True)), because)
-    yield _safe_length_test(STANDBYS, {}, "No standby has acknowledged anything yet.")
+            yield _committable_length_test(
+                standbys, dict(zip(STANDBYS, lengths, strict=True)), because
+            )
+    yield _committable_length_test(STANDBYS, {}, "No standby has acknowledged anything yet.")
 
 
 def _shop(answer: Answer) -> Demo:
@@ -83,7 +85,7 @@ SEMI_SYNCHRONOUS = Exercise(
     demo=_shop,
     source="MySQL manual, Semisynchronous Replication",
     tries=(
-        _safe_length_test(
+        _committable_length_test(
             ("n2", "n3"),
             {"n2": 7, "n3": 4},
             "One standby has the whole log, and a single standby is enough.",
@@ -95,7 +97,7 @@ SEMI_SYNCHRONOUS = Exercise(
             lambda answer: primary_crash_model(servers_and_client(3, answer)),
             no_progress_hint="The primary must acknowledge a write once a standby has it.",
         ),
-        ByHand(ONE_IS_ENOUGH, _every_list),
+        ByHand(ACKNOWLEDGMENT_RULE, _every_list),
     ),
 )
 
@@ -109,13 +111,13 @@ def _replica(committed: int, role: str = BACKUP) -> Callable[[Answer], Node]:
     return lambda answer: restart(answer("n2", members=("n1", "n2")), fields)
 
 
-FRESH_ENOUGH = "a replica serves a read only if it has applied the requested position"
+FRESHNESS_RULE = "a replica serves a read only if it has applied the requested position"
 
 
 def _every_position() -> Iterator[Ask]:
     for role, committed, position in product((BACKUP, PRIMARY), (0, 3, 7), range(9)):
         yield Ask(
-            FRESH_ENOUGH,
+            FRESHNESS_RULE,
             _replica(committed, role),
             "is_fresh",
             (position,),
@@ -168,7 +170,7 @@ FRESH = Exercise(
             )
             for crashes in (0, 1)
         ),
-        ByHand(FRESH_ENOUGH, _every_position),
+        ByHand(FRESHNESS_RULE, _every_position),
     ),
 )
 
@@ -187,19 +189,23 @@ def _reply_tests() -> Iterator[Try]:
     """Yield tests in which replies to reads and writes arrive in any order."""
     for operation, positions in product((Get("x"), Put("x", 1)), permutations((2, 5, 9))):
         for count in (1, 2, 3):
-            replies = tuple(Deliver("n1", Stamped(0, None, one)) for one in positions[:count])
-            yield Try(REMEMBERS, _client(3, operation), replies, same("token"), STAYS)
+            replies = tuple(
+                Deliver("n1", Stamped(0, None, position)) for position in positions[:count]
+            )
+            yield Try(TOKEN_RULE, _client(3, operation), replies, same("token"), TOKEN_EXPLANATION)
 
 
 def _request_tests() -> Iterator[Ask]:
     for token, operation in product((0, 4), (Get("x"), Put("x", 1))):
-        yield Ask(ASKS, _client(token, operation), "request_payload", ())
+        yield Ask(REQUEST_RULE, _client(token, operation), "request_payload", ())
 
 
-REMEMBERS = "the token never decreases, even if replies are delayed or reordered"
-STAYS = "The token is the highest position in any reply so far, whether to a read or to a write."
-ASKS = "reads carry the token, and writes are sent unchanged"
-READS = write_then_read(WithToken)
+TOKEN_RULE = "the token never decreases, even if replies are delayed or reordered"
+TOKEN_EXPLANATION = (
+    "The token is the highest position in any reply so far, whether to a read or to a write."
+)
+REQUEST_RULE = "reads carry the token, and writes are sent unchanged"
+WRITE_THEN_READ = write_then_read(WithToken)
 
 
 def _learners_client(answer: Answer) -> Demo:
@@ -232,12 +238,12 @@ TOKEN = Exercise(
     looks=(
         ModelCheck(
             "every interleaving of a primary, a replica and a client that writes and then reads",
-            READS.model_for,
+            WRITE_THEN_READ.model_for,
             no_progress_hint="Wrap only reads in `After`. Servers don't accept a position on a "
             "write.",
         ),
-        ByHand(REMEMBERS, _reply_tests),
-        ByHand(ASKS, _request_tests),
+        ByHand(TOKEN_RULE, _reply_tests),
+        ByHand(REQUEST_RULE, _request_tests),
     ),
 )
 

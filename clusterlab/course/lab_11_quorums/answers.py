@@ -12,7 +12,7 @@ def _tag(version):
 # --- the coordinator -----------------------------------------------------------------------------
 
 
-class Quorums(Coordinator):
+class QuorumSolution(Coordinator):
     def newest_version(self, replies):
         versions = dict(replies)
         return max(versions.values(), key=_tag) if len(versions) >= self.r else None
@@ -24,7 +24,7 @@ class Quorums(Coordinator):
 # --- read repair ---------------------------------------------------------------------------------
 
 
-class Repairs(ReadRepair):
+class ReadRepairSolution(ReadRepair):
     def stale_replicas(self, newest, replies):
         return [replica for replica, version in replies.items() if version != newest]
 
@@ -35,7 +35,7 @@ class Repairs(ReadRepair):
 # --- siblings -------------------------------------------------------------------------------------
 
 
-class Siblings(ContextStore):
+class SiblingsSolution(ContextStore):
     def add_version(self, stored, new):
         if any(descends(old.vector, new.vector) for old in stored):
             return stored
@@ -49,7 +49,7 @@ class Siblings(ContextStore):
         return seen
 
 
-class AllAtOnce(Siblings):
+class ComparesAllPairs(SiblingsSolution):
     """Compares every pair of versions."""
 
     def add_version(self, stored, new):
@@ -61,7 +61,7 @@ class AllAtOnce(Siblings):
         ]
 
 
-class DropsThenLooks(ContextStore):
+class DropsSupersededFirst(ContextStore):
     """Drops superseded versions first, then checks whether the new one is superseded."""
 
     def add_version(self, stored, new):
@@ -75,7 +75,7 @@ class DropsThenLooks(ContextStore):
 
 
 RIGHT = {
-    "11/coordinator": (Quorums,),
-    "11/read-repair": (Repairs,),
-    "11/siblings": (Siblings, AllAtOnce, DropsThenLooks),
+    "11/coordinator": (QuorumSolution,),
+    "11/read-repair": (ReadRepairSolution,),
+    "11/siblings": (SiblingsSolution, ComparesAllPairs, DropsSupersededFirst),
 }

@@ -32,17 +32,17 @@ from clusterlab.protocols.dynamo.contexts import ContextStore, Shopper, merge_ca
 from clusterlab.protocols.dynamo.coordinator import NO_VERSION, Coordinator, ReadRepair
 from clusterlab.protocols.dynamo.versions import Version, descends, latest_versions
 
-HOMES = ("n1", "n2", "n3")
-HEARD = ("n2", "n3", "n1", "n5", "n4")
+REPLICAS = ("n1", "n2", "n3")
+REPLY_ORDER = ("n2", "n3", "n1", "n5", "n4")
 """The order in which replicas first reply. It is deliberately not sorted by name."""
 
 
 def _server(r: int = 2, w: int = 2, n: int = 3) -> Callable[[Answer], Node]:
     """Return a factory for a coordinator that isn't one of the replicas."""
-    return lambda answer: answer("n0", members=("n0", *sorted(HEARD[:n])), n=n, r=r, w=w)
+    return lambda answer: answer("n0", members=("n0", *sorted(REPLY_ORDER[:n])), n=n, r=r, w=w)
 
 
-class Sized(NamedTuple):
+class WithQuorumSizes(NamedTuple):
     """The learner's class with fixed quorum sizes, for models that create servers with `group`."""
 
     answer: Answer
@@ -100,9 +100,9 @@ def _arrivals(enough: int, n: int = 3) -> Iterator[tuple[NodeId, ...]]:
     of versions to replicas.
     """
     for length in range(1, 5):
-        for replicas in product(HEARD[:n], repeat=length):
+        for replicas in product(REPLY_ORDER[:n], repeat=length):
             first = tuple(dict.fromkeys(replicas))
-            if first == HEARD[: len(first)] and len({*replicas[:-1]}) < enough:
+            if first == REPLY_ORDER[: len(first)] and len({*replicas[:-1]}) < enough:
                 yield replicas
 
 
@@ -111,12 +111,12 @@ def _every_answer() -> Iterator[Ask]:
     held = ((OLD, NEW, RIVAL), (NO_VERSION, NEW, AGAIN), (OLD, OLD, NEW))
     for r in (2, 1, 3):
         for versions in dict.fromkeys(order for some in held for order in permutations(some)):
-            has = dict(zip(HOMES, versions, strict=True))
+            has = dict(zip(REPLICAS, versions, strict=True))
             for order in _arrivals(r):
                 yield _newest_test(r, *((replica, has[replica]) for replica in order))
 
 
-def _written(w: int, *replicas: NodeId) -> Ask:
+def _write_quorum_test(w: int, *replicas: NodeId) -> Ask:
     return Ask(
         "a write is acknowledged when w replicas have it",
         _server(w=w),
@@ -131,14 +131,14 @@ def _written(w: int, *replicas: NodeId) -> Ask:
 def _every_confirmation() -> Iterator[Ask]:
     for w in (2, 1, 3):
         for replicas in _arrivals(w):
-            yield _written(w, *replicas)
+            yield _write_quorum_test(w, *replicas)
 
 
 def _write_then_read(r: int, w: int) -> Look:
     return ModelCheck(
         f"every interleaving of a write and a later read, with N=2, R={r} and W={w}",
         lambda answer: Model(
-            one_reader(Sized(answer, r, w)),
+            one_reader(WithQuorumSizes(answer, r, w)),
             properties=(linearizable(KeyValue()), ALL_ANSWERED),
             invoke=WRITE_THEN_READ,
             bounds=replace(QUORUM_BOUNDS, prune=reads_late, duplicates=1),
@@ -148,7 +148,7 @@ def _write_then_read(r: int, w: int) -> Look:
 
 
 def _client(workload: Callable[[int], Get | Put]) -> Client:
-    return Client("c1", servers=HOMES, workload=workload, every_ms=150, retry_ms=300)
+    return Client("c1", servers=REPLICAS, workload=workload, every_ms=150, retry_ms=300)
 
 
 def _writes_and_reads(answer: Answer) -> Demo:
@@ -174,7 +174,7 @@ COORDINATOR = Exercise(
         _newest_test(
             2, ("n1", OLD), ("n2", NEW), because="The version with the higher `tag` is newer."
         ),
-        _written(2, "n1", "n3"),
+        _write_quorum_test(2, "n1", "n3"),
     ),
     looks=(
         _write_then_read(2, 1),
@@ -187,8 +187,8 @@ COORDINATOR = Exercise(
 # --- read repair ---------------------------------------------------------------------------------
 
 
-def _repairs(*replies: Version | None) -> Ask:
-    answers = dict(zip(HOMES, replies, strict=True))
+def _stale_replicas_test(*replies: Version | None) -> Ask:
+    answers = dict(zip(REPLICAS, replies, strict=True))
     newest = max((version for version in replies if version), key=lambda version: version.tag)
     missing = AnyOrder(replica for replica, version in answers.items() if version != newest)
     return Ask(
@@ -202,14 +202,14 @@ def _repairs(*replies: Version | None) -> Ask:
     )
 
 
-def _behind_tests() -> Iterator[Ask]:
+def _stale_replicas_tests() -> Iterator[Ask]:
     twin = Version(NEW.value, (3, "c1", 3))  # a later write of the same value
-    for replies in product((None, OLD, NEW, twin, NO_VERSION), repeat=len(HOMES)):
+    for replies in product((None, OLD, NEW, twin, NO_VERSION), repeat=len(REPLICAS)):
         if any(version not in (None, NO_VERSION) for version in replies):
-            yield _repairs(*replies)
+            yield _stale_replicas_test(*replies)
 
 
-def _may_answer(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
+def _may_finish_read_test(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
     return Ask(
         "a read completes only when later reads are guaranteed to see the version that it returns",
         _server(r, w, n),
@@ -220,11 +220,11 @@ def _may_answer(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
     )
 
 
-def _may_answer_tests() -> Iterator[Ask]:
+def _may_finish_read_tests() -> Iterator[Ask]:
     # When R + W = N + 1, W is also the smallest number of replicas that overlaps every read quorum.
     for r, w, n in ((2, 2, 3), (1, 3, 3), (3, 1, 3), (3, 3, 5), (4, 2, 5), (2, 4, 5)):
         for replicas in _arrivals(w, n):
-            yield _may_answer(r, w, n, *replicas)
+            yield _may_finish_read_test(r, w, n, *replicas)
 
 
 def _mostly_reads(answer: Answer) -> Demo:
@@ -245,12 +245,12 @@ READ_REPAIR = Exercise(
     writes=("stale_replicas", "may_finish_read"),
     demo=_mostly_reads,
     source="Attiya, Bar-Noy and Dolev 1995; Cassandra manual, Read repair",
-    tries=(_repairs(NEW, OLD, None),),
+    tries=(_stale_replicas_test(NEW, OLD, None),),
     looks=(
         ModelCheck(
             "every interleaving of two consecutive reads while a write is in flight",
             lambda answer: Model(
-                two_readers(Sized(answer, r=1, w=2)),
+                two_readers(WithQuorumSizes(answer, r=1, w=2)),
                 properties=(
                     linearizable(KeyValue()),
                     sometimes(
@@ -272,12 +272,13 @@ READ_REPAIR = Exercise(
             "version, and how many must have it?",
         ),
         ByHand(
-            "every replica that isn't known to have the newest version is repaired", _behind_tests
+            "every replica that isn't known to have the newest version is repaired",
+            _stale_replicas_tests,
         ),
         ByHand(
             "a read completes only when later reads are guaranteed to see the version that it "
             "returns",
-            _may_answer_tests,
+            _may_finish_read_tests,
         ),
     ),
 )
@@ -301,8 +302,8 @@ CARTS = (
 """Versions of a cart. Two of them have the same contents but come from different writes."""
 
 
-def _supersedes(one: Version, other: Version) -> bool:
-    return descends(one.vector, other.vector)
+def _supersedes(first: Version, second: Version) -> bool:
+    return descends(first.vector, second.vector)
 
 
 def _siblings() -> list[tuple[Version, ...]]:
@@ -311,13 +312,13 @@ def _siblings() -> list[tuple[Version, ...]]:
     return [some for some in sets if len(latest_versions(some, "vector")) == len(some)]
 
 
-def _adds(here: tuple[Version, ...], new: Version) -> Ask:
-    if any(_supersedes(one, new) for one in here):
+def _add_version_test(here: tuple[Version, ...], new: Version) -> Ask:
+    if any(_supersedes(stored, new) for stored in here):
         because = (
             "A stored version descends from the incoming version, so the message must be delayed "
             "or duplicated."
         )
-    elif any(_supersedes(new, one) for one in here):
+    elif any(_supersedes(new, stored) for stored in here):
         because = "The new version replaces only the versions that it descends from."
     else:
         because = "The versions are all concurrent, so all are kept as siblings."
@@ -334,10 +335,10 @@ def _adds(here: tuple[Version, ...], new: Version) -> Ask:
 
 def _every_arrival() -> Iterator[Ask]:
     for here, new in product(_siblings(), CARTS):
-        yield _adds(here, new)
+        yield _add_version_test(here, new)
 
 
-def _context(versions: tuple[Version, ...]) -> Ask:
+def _context_test(versions: tuple[Version, ...]) -> Ask:
     return Ask(
         "the context covers every version that was read",
         _server(),
@@ -350,8 +351,8 @@ def _context(versions: tuple[Version, ...]) -> Ask:
 
 def _every_read() -> Iterator[Ask]:
     for versions in _siblings():
-        yield _context(versions)
-        yield _context(versions[::-1])
+        yield _context_test(versions)
+        yield _context_test(versions[::-1])
 
 
 def one_cart(answer: Answer, *names: NodeId) -> list[Node]:
@@ -366,7 +367,7 @@ def _carts(world: GlobalState) -> tuple[Version, ...]:
     return versions
 
 
-def _kept(world: GlobalState) -> PredicateResult:
+def _no_item_is_lost(world: GlobalState) -> PredicateResult:
     items = merge_carts(version.value for version in _carts(world))
     for op in history(world.ghost).ok():
         if isinstance(op.call, Put) and op.call.value not in items:
@@ -377,20 +378,20 @@ def _kept(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _replaced(world: GlobalState) -> PredicateResult:
+def _no_version_returns(world: GlobalState) -> PredicateResult:
     for old, new in product(_carts(world), repeat=2):
         if old.vector != new.vector and _supersedes(new, old):
-            carts = [f"the cart with {' and '.join(one.value)}" for one in (old, new)]
+            carts = [f"the cart with {' and '.join(version.value)}" for version in (old, new)]
             return f"{carts[0]} is still stored, although {carts[1]} superseded it"
     return True
 
 
-NOTHING_IS_LOST = always("NothingIsLost", _kept, ghost=HISTORY)
+NOTHING_IS_LOST = always("NothingIsLost", _no_item_is_lost, ghost=HISTORY)
 """Every acknowledged item is in at least one sibling."""
-NOTHING_COMES_BACK = always("NothingComesBack", _replaced)
+NOTHING_COMES_BACK = always("NothingComesBack", _no_version_returns)
 """No superseded version is still stored."""
-TWO = sometimes("the cart has two siblings", lambda world: len(_carts(world)) == 2)
-ONE_AGAIN = sometimes(
+TWO_SIBLINGS = sometimes("the cart has two siblings", lambda world: len(_carts(world)) == 2)
+SIBLINGS_MERGED = sometimes(
     "one merged cart replaces the siblings",
     lambda world: [len(version.value) for version in _carts(world)] == [3],
 )
@@ -426,13 +427,17 @@ SIBLINGS = Exercise(
     writes=("add_version", "causal_context"),
     demo=_two_shoppers,
     source="DeCandia et al. 2007, section 4.4",
-    tries=(_adds((), CARTS[0]), _adds((CARTS[0],), CARTS[3]), _context((CARTS[0],))),
+    tries=(
+        _add_version_test((), CARTS[0]),
+        _add_version_test((CARTS[0],), CARTS[3]),
+        _context_test((CARTS[0],)),
+    ),
     looks=(
         ModelCheck(
             "every interleaving of two clients that add three items to one cart",
             lambda answer: Model(
                 one_cart(answer, "ann", "bob"),
-                properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK, TWO, ONE_AGAIN),
+                properties=(NOTHING_IS_LOST, NOTHING_COMES_BACK, TWO_SIBLINGS, SIBLINGS_MERGED),
                 invoke=(("ann", PEN), ("bob", INK), ("ann", NIB)),
                 bounds=CART_BOUNDS,
             ),

@@ -14,7 +14,7 @@ from clusterlab.core.spec import Get, Put
 if TYPE_CHECKING:
     from clusterlab.experiments.base import Outcome
 
-NOTICED_MS = 600.0
+DETECTION_MS = 600.0
 """A write that takes longer than this must have waited for an election or a restart.
 
 A normal write takes about 80 ms, and a retry adds 200 ms.
@@ -28,7 +28,7 @@ def coordinator_crash(cluster: BaseCluster) -> str | None:
         return None
     later = [op for op in cluster.history if (op.returned_ms or cluster.now_ms) > killed[0].at_ms]
     waited_ms = max(((op.returned_ms or cluster.now_ms) - op.invoked_ms for op in later), default=0)
-    return "writes-continue" if waited_ms < NOTICED_MS else "some-fail"
+    return "writes-continue" if waited_ms < DETECTION_MS else "some-fail"
 
 
 def two_reads(search: Outcome) -> str | None:

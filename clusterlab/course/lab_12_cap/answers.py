@@ -11,7 +11,7 @@ def _by_tag(versions):
     return tuple(sorted(versions, key=lambda version: version.tag))
 
 
-def _unseen(versions):
+def _not_superseded(versions):
     every = dict.fromkeys(versions)
     return [
         one
@@ -20,7 +20,7 @@ def _unseen(versions):
     ]
 
 
-class KeyByKey(ConvergentStore):
+class MergeSolution(ConvergentStore):
     """Iterates over the sorted keys of both states."""
 
     @staticmethod
@@ -28,15 +28,15 @@ class KeyByKey(ConvergentStore):
         local, remote, merged = dict(mine), dict(theirs), {}
         for key in sorted(local.keys() | remote.keys()):
             both = (*local.get(key, ()), *remote.get(key, ()))
-            merged[key] = _by_tag(_unseen(both))
+            merged[key] = _by_tag(_not_superseded(both))
         return tuple(merged.items())
 
 
-class AsAMethod(ConvergentStore):
+class AsInstanceMethod(ConvergentStore):
     """Uses an instance method, which works because `merge` is always called on a replica."""
 
     def merge(self, mine, theirs):
-        return KeyByKey.merge(mine, theirs)
+        return MergeSolution.merge(mine, theirs)
 
 
-RIGHT = {"12/merge": (KeyByKey, AsAMethod)}
+RIGHT = {"12/merge": (MergeSolution, AsInstanceMethod)}

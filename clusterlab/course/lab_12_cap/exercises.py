@@ -30,21 +30,21 @@ def _version(value: str, client: NodeId, *vector: tuple[NodeId, int]) -> Version
     return Version(value, (sum(count for _, count in vector), client, 1), vector)
 
 
-HERE, THERE = _version("a", "c2", ("n1", 1)), _version("b", "c1", ("n2", 1))
-TWIN = _version("a", "c3", ("n3", 1))
+VERSION_A, VERSION_B = _version("a", "c2", ("n1", 1)), _version("b", "c1", ("n2", 1))
+SAME_VALUE = _version("a", "c3", ("n3", 1))
 """A write of the same value, made separately by another client."""
-FOURTH = _version("", "c4", ("n4", 1))
+EMPTY_VALUE = _version("", "c4", ("n4", 1))
 """A write of the empty string, which is a valid value."""
-LATER = _version("c, after a and b", "c1", ("n1", 1), ("n2", 2))
-NEWER = _version("d, after a", "c2", ("n1", 2))
+AFTER_A_AND_B = _version("c, after a and b", "c1", ("n1", 1), ("n2", 2))
+AFTER_A = _version("d, after a", "c2", ("n1", 2))
 
 
-UNSEEN = partial(latest_versions, order="vector")
+NOT_SUPERSEDED = partial(latest_versions, order="vector")
 """A reference to `latest_versions` that keeps working while the exercise hides that function."""
 
 
 @dataclass(frozen=True)
-class Merged:
+class MergeTest:
     """A test of the result of `merge` for two replica states."""
 
     says: str
@@ -58,9 +58,11 @@ class Merged:
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
         """Run the test. Return a description of the failure, or "" if the test passed."""
         found = in_a_step(answer("n1", members=("n1", "n2"))).merge(self.one, self.other)
-        one, other = dict(self.one), dict(self.other)
-        held = {key: (*one.get(key, ()), *other.get(key, ())) for key in sorted({*one, *other})}
-        expected = tuple((key, UNSEEN(versions)) for key, versions in held.items())
+        first, second = dict(self.one), dict(self.other)
+        held = {
+            key: (*first.get(key, ()), *second.get(key, ())) for key in sorted({*first, *second})
+        }
+        expected = tuple((key, NOT_SUPERSEDED(versions)) for key, versions in held.items())
         if found == expected:
             return ""
         setup = (
@@ -100,10 +102,10 @@ def _stores(world: GlobalState) -> tuple[NodeView, ...]:
 def _converged(world: GlobalState) -> PredicateResult:
     if world.messages:
         return True
-    one, other = _stores(world)
-    return one.payload == other.payload or (
-        f"no messages are in flight, but {one.id} holds {_values(one)} and {other.id} holds "
-        f"{_values(other)}"
+    first, second = _stores(world)
+    return first.payload == second.payload or (
+        f"no messages are in flight, but {first.id} holds {_values(first)} and {second.id} holds "
+        f"{_values(second)}"
     )
 
 
@@ -111,7 +113,7 @@ CONVERGED = always("ReplicasConverge", _converged)
 """The replicas are equal once all messages have been delivered."""
 
 
-def _kept(world: GlobalState) -> PredicateResult:
+def _no_write_is_lost(world: GlobalState) -> PredicateResult:
     for store in _stores(world):
         seen: dict[NodeId, int] = {}
         for _, versions in store.payload:
@@ -128,11 +130,11 @@ def _kept(world: GlobalState) -> PredicateResult:
     return True
 
 
-KEPT = always("NoWriteIsLost", _kept)
+NO_WRITE_IS_LOST = always("NoWriteIsLost", _no_write_is_lost)
 """A replica keeps each write that it acknowledged until a later write supersedes it."""
 
 
-def _overwritten(world: GlobalState) -> PredicateResult:
+def _no_version_returns(world: GlobalState) -> PredicateResult:
     for store in _stores(world):
         for key, versions in store.payload:
             for old in versions:
@@ -145,7 +147,7 @@ def _overwritten(world: GlobalState) -> PredicateResult:
     return True
 
 
-NOTHING_COMES_BACK = always("NothingComesBack", _overwritten)
+NOTHING_COMES_BACK = always("NothingComesBack", _no_version_returns)
 """A superseded version is never stored alongside its successor."""
 
 SIBLINGS = sometimes(
@@ -172,7 +174,7 @@ def siblings_model(nodes: Nodes) -> Model:
     """Return a model of concurrent writes, which must all be kept as siblings."""
     return Model(
         nodes,
-        properties=(CONVERGED, KEPT, NOTHING_COMES_BACK, SIBLINGS),
+        properties=(CONVERGED, NO_WRITE_IS_LOST, NOTHING_COMES_BACK, SIBLINGS),
         invoke=WRITES,
         bounds=Bounds(
             network="multiset",
@@ -182,25 +184,28 @@ def siblings_model(nodes: Nodes) -> Model:
     )
 
 
-def _every_pair() -> Iterator[Merged]:
+def _every_pair() -> Iterator[MergeTest]:
     """Yield a test for every pair of states with concurrent versions of one or two keys."""
-    every = sorted((HERE, THERE, TWIN, FOURTH, LATER, NEWER), key=lambda version: version.tag)
+    every = sorted(
+        (VERSION_A, VERSION_B, SAME_VALUE, EMPTY_VALUE, AFTER_A_AND_B, AFTER_A),
+        key=lambda version: version.tag,
+    )
     sets = (some for size in range(5) for some in combinations(every, size))
-    held = [some for some in sets if UNSEEN(some) == some]
-    for mine, yours in product(held, held):
-        for one, other in (
-            (_held(x=mine), _held(x=yours)),
-            (_held(x=mine, y=yours), _held(y=mine)),
-            (_held(y=mine), _held(x=yours)),
+    held = [some for some in sets if NOT_SUPERSEDED(some) == some]
+    for local, remote in product(held, held):
+        for first, second in (
+            (_registers(x=local), _registers(x=remote)),
+            (_registers(x=local, y=remote), _registers(y=local)),
+            (_registers(y=local), _registers(x=remote)),
         ):
-            yield Merged(ALL_UNSEEN, one, other)
+            yield MergeTest(MERGE_RULE, first, second)
 
 
-def _held(**keys: tuple[Version, ...]) -> Registers:
+def _registers(**keys: tuple[Version, ...]) -> Registers:
     return tuple((key, versions) for key, versions in sorted(keys.items()) if versions)
 
 
-ALL_UNSEEN = "each key keeps every version that isn't superseded, sorted by tag"
+MERGE_RULE = "each key keeps every version that isn't superseded, sorted by tag"
 
 
 def _write_cart(who: NodeId, serial: int) -> Put:
@@ -231,23 +236,23 @@ MERGE = Exercise(
     demo=_shared_cart,
     source="Shapiro, Preguiça, Baquero and Zawirski 2011; DeCandia et al. 2007, section 4.4",
     tries=(
-        Merged(
+        MergeTest(
             "a key that only the other replica has is added",
             (),
-            _held(x=(THERE,)),
+            _registers(x=(VERSION_B,)),
             "`mine`, `theirs` and the return value are all tuples of (key, versions) pairs, where "
             "`versions` is a tuple.",
         ),
-        Merged(
+        MergeTest(
             "a key that only this replica has is kept",
-            _held(x=(HERE,)),
-            _held(y=(THERE,)),
+            _registers(x=(VERSION_A,)),
+            _registers(y=(VERSION_B,)),
             "Iterate over the keys of both states.",
         ),
-        Merged(
+        MergeTest(
             "merging a state with itself changes nothing",
-            _held(x=(HERE,)),
-            _held(x=(HERE,)),
+            _registers(x=(VERSION_A,)),
+            _registers(x=(VERSION_A,)),
             "Messages can be duplicated, so `merge` must be idempotent. Note that `descends` "
             "returns True for two equal vectors.",
         ),
@@ -259,7 +264,7 @@ MERGE = Exercise(
             no_progress_hint="Keep concurrent writes as siblings, so that a client can merge them "
             "later.",
         ),
-        ByHand(ALL_UNSEEN, _every_pair),
+        ByHand(MERGE_RULE, _every_pair),
     ),
 )
 

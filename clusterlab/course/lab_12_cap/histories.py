@@ -18,13 +18,13 @@ from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
 from clusterlab.histories.verdict import Verdict
 
-JUDGES: dict[str, Callable[[History], Verdict]] = {
+CHECKERS: dict[str, Callable[[History], Verdict]] = {
     "linearizable": lambda history: check_linearizability(history, KeyValue()),
     "sequential": lambda history: check_sequential(history, KeyValue()),
     "causal": lambda history: check_sessions(history, real_time=False),
 }
 """The checker for each consistency model, from strongest to weakest."""
-LEVELS = (*JUDGES, "eventual")
+LEVELS = (*CHECKERS, "eventual")
 
 
 HISTORIES = histories(
@@ -44,30 +44,30 @@ G: ann x=mine 0-10, ann x is nothing 20-30, bob x is mine 20-40
 
 def strongest(history: History) -> str:
     """Return the strongest consistency model that a history satisfies."""
-    return next((level for level, judge in JUDGES.items() if judge(history)), LEVELS[-1])
+    return next((level for level, judge in CHECKERS.items() if judge(history)), LEVELS[-1])
 
 
-def _disagrees(history: History, level: str) -> tuple[str, Verdict] | None:
+def _check_label(history: History, level: str) -> tuple[str, Verdict] | None:
     """If `level` is wrong for this history, return an explanation and a verdict.
 
     Return None if `level` is correct.
     """
     found = strongest(history)
     if LEVELS.index(level) < LEVELS.index(found):
-        verdict = JUDGES[level](history)
+        verdict = CHECKERS[level](history)
         reason = str(verdict)
         return f"is {reason if reason.startswith('not ') else f'not {level}: {reason}'}", verdict
     if LEVELS.index(level) > LEVELS.index(found):
         # Reveal only the next stronger model. Otherwise, answering "eventual" for every history
         # would give away all the answers.
         stronger = LEVELS[LEVELS.index(level) - 1]
-        verdict = JUDGES[stronger](history)
+        verdict = CHECKERS[stronger](history)
         reason = f"satisfies a stronger model than {level} consistency: it is at least {stronger}"
         shown = str(verdict).removeprefix(f"{stronger}: ")
-        return reason, replace(verdict, sentence=f"{stronger.capitalize()}: {shown}")
+        return reason, replace(verdict, message=f"{stronger.capitalize()}: {shown}")
     return None
 
 
-CLASSIFYING = Classifying("12/histories", HISTORIES, "consistency model", LEVELS, _disagrees)
-classify = CLASSIFYING.judge
-QUIZ = CLASSIFYING.quiz()
+LABELING = Classifying("12/histories", HISTORIES, "consistency model", LEVELS, _check_label)
+classify = LABELING.judge
+QUIZ = LABELING.quiz()

@@ -10,7 +10,7 @@ from clusterlab.core.display.plot import Plot
 from clusterlab.core.display.tables import Table
 from clusterlab.exercises.feedback import Feedback
 
-SMALLER_SIDE = "smaller side answered, %"
+MINORITY_AVAILABILITY = "smaller side answered, %"
 
 
 def after_healing(carts: Mapping[str, Sequence[str]]) -> str:
@@ -29,7 +29,7 @@ def after_healing(carts: Mapping[str, Sequence[str]]) -> str:
 def comparison(table: Table) -> str:
     """Report which stores were both linearizable and available on the minority side."""
     rows = table.rows.items()
-    both = [store for store, row in rows if row["linearizable"] and row[SMALLER_SIDE]]
+    both = [store for store, row in rows if row["linearizable"] and row[MINORITY_AVAILABILITY]]
     return "none" if not both else "quorum-store" if both == ["quorum"] else "enough-replicas"
 
 

@@ -9,7 +9,7 @@ from clusterlab.protocols.crdt.counters import Counter
 from clusterlab.protocols.crdt.sets import ObservedRemoveSet
 
 
-class Counts(Counter):
+class CounterSolution(Counter):
     def add(self, amount):
         if amount > 0:
             self.ups[self.id] += amount
@@ -40,7 +40,7 @@ class WithoutZeros(Counter):
         return sum(self.ups.values()) - sum(self.downs.values())
 
 
-class CountsFromNothing(Counter):
+class WithDefaultDict(Counter):
     """Uses a `defaultdict`, and a `collections.Counter` in an extra field."""
 
     merged: Most[str] = volatile(Most())
@@ -64,7 +64,7 @@ class CountsFromNothing(Counter):
 # --- the set --------------------------------------------------------------------------------------
 
 
-class Pairs(ObservedRemoveSet):
+class SetSolution(ObservedRemoveSet):
     def add(self, item, tag):
         self.added |= {(item, tag)}
 
@@ -79,7 +79,7 @@ class Pairs(ObservedRemoveSet):
         return {item for item, _ in self.added - self.removed}
 
 
-class CleansUp(ObservedRemoveSet):
+class DropsRemovedPairs(ObservedRemoveSet):
     """Deletes removed pairs from `added`, since their tombstones are enough."""
 
     def add(self, item, tag):
@@ -124,6 +124,6 @@ class WithVersionVector(ObservedRemoveSet):
 
 
 RIGHT = {
-    "13/counter": (Counts, WithoutZeros, CountsFromNothing),
-    "13/set": (Pairs, CleansUp, WithVersionVector),
+    "13/counter": (CounterSolution, WithoutZeros, WithDefaultDict),
+    "13/set": (SetSolution, DropsRemovedPairs, WithVersionVector),
 }

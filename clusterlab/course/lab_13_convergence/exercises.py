@@ -41,14 +41,16 @@ class Update(NamedTuple):
         return dict(self.after).get(other.who, 0) >= other.number
 
 
-def _remember(ghost: frozenset[Update], node: NodeId, name: str, data: Any) -> frozenset[Update]:
+def _record_update(
+    ghost: frozenset[Update], node: NodeId, name: str, data: Any
+) -> frozenset[Update]:
     if name != "updated":
         return ghost
     operation, seen = data
     return ghost | {Update(node, dict(seen).get(node, 0) + 1, operation, seen)}
 
 
-def _noting(answer: Answer) -> Answer:
+def _with_update_notes(answer: Answer) -> Answer:
     """Return a subclass that records each update and its causal context in the trace."""
 
     def apply_update(self: Any, operation: Message) -> str:
@@ -61,32 +63,34 @@ def _noting(answer: Answer) -> Answer:
     )
 
 
-UPDATES = Ghost(frozenset(), _remember)
+UPDATES = Ghost(frozenset(), _record_update)
 """Ghost state that holds every update.
 
 A replica's `seen` field shows which updates that replica has received.
 """
 
-Right: TypeAlias = Callable[[Collection[Update]], Any]
+ExpectedValue: TypeAlias = Callable[[Collection[Update]], Any]
 """A function that computes a replica's expected value from the updates it has received."""
 
 
 def _seen_by(world: GlobalState, replica: NodeView) -> list[Update]:
-    return [one for one in sorted(world.ghost) if one.number <= replica.seen.get(one.who, 0)]
+    return [
+        update for update in sorted(world.ghost) if update.number <= replica.seen.get(update.who, 0)
+    ]
 
 
 def _describe_updates(updates: Iterable[Update]) -> str:
-    return joined(f"{one.operation!r} on {one.who}" for one in updates)
+    return joined(f"{update.operation!r} on {update.who}" for update in updates)
 
 
-def _in_words(value: Any) -> str:
+def _format_value(value: Any) -> str:
     """Format a value for feedback. A tuple is shown as its items, and anything else as its repr."""
     if isinstance(value, tuple):
         return " and ".join(map(str, value)) or "nothing"
     return repr(value)
 
 
-def _shows_what_it_saw(right: Right) -> Property:
+def _value_matches_updates(right: ExpectedValue) -> Property:
     """Return the invariant that each replica's value matches the updates it has received."""
 
     def check(world: GlobalState) -> PredicateResult:
@@ -96,9 +100,9 @@ def _shows_what_it_saw(right: Right) -> Property:
                 received = (
                     f"has received {_describe_updates(seen)}" if seen else "has received no updates"
                 )
-                shown = _in_words(replica.shown)
+                shown = _format_value(replica.shown)
                 return (
-                    f"{replica.id} {received}, so its value should be {_in_words(wanted)}, not "
+                    f"{replica.id} {received}, so its value should be {_format_value(wanted)}, not "
                     f"{shown}"
                 )
         return True
@@ -106,61 +110,69 @@ def _shows_what_it_saw(right: Right) -> Property:
     return always("TheValueIsRight", check, ghost=UPDATES)
 
 
-def _all_know_all(count: int) -> Property:
+def _all_updates_delivered(count: int) -> Property:
     def check(world: GlobalState) -> bool:
         return all(sum(replica.seen.values()) == count for replica in world.nodes)
 
     return sometimes("all replicas have seen all updates", check)
 
 
-def _model_check(right: Right, *calls: tuple[NodeId, Message]) -> Look:
+def _model_check(right: ExpectedValue, *calls: tuple[NodeId, Message]) -> Look:
     """Return a model check of these calls, with delayed and duplicated messages."""
     size = len({who for who, _ in calls})
     return ModelCheck(
         f"every interleaving of {size} replicas and {len(calls)} updates, with delayed and "
         "duplicated messages",
         lambda answer: Model(
-            _noting(answer).group(size),
-            properties=(_shows_what_it_saw(right), _all_know_all(len(calls))),
+            _with_update_notes(answer).group(size),
+            properties=(_value_matches_updates(right), _all_updates_delivered(len(calls))),
             invoke=calls,
             bounds=Bounds(network="set", timers=0),
         ),
     )
 
 
-SHOWS = comes_to("refresh_value", "it shows", lambda replica, _: _in_words(replica.shown))
-HAPPENS = {Merge: "{m}", Request: "{m.operation}"}
+SAME_VALUE = comes_to("refresh_value", "it shows", lambda replica, _: _format_value(replica.shown))
+EVENT_LABELS = {Merge: "{m}", Request: "{m.operation}"}
 
 
 def _value_test(says: str, *operations: Message) -> Try:
     """Return a test of a replica's value after one client's operations."""
     return Try(
-        says, lambda a: a.group(2)[0], (Start(), *_requests(operations)), SHOWS, tells=HAPPENS
+        says,
+        lambda a: a.group(2)[0],
+        (Start(), *_requests(operations)),
+        SAME_VALUE,
+        tells=EVENT_LABELS,
     )
 
 
 def _requests(operations: Iterable[Message]) -> list[Event]:
-    return [Deliver("c1", Request(number, one)) for number, one in enumerate(operations, 1)]
+    return [
+        Deliver("c1", Request(number, operation)) for number, operation in enumerate(operations, 1)
+    ]
 
 
-def _survives(*operations: Message) -> Look:
+def _restart_check(*operations: Message) -> Look:
     """Check that a replica shows the same value after a crash and a restart."""
     events = (Start(), *_requests(operations), Crash(), Start())
     because = "Declare any fields that you add with `durable(...)`."
-    words = {**HAPPENS, Crash: "a crash and a restart"}
+    words = {**EVENT_LABELS, Crash: "a crash and a restart"}
     return afterwards(
-        Try("a crash loses no update", lambda a: a.group(2)[0], events, SHOWS, because, words)
+        Try("a crash loses no update", lambda a: a.group(2)[0], events, SAME_VALUE, because, words)
     )
 
 
-def _one_of_five(remote_updates: Mapping[NodeId, Sequence[Message]], *operations: Message) -> Look:
+def _five_replica_check(
+    remote_updates: Mapping[NodeId, Sequence[Message]], *operations: Message
+) -> Look:
     """Check n5's value after n5 has merged other replicas' updates and applied its own.
 
     The other replicas also use the learner's class, so the class may replicate any fields.
     """
 
     def fifth(answer: Answer) -> Any:
-        replicas = {one.id: step(one, Start()).node for one in answer.group(5)}
+        replicas = {replica.id: step(replica, Start()).node for replica in answer.group(5)}
         last: Any = None
         for name in (*remote_updates, "n5"):
             events = _requests(remote_updates.get(name, ()))
@@ -176,7 +188,15 @@ def _one_of_five(remote_updates: Mapping[NodeId, Sequence[Message]], *operations
     begins = f"n5 has merged these updates: {'; '.join(updates)}"
     events = tuple(_requests(operations))
     return afterwards(
-        Try("the answer works with five replicas", fifth, events, SHOWS, "", HAPPENS, begins)
+        Try(
+            "the answer works with five replicas",
+            fifth,
+            events,
+            SAME_VALUE,
+            "",
+            EVENT_LABELS,
+            begins,
+        )
     )
 
 
@@ -184,10 +204,10 @@ def _one_of_five(remote_updates: Mapping[NodeId, Sequence[Message]], *operations
 
 
 def _sum(updates: Collection[Update]) -> int:
-    return sum(one.operation.amount for one in updates if isinstance(one.operation, Add))
+    return sum(update.operation.amount for update in updates if isinstance(update.operation, Add))
 
 
-def _up_and_down(answer: Answer) -> Demo:
+def _counter_demo(answer: Answer) -> Demo:
     """Create two of the learner's counters, one that is incremented and one that is decremented."""
     return Demo(
         answer.group(2),
@@ -207,7 +227,7 @@ COUNTER = Exercise(
     base=Counter,
     writes=("add", "merge", "value"),
     survives=True,
-    demo=_up_and_down,
+    demo=_counter_demo,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 7",
     tries=(
         _value_test("increments are counted", Add(2), Add(3)),
@@ -216,8 +236,10 @@ COUNTER = Exercise(
     looks=(
         _model_check(_sum, ("n1", Add(4)), ("n2", Add(-1)), ("n1", Add(-2))),
         _model_check(_sum, ("n1", Add(1)), ("n2", Add(-2)), ("n3", Add(4)), ("n3", Add(-8))),
-        _one_of_five({"n1": [Add(1)], "n3": [Add(-3)], "n4": [Add(9), Add(-1)]}, Add(3), Add(-1)),
-        _survives(Add(3), Add(-1)),
+        _five_replica_check(
+            {"n1": [Add(1)], "n3": [Add(-3)], "n4": [Add(9), Add(-1)]}, Add(3), Add(-1)
+        ),
+        _restart_check(Add(3), Add(-1)),
     ),
 )
 
@@ -226,12 +248,14 @@ COUNTER = Exercise(
 
 def _items(updates: Collection[Update]) -> tuple[str, ...]:
     """Return the items that should be in the set, because some add of them wasn't removed."""
-    adds = [one for one in updates if isinstance(one.operation, AddItem)]
-    removes = [one for one in updates if isinstance(one.operation, RemoveItem)]
+    adds = [update for update in updates if isinstance(update.operation, AddItem)]
+    removes = [update for update in updates if isinstance(update.operation, RemoveItem)]
     present = {
         add.operation.item  # type: ignore[attr-defined]  # an AddItem
         for add in adds
-        if not any(one.operation.item == add.operation.item and one.saw(add) for one in removes)  # type: ignore[attr-defined]
+        if not any(
+            remove.operation.item == add.operation.item and remove.saw(add) for remove in removes
+        )  # type: ignore[attr-defined]
     }
     return tuple(sorted(present))
 
@@ -239,7 +263,7 @@ def _items(updates: Collection[Update]) -> tuple[str, ...]:
 MILK, TEA, NO_MILK = AddItem("milk"), AddItem("milk tea"), RemoveItem("milk")
 
 
-def _shopping_list(answer: Answer) -> Demo:
+def _set_demo(answer: Answer) -> Demo:
     """Create two of the learner's sets. One client adds items, and another removes them."""
     items = ("milk", "tea", "bread")
     return Demo(
@@ -262,7 +286,7 @@ SET = Exercise(
     base=ObservedRemoveSet,
     writes=("add", "remove", "merge", "value"),
     survives=True,
-    demo=_shopping_list,
+    demo=_set_demo,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 15",
     tries=(
         _value_test("added items are in the set", MILK, TEA),
@@ -273,12 +297,12 @@ SET = Exercise(
         _model_check(_items, ("n1", MILK), ("n2", MILK), ("n2", NO_MILK)),
         _model_check(_items, ("n1", MILK), ("n1", NO_MILK), ("n2", TEA), ("n2", MILK)),
         _model_check(_items, ("n1", MILK), ("n2", NO_MILK), ("n3", MILK), ("n3", NO_MILK)),
-        _one_of_five(
+        _five_replica_check(
             {"n4": [AddItem("bread"), AddItem("jam"), AddItem("oil"), RemoveItem("oil")]},
             RemoveItem("jam"),
             AddItem("salt"),
         ),
-        _survives(MILK, TEA, NO_MILK),
+        _restart_check(MILK, TEA, NO_MILK),
     ),
 )
 

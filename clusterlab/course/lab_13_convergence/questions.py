@@ -35,7 +35,7 @@ def sum(search: Outcome) -> str | None:
     if search.found is None:
         return None
     seen = [(event.node, event.data["msg"]) for event in search.trace.of("deliver")]
-    repeated = any(seen.count(one) > 1 for one in seen if type(one[1]).__name__ == "Merge")
+    repeated = any(seen.count(item) > 1 for item in seen if type(item[1]).__name__ == "Merge")
     return "duplicate-message" if repeated else None
 
 

@@ -16,7 +16,7 @@ from clusterlab.protocols.paxos import (
 # --- the acceptor --------------------------------------------------------------------------------
 
 
-class KeepsItsPromise(Acceptor):
+class AcceptorSolution(Acceptor):
     def on_prepare(self, src, m):
         if m.ballot > self.promised:
             self.promised = m.ballot
@@ -29,7 +29,7 @@ class KeepsItsPromise(Acceptor):
             self.broadcast(Accepted(m.ballot, m.value), self.learners)
 
 
-class SaysNo(Acceptor):
+class SendsNacks(Acceptor):
     """Sends a Nack for each request that it rejects."""
 
     def on_prepare(self, src, m):
@@ -50,7 +50,7 @@ class SaysNo(Acceptor):
         self.broadcast(Accepted(m.ballot, m.value), self.learners)
 
 
-class TellsTheProposer(KeepsItsPromise):
+class NotifiesProposer(AcceptorSolution):
     """Sends Accepted to the proposer as well as the learners."""
 
     def on_accept(self, src, m):
@@ -64,7 +64,7 @@ class TellsTheProposer(KeepsItsPromise):
 # --- the proposer --------------------------------------------------------------------------------
 
 
-class Counts(Proposer):
+class ProposerSolution(Proposer):
     def on_promise(self, src, m):
         if m.ballot != self.ballot or self.proposed is not None:
             return
@@ -96,7 +96,7 @@ class KeepsAllReports(Proposer):
 # --- a new leader's slots -------------------------------------------------------------------------
 
 
-class LooksSlotBySlot(MultiPaxos):
+class SlotsSolution(MultiPaxos):
     def pick_command(self, slot, reports):
         best = None
         for report in reports:
@@ -112,14 +112,14 @@ class NotesNoOps(MultiPaxos):
     """Records no-ops in the trace, as the reference implementation does."""
 
     def pick_command(self, slot, reports):
-        value = LooksSlotBySlot.pick_command(self, slot, reports)
+        value = SlotsSolution.pick_command(self, slot, reports)
         if value is None:
             self.note("no-op", slot)
         return value
 
 
 RIGHT = {
-    "14/acceptor": (KeepsItsPromise, SaysNo, TellsTheProposer),
-    "14/proposer": (Counts, KeepsAllReports),
-    "14/slots": (LooksSlotBySlot, NotesNoOps),
+    "14/acceptor": (AcceptorSolution, SendsNacks, NotifiesProposer),
+    "14/proposer": (ProposerSolution, KeepsAllReports),
+    "14/slots": (SlotsSolution, NotesNoOps),
 }

@@ -38,10 +38,10 @@ from clusterlab.protocols.paxos import (
     Proposer,
 )
 
-ONE, TWO, THREE = Ballot(1, "p1"), Ballot(2, "p2"), Ballot(3, "p1")
+BALLOT_1, BALLOT_2, BALLOT_3 = Ballot(1, "p1"), Ballot(2, "p2"), Ballot(3, "p1")
 LEARNERS = ("l1", "l2")
-FIVE = ("a1", "a2", "a3", "a4", "a5")
-ACCEPTORS = FIVE[:3]
+FIVE_ACCEPTORS = ("a1", "a2", "a3", "a4", "a5")
+ACCEPTORS = FIVE_ACCEPTORS[:3]
 
 
 def _can_be_chosen(learner: Any) -> Any:
@@ -118,27 +118,27 @@ def _deliveries(*messages: tuple[NodeId, Any]) -> tuple[Deliver, ...]:
     return tuple(Deliver(src, msg) for src, msg in messages)
 
 
-PREPARES = (
+PREPARE_RULE = (
     "According to §2.2, an acceptor promises only in response to a prepare request “with number n "
     "greater than that of any prepare request to which it has already responded”. Ballots are "
     "compared by round first, and then by name."
 )
-ACCEPTS = (
+ACCEPT_RULE = (
     "According to §2.2, an acceptor “accepts the proposal unless it has already responded to a "
     "prepare request having a number greater than n”. It stores and announces a proposal only if "
     "it accepts it."
 )
 
 
-def answers(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
     """Require the same state and replies as the reference acceptor.
 
     The acceptor may also send Accepted to the proposer, and may repeat its latest Promise.
     """
-    sent = [one for one in expected_effects if isinstance(one, Send)]
+    sent = [effect for effect in expected_effects if isinstance(effect, Send)]
     yield has(promised=kit.promised, accepted=kit.accepted)
-    yield from (sends(*one) for one in sent)
-    more = (Promise(kit.promised, kit.accepted), *(one.msg for one in sent))
+    yield from (sends(*message) for message in sent)
+    more = (Promise(kit.promised, kit.accepted), *(message.msg for message in sent))
     yield sends_only(*sent, *(Send(kit.promised.proposer, msg) for msg in more), more=("Nack",))
 
 
@@ -146,14 +146,14 @@ def _every_request() -> Iterator[Try]:
     """Yield a test for every sequence of up to three requests, using four ballots."""
     # Rounds 9 and 10 catch answers that compare ballots as strings. Each value appears under two
     # ballots, to check that the acceptor stores the later one.
-    ballots = (ONE, Ballot(1, "p2"), Ballot(9, "p1"), Ballot(10, "p2"))
+    ballots = (BALLOT_1, Ballot(1, "p2"), Ballot(9, "p1"), Ballot(10, "p2"))
     requests: list[Any] = [Prepare(ballot) for ballot in ballots]
     requests += map(Accept, ballots, ("red", "green", "green", "red"))
     for length in (1, 2, 3):
         for sequence in product(requests, repeat=length):
-            says = ACCEPTS if isinstance(sequence[-1], Accept) else PREPARES
+            says = ACCEPT_RULE if isinstance(sequence[-1], Accept) else PREPARE_RULE
             events = _deliveries(*((m.ballot.proposer, m) for m in sequence))
-            yield Try("", _acceptor, events, answers, says)
+            yield Try("", _acceptor, events, same_state_and_replies, says)
 
 
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
@@ -190,43 +190,43 @@ ACCEPTOR = Exercise(
         Try(
             "the first Prepare gets a Promise",
             _acceptor,
-            _deliveries(("p1", Prepare(ONE))),
-            (sends("p1", Promise(ONE, None)), has(promised=ONE)),
+            _deliveries(("p1", Prepare(BALLOT_1))),
+            (sends("p1", Promise(BALLOT_1, None)), has(promised=BALLOT_1)),
             "An acceptor that hasn't promised anything must promise the ballot and store it.",
         ),
         Try(
             "a proposal with the promised ballot is accepted",
             _acceptor,
-            _deliveries(("p1", Prepare(ONE)), ("p1", Accept(ONE, "red"))),
-            answers,
+            _deliveries(("p1", Prepare(BALLOT_1)), ("p1", Accept(BALLOT_1, "red"))),
+            same_state_and_replies,
             "An acceptor stores the proposal that it accepts and notifies all of `self.learners`.",
         ),
         Try(
             "a Promise reports the last accepted proposal",
             _acceptor,
             _deliveries(
-                ("p1", Accept(ONE, "red")),
-                ("p2", Prepare(TWO)),
-                ("p2", Accept(TWO, "green")),
-                ("p1", Prepare(THREE)),
+                ("p1", Accept(BALLOT_1, "red")),
+                ("p2", Prepare(BALLOT_2)),
+                ("p2", Accept(BALLOT_2, "green")),
+                ("p1", Prepare(BALLOT_3)),
             ),
-            (sends("p1", Promise(THREE, Proposal(TWO, "green"))),),
+            (sends("p1", Promise(BALLOT_3, Proposal(BALLOT_2, "green"))),),
             "According to §2.2, an acceptor replies with “the highest-numbered proposal (if any) "
             "that it has accepted”.",
         ),
         Try(
             "the acceptor's state survives a restart",
             _acceptor,
-            (*_deliveries(("p2", Prepare(TWO)), ("p2", Accept(TWO, "green"))), Crash()),
-            (has(promised=TWO, accepted=Proposal(TWO, "green")),),
+            (*_deliveries(("p2", Prepare(BALLOT_2)), ("p2", Accept(BALLOT_2, "green"))), Crash()),
+            (has(promised=BALLOT_2, accepted=Proposal(BALLOT_2, "green")),),
             "According to §2.2, an acceptor “must remember this information even if it fails and "
             "then restarts”.",
         ),
         Try(
             "a Prepare below the promised ballot gets no Promise",
             _acceptor,
-            _deliveries(("p2", Prepare(TWO)), ("p1", Prepare(ONE))),
-            (sends_no("Promise"), has(promised=TWO)),
+            _deliveries(("p2", Prepare(BALLOT_2)), ("p1", Prepare(BALLOT_1))),
+            (sends_no("Promise"), has(promised=BALLOT_2)),
             "According to §2.2, an acceptor promises only in response to a prepare request “with "
             "number n greater than that of any prepare request to which it has already "
             "responded”.",
@@ -246,45 +246,48 @@ ACCEPTOR = Exercise(
 
 
 def _proposer(acceptors: int = 3) -> Callable[[Answer], Any]:
-    return lambda answer: answer("p1", acceptors=FIVE[:acceptors])
+    return lambda answer: answer("p1", acceptors=FIVE_ACCEPTORS[:acceptors])
 
 
-def _promised(*promises: tuple[NodeId, Any]) -> Sequence[tuple[NodeId, Any]]:
-    return [("world", Invoke(Propose("red"))), *((who, Promise(ONE, it)) for who, it in promises)]
+def _promise_events(*promises: tuple[NodeId, Any]) -> Sequence[tuple[NodeId, Any]]:
+    return [
+        ("world", Invoke(Propose("red"))),
+        *((who, Promise(BALLOT_1, it)) for who, it in promises),
+    ]
 
 
-LOWER = (Ballot(9, "p2"), Ballot(9, "p3"), Ballot(10, "p1"))
+LOWER_BALLOTS = (Ballot(9, "p2"), Ballot(9, "p3"), Ballot(10, "p1"))
 """Ballots that test three cases.
 
 The cases are a tie within a round, ballots compared as strings, and a proposer's own earlier
 ballot.
 """
-ITS_OWN_IS_LOW = (Ballot(9, "p1"), Ballot(9, "p3"), Ballot(10, "p2"))
-NEXT = Ballot(11, "p1")
+OWN_BALLOT_IS_LOWEST = (Ballot(9, "p1"), Ballot(9, "p3"), Ballot(10, "p2"))
+NEXT_BALLOT = Ballot(11, "p1")
 
 
-def _one_of_five(answer: Answer) -> Any:
-    return restart(answer("p1", acceptors=FIVE), {"round": 10})
+def _proposer_with_five_acceptors(answer: Answer) -> Any:
+    return restart(answer("p1", acceptors=FIVE_ACCEPTORS), {"round": 10})
 
 
-PROPOSES = same("proposed", also=(keeps("ProposalOverdue"),))
+SAME_PROPOSAL = same("proposed", also=(keeps("ProposalOverdue"),))
 
 
 def _every_report() -> Iterator[Case]:
     """Yield cases in which three of five acceptors report earlier proposals, in any order."""
     propose = _deliveries(("world", Invoke(Propose("red"))))
-    earlier = _deliveries(("a2", Promise(NEXT, None)), ("a5", Promise(NEXT, None)))
+    earlier = _deliveries(("a2", Promise(NEXT_BALLOT, None)), ("a5", Promise(NEXT_BALLOT, None)))
     later = _deliveries(("a1", Promise(Ballot(12, "p1"), None)))
-    yield (*propose, *earlier, Fire(ProposalOverdue()), *later), PROPOSES
+    yield (*propose, *earlier, Fire(ProposalOverdue()), *later), SAME_PROPOSAL
     # The empty string is a valid value.
     texts = (*permutations(("amber", "blue", "green")), ("amber", "green", ""))
-    worlds = [*((LOWER, values) for values in texts), (ITS_OWN_IS_LOW, texts[0])]
+    worlds = [*((LOWER_BALLOTS, values) for values in texts), (OWN_BALLOT_IS_LOWEST, texts[0])]
     for lower, values in worlds:
         proposals = (None, *map(Proposal, lower, values))
         for reported in sorted(product(proposals, repeat=3), key=lambda r: 3 - r.count(None)):
-            promises = (Promise(NEXT, one) for one in reported)
+            promises = (Promise(NEXT_BALLOT, proposal) for proposal in reported)
             arrive = _deliveries(*zip(("a2", "a5", "a1"), promises, strict=True))
-            yield from (((*propose, *some), PROPOSES) for some in (arrive[:2], arrive))
+            yield from (((*propose, *some), SAME_PROPOSAL) for some in (arrive[:2], arrive))
 
 
 def _proposer_demo(answer: Answer) -> Demo:
@@ -307,14 +310,14 @@ PROPOSER = Exercise(
         Try(
             "one promise out of three is not enough",
             _proposer(),
-            _deliveries(*_promised(("a1", None))),
+            _deliveries(*_promise_events(("a1", None))),
             (sends_no("Accept"),),
             "Phase 2 can begin only after a majority has promised.",
         ),
         Try(
             "two promises out of four are not a majority",
             _proposer(4),
-            _deliveries(*_promised(("a1", None), ("a2", None))),
+            _deliveries(*_promise_events(("a1", None), ("a2", None))),
             (sends_no("Accept"),),
             "The other two acceptors could promise another proposer, and two values could be "
             "chosen.",
@@ -322,15 +325,15 @@ PROPOSER = Exercise(
         Try(
             "the proposer sends Accept once a majority has promised",
             _proposer(),
-            _deliveries(*_promised(("a1", None), ("a2", None))),
-            tuple(sends(name, Accept(ONE, "red")) for name in ACCEPTORS),
+            _deliveries(*_promise_events(("a1", None), ("a2", None))),
+            tuple(sends(name, Accept(BALLOT_1, "red")) for name in ACCEPTORS),
             "No acceptor has accepted anything, so the proposer sends its client's value to all "
             "of `self.acceptors`.",
         ),
         Try(
             "the proposer sends Accept only once per ballot",
             _proposer(),
-            _deliveries(*_promised(("a1", None), ("a2", None), ("a3", None))),
+            _deliveries(*_promise_events(("a1", None), ("a2", None), ("a3", None))),
             (sends_no("Accept"),),
             "A third promise must not change the value proposed in this ballot.",
         ),
@@ -346,7 +349,7 @@ PROPOSER = Exercise(
         ),
         in_every_case(
             "the proposer picks the value with the highest reported ballot",
-            _one_of_five,
+            _proposer_with_five_acceptors,
             _every_report,
             "According to §2.2, the value to propose is “the value of the highest-numbered "
             "proposal among the responses, or is any value if the responses reported no "

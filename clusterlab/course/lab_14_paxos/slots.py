@@ -32,44 +32,44 @@ from clusterlab.protocols.multi_paxos.messages import (
 from clusterlab.protocols.paxos import Ballot, Proposal
 
 RED = Command("c1", 1, Put("colour", "red"))
-ONE, TWO, THREE = Ballot(1, "n3"), Ballot(2, "n2"), Ballot(3, "n1")
+BALLOT_1, BALLOT_2, BALLOT_3 = Ballot(1, "n3"), Ballot(2, "n2"), Ballot(3, "n1")
 
 
-def _first_of_three(answer: Answer) -> Any:
+def _first_server(answer: Answer) -> Any:
     return answer.group(3)[0]
 
 
-def _reported(*accepted: Proposal | None) -> tuple[Any, ...]:
+def _election_events(*accepted: Proposal | None) -> tuple[Any, ...]:
     """Return the events in which n1 starts its third election and n2 reports these proposals."""
     elections = (Fire(ElectionTimeout()),) * 3
-    return (*elections, Deliver("n2", Promise(THREE, 1, accepted)))
+    return (*elections, Deliver("n2", Promise(BALLOT_3, 1, accepted)))
 
 
 def _proposes(*commands: Any) -> Any:
-    return sends("n2", Accept(THREE, 1, commands, 0))
+    return sends("n2", Accept(BALLOT_3, 1, commands, 0))
 
 
-_FIRST = Ballot(1, "n1")
+_N1_BALLOT = Ballot(1, "n1")
 CHOSEN = (
     fires("n1", ElectionTimeout()),
-    arrives("n1", "n2", Prepare(_FIRST, 1)),
-    arrives("n2", "n1", Promise(_FIRST, 1, ())),
+    arrives("n1", "n2", Prepare(_N1_BALLOT, 1)),
+    arrives("n2", "n1", Promise(_N1_BALLOT, 1, ())),
     asked("c1", RED.operation),
     arrives("c1", "n1", Request(1, RED.operation)),
-    arrives("n1", "n2", Accept(_FIRST, 1, (RED,), 0)),
-    arrives("n2", "n1", Accepted(_FIRST, 1)),
+    arrives("n1", "n2", Accept(_N1_BALLOT, 1, (RED,), 0)),
+    arrives("n2", "n1", Accepted(_N1_BALLOT, 1)),
 )
 """Steps in which n1 becomes leader and gets a command chosen for slot 1. n3 isn't told."""
 
 
 @cache
-def _has_a_log(answer: Any) -> Node:
-    return restart(_first_of_three(answer), {"log": (Proposal(ONE, "mine"),) * 2})
+def _restarted_with_log(answer: Any) -> Node:
+    return restart(_first_server(answer), {"log": (Proposal(BALLOT_1, "mine"),) * 2})
 
 
 def _with_a_log(answer: Answer) -> Node:
     """Create n1, which has already accepted a command in slot 2."""
-    made: Node = _has_a_log(answer)  # type: ignore[arg-type]  # classes are hashable
+    made: Node = _restarted_with_log(answer)  # type: ignore[arg-type]  # classes are hashable
     return made.copy()  # copying is faster, and this runs thousands of times
 
 
@@ -77,25 +77,25 @@ def _every_slot() -> Iterator[Ask]:
     """Yield a test of the command for slot 2, for every combination of three reports."""
     # None is also a valid command. It is the no-op that a later leader may have put in the slot.
     for values in (("amber", "blue", "green"), ("green", "blue", "amber"), ("amber", None, None)):
-        one, two, three = map(Proposal, (ONE, TWO, Ballot(2, "n3")), values)
+        one, two, three = map(Proposal, (BALLOT_1, BALLOT_2, Ballot(2, "n3")), values)
         other = Proposal(Ballot(2, "n9"), "grey")
         possible = (
             *((1, ()), (1, (other,)), (1, (other, None)), (3, (other,)), (2, ())),
             *((1, (None, one)), (2, (one, other)), (1, (other, two, other)), (2, (three,))),
         )
         for combination in product(possible, repeat=3):
-            reports = [Promise(THREE, first, accepted) for first, accepted in combination]
-            yield Ask(SLOT, _with_a_log, "pick_command", (2, reports), HIGHEST)
+            reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
+            yield Ask(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
 
 
-SLOT = "a slot gets the command with the highest reported ballot, or None"
-HIGHEST = (
+SLOT_RULE = "a slot gets the command with the highest reported ballot, or None"
+SLOT_EXPLANATION = (
     "According to §2.2, the leader must use “the value of the highest-numbered proposal among the "
     "responses”. Return None if no proposal was reported."
 )
 
 
-def _three_and_a_client(answer: Answer) -> list[Node]:
+def _servers_and_client(answer: Answer) -> list[Node]:
     return [*answer.group(3), Client("c1", servers=("n1",))]
 
 
@@ -119,22 +119,22 @@ SLOTS = Exercise(
     tries=(
         Try(
             "no slots are filled if nothing was accepted",
-            _first_of_three,
-            _reported(),
-            (sends("n2", Heartbeat(THREE, 0, None)), sends_no("Accept")),
+            _first_server,
+            _election_events(),
+            (sends("n2", Heartbeat(BALLOT_3, 0, None)), sends_no("Accept")),
         ),
     ),
     looks=(
         ModelCheck(
             "runs in which another replica starts an election after a command is chosen",
             lambda answer: Model(
-                _three_and_a_client(answer),
+                _servers_and_client(answer),
                 properties=(promises.AGREEMENT, promises.CHOSEN_IS_KEPT, promises.SLOT_EXECUTED),
                 invoke=[("c1", RED.operation)],
                 bounds=Bounds(
                     after=CHOSEN,
                     timers={"ElectionTimeout": 1},
-                    constraint=lambda node: getattr(node, "promised", ONE).round <= 1,
+                    constraint=lambda node: getattr(node, "promised", BALLOT_1).round <= 1,
                     states_max=8_000,
                 ),
             ),
@@ -143,14 +143,14 @@ SLOTS = Exercise(
         afterwards(
             Try(
                 "a gap in the log is filled with a no-op",
-                _first_of_three,
-                _reported(None, Proposal(TWO, "green")),
+                _first_server,
+                _election_events(None, Proposal(BALLOT_2, "green")),
                 (_proposes(None, "green"),),
                 "According to §3, gaps are filled with “a special ‘noop’ command that leaves the "
                 "state unchanged”. Here, the no-op is None.",
             )
         ),
-        ByHand(SLOT, _every_slot),
+        ByHand(SLOT_RULE, _every_slot),
         Storms(
             "random faults on three replicas with three clients",
             lambda answer: TARGETS["multipaxos"].models(answer, 3)[0],

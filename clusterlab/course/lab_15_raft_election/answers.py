@@ -7,7 +7,7 @@ from clusterlab.protocols.raft.snapshots import Snapshots
 # --- stepping down -------------------------------------------------------------------------------
 
 
-class StepsDown(Raft):
+class StepDownSolution(Raft):
     def handle_higher_term(self, term):
         self.current_term = term
         self.voted_for = None
@@ -18,7 +18,7 @@ class StepsDown(Raft):
 # --- voting --------------------------------------------------------------------------------------
 
 
-class Votes(Raft):
+class RequestVoteSolution(Raft):
     def on_request_vote(self, src, m):
         is_free = self.voted_for in (None, src)
         granted = m.term == self.current_term and is_free and self.is_up_to_date(m)
@@ -28,7 +28,7 @@ class Votes(Raft):
         self.send(src, VoteReply(self.current_term, granted))
 
 
-class AnswersFirst(Raft):
+class RepliesFirst(Raft):
     """Replies before recording the vote, which is safe because a handler runs atomically."""
 
     def on_request_vote(self, src, m):
@@ -40,7 +40,7 @@ class AnswersFirst(Raft):
             self.voted_for = src
 
 
-class WaitsLong(Raft):
+class UsesLongestTimeout(Raft):
     """Sets the longest election timeout after granting a vote."""
 
     def on_request_vote(self, src, m):
@@ -68,7 +68,7 @@ class KeepsAllVotes(Raft):
 # --- the election restriction --------------------------------------------------------------------
 
 
-class InTwoSteps(Raft):
+class RestrictionSolution(Raft):
     def is_up_to_date(self, m):
         mine = self.term_at(self.last_log_index)
         if m.last_log_term != mine:
@@ -86,7 +86,7 @@ class WithSnapshots(Snapshots):
 
 
 RIGHT = {
-    "15/step-down": (StepsDown,),
-    "15/request-vote": (Votes, AnswersFirst, WaitsLong, KeepsAllVotes),
-    "15/election-restriction": (InTwoSteps, WithSnapshots),
+    "15/step-down": (StepDownSolution,),
+    "15/request-vote": (RequestVoteSolution, RepliesFirst, UsesLongestTimeout, KeepsAllVotes),
+    "15/election-restriction": (RestrictionSolution, WithSnapshots),
 }

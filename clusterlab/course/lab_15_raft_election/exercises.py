@@ -37,8 +37,8 @@ from clusterlab.protocols.raft import (
     VoteReply,
 )
 
-ELECTIONS = (invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED)
-IDLE = "A server that never votes is safe but useless. When must it grant its vote?"
+ELECTION_PROPERTIES = (invariants.ELECTION_SAFETY, invariants.LEADER_ELECTED)
+IDLE_HINT = "A server that never votes is safe but useless. When must it grant its vote?"
 
 
 COMMITTED = (
@@ -60,7 +60,7 @@ LACKS_AN_ENTRY = ModelCheck(
 )
 
 
-VOTE = ("voted_for", "leader_id", "current_term", "role")
+VOTE_FIELDS = ("voted_for", "leader_id", "current_term", "role")
 
 
 def _every_request() -> Iterator[Case]:
@@ -68,12 +68,15 @@ def _every_request() -> Iterator[Case]:
 
     In some cases, n1 has already voted for n2 or n3.
     """
-    votes = same(*VOTE, timers=("ElectionTimeout",))
+    votes = same(*VOTE_FIELDS, timers=("ElectionTimeout",))
     ours, theirs = (Deliver(node, RequestVote(2, 2, 2)) for node in ("n2", "n3"))
     for term, (index, last) in product((1, 2), ((2, 2), (3, 2), (1, 2), (3, 1), (0, 0))):
         request = Deliver("n2", RequestVote(term, index, last))
         yield from (((request,), votes), ((theirs, request), votes))
-    yield (ours, ours), same(*VOTE, also=(keeps("ElectionTimeout"),))  # resetting is optional
+    yield (
+        (ours, ours),
+        same(*VOTE_FIELDS, also=(keeps("ElectionTimeout"),)),
+    )  # resetting is optional
     yield (ours, Deliver("n2", RequestVote(1, 2, 2))), votes
     # Rejecting another candidate in the same term must not make a server step down.
     times_out, rival = Fire(ElectionTimeout()), Deliver("n2", RequestVote(3, 9, 2))
@@ -88,11 +91,11 @@ def _every_log() -> Iterator[Ask]:
         log = (1,) * (length - 1) + (term,) * bool(length)
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
-        yield Ask(AS_GOOD, server_with(log), "is_up_to_date", (request,), SECTION)
+        yield Ask(UP_TO_DATE_RULE, server_with(log), "is_up_to_date", (request,), UP_TO_DATE_QUOTE)
 
 
-AS_GOOD = "logs are compared by last term first, and then by length"
-SECTION = (
+UP_TO_DATE_RULE = "logs are compared by last term first, and then by length"
+UP_TO_DATE_QUOTE = (
     "§5.4.1: “If the logs have last entries with different terms, then the log with the later "
     "term is more up-to-date. If the logs end with the same term, then whichever log is longer is "
     "more up-to-date.”"
@@ -108,10 +111,10 @@ def _every_role() -> Iterator[Case]:
     for before in ((), (votes,), (times_out,), (times_out, wins), (times_out, wins, commits)):
         # A leader has no election timer, so it must start one when it steps down.
         timer = sets("ElectionTimeout") if wins in before else keeps("ElectionTimeout")
-        follows = same(*VOTE, "log", "commit_index")
+        follows = same(*VOTE_FIELDS, "log", "commit_index")
         for reply in (VoteReply(4, False), AppendReply(4, False, 0)):
             events = (*before, Deliver("n3", reply))
-            yield events, same(*VOTE, "log", "commit_index", also=(timer,))
+            yield events, same(*VOTE_FIELDS, "log", "commit_index", also=(timer,))
             yield (*events, Crash()), follows
             yield (*events, Deliver("n3", RequestVote(4, 9, 3))), follows
 
@@ -146,10 +149,10 @@ STEP_DOWN = Exercise(
             "interleavings of two candidates over two terms",
             lambda answer: Model(
                 answer.group(3),
-                properties=ELECTIONS,
+                properties=ELECTION_PROPERTIES,
                 bounds=Bounds(constraint=up_to(2, 1), timers=firing(2), states_max=40_000),
             ),
-            no_progress_hint=IDLE,
+            no_progress_hint=IDLE_HINT,
             allow_partial=True,
         ),
         in_every_case(
@@ -224,19 +227,19 @@ REQUEST_VOTE = Exercise(
             "every interleaving of two candidates in one term",
             lambda answer: Model(
                 answer.group(3),
-                properties=ELECTIONS,
+                properties=ELECTION_PROPERTIES,
                 bounds=Bounds(constraint=up_to(1, 1), timers=firing(2)),
             ),
-            no_progress_hint=IDLE,
+            no_progress_hint=IDLE_HINT,
         ),
         ModelCheck(
             "every interleaving of two candidates, with one crash and restart",
             lambda answer: Model(
                 answer.group(3),
-                properties=ELECTIONS,
+                properties=ELECTION_PROPERTIES,
                 bounds=Bounds(constraint=up_to(1, 1), timers=firing(2), crashes=1),
             ),
-            no_progress_hint=IDLE,
+            no_progress_hint=IDLE_HINT,
         ),
         LACKS_AN_ENTRY,
         Storms(
@@ -314,7 +317,7 @@ RESTRICTION = Exercise(
             ),
             allow_partial=True,
         ),
-        ByHand(AS_GOOD, _every_log),
+        ByHand(UP_TO_DATE_RULE, _every_log),
     ),
 )
 

@@ -18,8 +18,8 @@ def next_leader(cluster: BaseCluster) -> str | None:
     if leader is None:
         return None
     term = cluster.status(leader)["epoch"]
-    replies = [one.data["msg"] for one in cluster.trace.of("deliver") if one.node == leader]
-    granted = sum(getattr(one, "granted", False) and one.term == term for one in replies)
+    replies = [event.data["msg"] for event in cluster.trace.of("deliver") if event.node == leader]
+    granted = sum(getattr(reply, "granted", False) and reply.term == term for reply in replies)
     return "same-term" if term == 1 else "majority-later-term" if 1 + granted >= 3 else None
 
 

@@ -5,7 +5,7 @@ from clusterlab.protocols.raft import Raft
 # --- appending entries ---------------------------------------------------------------------------
 
 
-class AppendsBehindPrev(Raft):
+class AppendEntriesSolution(Raft):
     def has_entry(self, index, term):
         return index == 0 or (index <= self.last_log_index and self.term_at(index) == term)
 
@@ -21,7 +21,7 @@ class AppendsBehindPrev(Raft):
 # --- the commit rule -----------------------------------------------------------------------------
 
 
-class Commits(Raft):
+class CommitRuleSolution(Raft):
     def advance_commit_index(self):
         held = sorted((self.last_log_index, *self.match_index.values()), reverse=True)
         index = held[self.quorum - 1]
@@ -29,7 +29,7 @@ class Commits(Raft):
             self.commit(index)
 
 
-class TellsAtOnce(Raft):
+class SendsCommitImmediately(Raft):
     """Sends the new commit index immediately instead of with the next heartbeat."""
 
     def advance_commit_index(self):
@@ -43,6 +43,6 @@ class TellsAtOnce(Raft):
 
 
 RIGHT = {
-    "16/append-entries": (AppendsBehindPrev,),
-    "16/commit-rule": (Commits, TellsAtOnce),
+    "16/append-entries": (AppendEntriesSolution,),
+    "16/commit-rule": (CommitRuleSolution, SendsCommitImmediately),
 }

@@ -36,7 +36,7 @@ from clusterlab.protocols.raft import (
     VoteReply,
 )
 
-HAPPENS = (LEADER_ELECTED, ENTRY_COMMITTED)
+COVERAGE_PROPERTIES = (LEADER_ELECTED, ENTRY_COMMITTED)
 Terms = tuple[int, ...]
 
 
@@ -46,7 +46,7 @@ def entries(terms: Sequence[int]) -> tuple[Entry, ...]:
 
 
 # Each of these seeds catches a wrong answer that passes the unit tests and the model checker.
-STORMS = (
+FUZZ_CHECKS = (
     Storms(
         "random faults with three servers and three clients",
         lambda answer: TARGETS["raft"].models(answer, 3)[0],
@@ -65,40 +65,40 @@ STORMS = (
 TERM = 3
 
 
-def _appended(log: Terms, prev: int, leaders: Terms) -> Try:
+def _append_test(log: Terms, prev: int, leaders: Terms) -> Try:
     """Build a test in which a follower receives the leader's entries after index `prev`."""
     before = leaders[:prev]
     m = AppendEntries(TERM, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
-    because = CUT if log[:prev] == before else CHECK
-    return Try(AGREE, server_with(log, term=TERM), (Deliver("n2", m),), same("log"), because)
+    because = TRUNCATION_QUOTE if log[:prev] == before else CONSISTENCY_CHECK_QUOTE
+    return Try(LOGS_MATCH, server_with(log, term=TERM), (Deliver("n2", m),), same("log"), because)
 
 
 def _every_pair() -> Iterator[Try]:
     """Yield a test for every valid pair of follower and leader logs of up to three entries."""
-    logs = [one for size in range(4) for one in combinations_with_replacement((1, 2, 3), size)]
+    logs = [terms for size in range(4) for terms in combinations_with_replacement((1, 2, 3), size)]
     seen = set()
     for log, leaders in product(logs, logs):
-        if TERM in leaders and _can_be(log, leaders):
+        if TERM in leaders and _logs_are_compatible(log, leaders):
             for prev, last in combinations_with_replacement(range(len(leaders) + 1), 2):
                 sent = (log, prev, leaders[:last])
                 if sent not in seen:
                     seen.add(sent)
-                    yield _appended(*sent)
+                    yield _append_test(*sent)
 
 
-def _can_be(log: Terms, leaders: Terms) -> bool:
+def _logs_are_compatible(log: Terms, leaders: Terms) -> bool:
     """Return whether the Log Matching property allows both logs in the same cluster."""
-    same = [k for k, (one, other) in enumerate(zip(log, leaders, strict=False)) if one == other]
+    same = [k for k, (term, other) in enumerate(zip(log, leaders, strict=False)) if term == other]
     known = log.count(TERM) <= leaders[: len(log)].count(TERM)
     return known and all(log[:k] == leaders[:k] for k in same)
 
 
-AGREE = "the follower's log matches the leader's up to the last entry sent"
-CHECK = (
+LOGS_MATCH = "the follower's log matches the leader's up to the last entry sent"
+CONSISTENCY_CHECK_QUOTE = (
     "Fig. 2: “Reply false if log doesn't contain an entry at prevLogIndex whose term matches "
     "prevLogTerm”."
 )
-CUT = (
+TRUNCATION_QUOTE = (
     "Fig. 2: “If an existing entry conflicts with a new one (same index but different terms), "
     "delete the existing entry and all that follow it”. Keep all other entries."
 )
@@ -143,17 +143,17 @@ APPEND_ENTRIES = Exercise(
         ),
     ),
     looks=(
-        ByHand(AGREE, _every_pair),
+        ByHand(LOGS_MATCH, _every_pair),
         ModelCheck(
             "runs in which two successive leaders replicate to three servers",
             lambda answer: Model(
                 answer.group(3),
-                properties=(LOG_MATCHING, QUORUM_LOG_INV, *HAPPENS),
+                properties=(LOG_MATCHING, QUORUM_LOG_INV, *COVERAGE_PROPERTIES),
                 bounds=Bounds(constraint=up_to(2, 2), timers=firing(2), states_max=10_000),
             ),
             allow_partial=True,
         ),
-        *STORMS,
+        *FUZZ_CHECKS,
     ),
 )
 
@@ -178,7 +178,7 @@ def _leader(matches: Sequence[int], committed: int) -> Callable[[Answer], Any]:
     )
 
 
-def _committed(matches: Sequence[int]) -> int:
+def _expected_commit_index(matches: Sequence[int]) -> int:
     index = sorted((len(LOG), *matches), reverse=True)[majority(len(matches) + 1) - 1]
     return index if index and LOG[index - 1] == max(LOG) else 0
 
@@ -195,12 +195,18 @@ def _every_count() -> Iterator[Try]:
             reply = (Deliver("n2", AppendReply(max(LOG), True, match)),)
             # The answer must commit all eligible entries in one call, whatever the previous commit
             # index was.
-            for before in sorted({0, _committed((0, *others))}):
-                yield Try(COUNTS, _leader((0, *others), before), reply, wants, RULE)
+            for before in sorted({0, _expected_commit_index((0, *others))}):
+                yield Try(
+                    COMMIT_INDEX_IS_CORRECT,
+                    _leader((0, *others), before),
+                    reply,
+                    wants,
+                    COMMIT_RULE_QUOTE,
+                )
 
 
-COUNTS = "the commit index is correct in clusters of three to seven servers"
-RULE = (
+COMMIT_INDEX_IS_CORRECT = "the commit index is correct in clusters of three to seven servers"
+COMMIT_RULE_QUOTE = (
     "Fig. 2: “If there exists an N such that N > commitIndex, a majority of matchIndex[i] ≥ N, and "
     "log[N].term == currentTerm: set commitIndex = N”. `self.commit(index)` does that and applies "
     "the commands."
@@ -236,19 +242,19 @@ COMMIT_RULE = Exercise(
         ),
     ),
     looks=(
-        ByHand(COUNTS, _every_count),
+        ByHand(COMMIT_INDEX_IS_CORRECT, _every_count),
         ModelCheck(
             "runs in which an entry from an earlier term has reached a majority (Figure 8)",
             lambda answer: Model(
                 answer.group(3, entries_max=1),  # so that the old entry is sent by itself
-                properties=(LEADER_COMPLETENESS, *HAPPENS),
+                properties=(LEADER_COMPLETENESS, *COVERAGE_PROPERTIES),
                 bounds=Bounds(
                     after=FIGURE_8, constraint=up_to(4, 2), timers=firing(1), states_max=10_000
                 ),
             ),
             allow_partial=True,
         ),
-        *STORMS,
+        *FUZZ_CHECKS,
     ),
 )
 

@@ -9,7 +9,7 @@ from clusterlab.protocols.raft.snapshots import Snapshots
 # --- linearizable reads --------------------------------------------------------------------------
 
 
-class Reads(ReadIndex):
+class ReadIndexSolution(ReadIndex):
     def may_read(self):
         return self.term_at(self.commit_index) == self.current_term
 
@@ -22,7 +22,7 @@ class Reads(ReadIndex):
 # --- snapshots -----------------------------------------------------------------------------------
 
 
-class Installs(Snapshots):
+class SnapshotSolution(Snapshots):
     def needs_snapshot(self, m):
         return m.last_included_index > self.commit_index
 
@@ -35,7 +35,7 @@ class Installs(Snapshots):
 # --- membership changes --------------------------------------------------------------------------
 
 
-class Changes(Membership):
+class MembershipSolution(Membership):
     def has_committed_in_term(self):
         return self.term_at(self.commit_index) == self.current_term
 
@@ -46,7 +46,7 @@ class Changes(Membership):
         return Configuration(target.voters, target.learners, old=present)
 
 
-class WhereMajoritiesMeet(Changes):
+class ChecksMajorityOverlap(MembershipSolution):
     def next_configuration(self, target):
         now, then = set(self.config.voters), set(target.voters)
         needed = [len(one) // 2 + 1 - len(one - other) for one, other in ((now, then), (then, now))]
@@ -56,7 +56,7 @@ class WhereMajoritiesMeet(Changes):
 
 
 RIGHT = {
-    "17/read-index": (Reads,),
-    "17/snapshot": (Installs,),
-    "17/members": (Changes, WhereMajoritiesMeet),
+    "17/read-index": (ReadIndexSolution,),
+    "17/snapshot": (SnapshotSolution,),
+    "17/members": (MembershipSolution, ChecksMajorityOverlap),
 }

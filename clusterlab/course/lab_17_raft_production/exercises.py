@@ -39,7 +39,7 @@ ROUND = 7
 READ = Request(1, Get("x"))
 
 
-def _asking(size: int) -> Callable[[Answer], Any]:
+def _confirming_leader(size: int) -> Callable[[Answer], Any]:
     """Return a factory for leader n1, which is confirming its leadership to serve c1's read."""
     reads: dict[str, Any] = {
         "machine": {},
@@ -50,8 +50,8 @@ def _asking(size: int) -> Callable[[Answer], Any]:
     return models.server_with((1, 2), size, role=LEADER, commit_index=2, last_applied=2, **reads)
 
 
-def _of(size: int) -> str:
-    """Describe the initial state of the server that `_asking` creates."""
+def _describe_leader(size: int) -> str:
+    """Describe the initial state of the server that `_confirming_leader` creates."""
     return (
         f"n1 is the leader of {size} servers in term 2, and has sent heartbeat round {ROUND} to "
         "confirm its leadership"
@@ -59,10 +59,10 @@ def _of(size: int) -> str:
 
 
 def _is_answered(effects: Sequence[Effect]) -> bool:
-    return any(isinstance(one, Send) and isinstance(one.msg, Reply) for one in effects)
+    return any(isinstance(effect, Send) and isinstance(effect.msg, Reply) for effect in effects)
 
 
-def answers(_: Any, there: Sequence[Effect]) -> Iterator[Want]:
+def serves_read_if_confirmed(_: Any, there: Sequence[Effect]) -> Iterator[Want]:
     """Require that n1 serves the read if and only if a majority has confirmed its leadership."""
     expected = _is_answered(there)
     wrong = "n1 serves the read before a majority has confirmed its leadership"
@@ -74,7 +74,14 @@ def answers(_: Any, there: Sequence[Effect]) -> Iterator[Want]:
 def _every_round() -> Iterator[Try]:
     """Yield tests in which each follower replies to this round, the previous round or neither."""
     late = (Deliver("n2", HeartbeatReply(2, ROUND - 1)),)
-    yield Try(COUNTS, _asking(3), late, answers, PROOF, begins=_of(3))
+    yield Try(
+        ROUND_RULE,
+        _confirming_leader(3),
+        late,
+        serves_read_if_confirmed,
+        CONFIRMATION_QUOTE,
+        begins=_describe_leader(3),
+    )
     for size in (3, 4, 5):
         others = [f"n{number}" for number in range(3, size + 1)]
         for rounds in product((ROUND, ROUND - 1, None), repeat=len(others)):
@@ -84,26 +91,33 @@ def _every_round() -> Iterator[Try]:
             events = tuple(
                 Deliver(src, HeartbeatReply(2, number)) for src, number in replies if number
             )
-            yield Try(COUNTS, _asking(size), events, answers, PROOF, begins=_of(size))
+            yield Try(
+                ROUND_RULE,
+                _confirming_leader(size),
+                events,
+                serves_read_if_confirmed,
+                CONFIRMATION_QUOTE,
+                begins=_describe_leader(size),
+            )
 
 
-COUNTS = "only replies to the current heartbeat round count toward a majority"
-PROOF = (
+ROUND_RULE = "only replies to the current heartbeat round count toward a majority"
+CONFIRMATION_QUOTE = (
     "§6.4: “Once these acknowledgments are received, the leader knows that there could not have "
     "existed a leader for a greater term at the moment it sent the heartbeats”."
 )
 
 
-def _commits(terms: Sequence[int], index: int, term: int) -> Callable[[Answer], Any]:
+def _leader_with_commits(terms: Sequence[int], index: int, term: int) -> Callable[[Answer], Any]:
     return models.server_with(terms, 3, term, role=LEADER, commit_index=index, last_applied=index)
 
 
-MAY = (
+OWN_TERM_QUOTE = (
     "§6.4: “If the leader has not yet marked an entry from its current term committed, it waits "
     "until it has done so”. Until then, its commit index may not cover every acknowledged write."
 )
 
-OWN_TERM = (
+OWN_TERM_CASES = (
     ((1, 1), 2, 2, "n1 is the leader of term 2, and all entries from term 1 are committed"),
     ((1, 2), 1, 2, "n1 is the leader of term 2, and its entry from that term isn't committed"),
     (
@@ -115,7 +129,7 @@ OWN_TERM = (
     ((3, 3), 1, 3, "n1 is the leader of term 3, and its first entry from that term is committed"),
 )
 """Test cases. Each has the log's terms, the commit index, the current term and a description."""
-MEND = (
+MEMBERSHIP_FIX_EXPLANATION = (
     "An earlier leader may have left an uncommitted membership change in other servers' logs. "
     "Committing an entry from the current term ensures that such a change can never be committed."
 )
@@ -144,33 +158,33 @@ READ_INDEX = Exercise(
     tries=(
         Ask(
             "a leader can serve reads once it has committed an entry from its term",
-            _commits((1, 2), 2, 2),
+            _leader_with_commits((1, 2), 2, 2),
             "may_read",
             (),
             begins="n1 is the leader of term 2, and its entry from that term is committed",
         ),
         Ask(
             "a new leader waits before serving reads",
-            _commits((1, 2), 1, 2),
+            _leader_with_commits((1, 2), 1, 2),
             "may_read",
             (),
-            MAY,
+            OWN_TERM_QUOTE,
             "n1 is the leader of term 2, and its entry from that term isn't committed yet",
         ),
         Try(
             "a read is served once two of three servers confirm the leader",
-            _asking(3),
+            _confirming_leader(3),
             (Deliver("n2", HeartbeatReply(2, ROUND)),),
-            answers,
-            begins=_of(3),
+            serves_read_if_confirmed,
+            begins=_describe_leader(3),
         ),
         Try(
             "a delayed reply from an earlier term doesn't count",
-            _asking(3),
+            _confirming_leader(3),
             (Deliver("n2", HeartbeatReply(1, ROUND)),),
-            answers,
+            serves_read_if_confirmed,
             "Round numbers aren't persisted, so they can repeat after a restart.",
-            begins=_of(3),
+            begins=_describe_leader(3),
         ),
     ),
     looks=(
@@ -182,11 +196,18 @@ READ_INDEX = Exercise(
         ByHand(
             "the result depends on the term of the last committed entry",
             lambda: (
-                Ask("", _commits(terms, index, term), "may_read", (), MAY, begins)
-                for terms, index, term, begins in OWN_TERM
+                Ask(
+                    "",
+                    _leader_with_commits(terms, index, term),
+                    "may_read",
+                    (),
+                    OWN_TERM_QUOTE,
+                    begins,
+                )
+                for terms, index, term, begins in OWN_TERM_CASES
             ),
         ),
-        ByHand(COUNTS, _every_round),
+        ByHand(ROUND_RULE, _every_round),
     ),
 )
 
@@ -196,7 +217,7 @@ PIECES = ()
 """The contents of a snapshot of an empty store."""
 
 
-def _following(terms: Sequence[int], committed: int) -> Callable[[Answer], Any]:
+def _follower(terms: Sequence[int], committed: int) -> Callable[[Answer], Any]:
     return models.server_with(terms, 3, 4, commit_index=committed, last_applied=committed)
 
 
@@ -210,7 +231,7 @@ def _every_need() -> Iterator[Ask]:
         begins = f"n1 has five entries, {committed} of them committed"
         yield Ask(
             "",
-            _following((1, 1, 2, 2, 3), committed),
+            _follower((1, 1, 2, 2, 3), committed),
             "needs_snapshot",
             (_install(index, 1 if index < 3 else 2 if index < 5 else 3),),
             f"n1 hasn't committed entry {index}, so it can't rely on its own log up to that index."
@@ -226,7 +247,7 @@ def _every_rest() -> Iterator[Ask]:
     for index, term in product(range(1, 8), (1, 2, 3, 4)):
         yield Ask(
             "",
-            _following(log, 0),
+            _follower(log, 0),
             "entries_to_keep",
             (Snapshot(index, term, PIECES),),
             "Fig. 13: “If existing log entry has same index and term as snapshot's last included "
@@ -254,14 +275,14 @@ SNAPSHOT = Exercise(
     tries=(
         Ask(
             "a server with an empty log needs the snapshot",
-            _following((), 0),
+            _follower((), 0),
             "needs_snapshot",
             (_install(3, 1),),
             begins="n1 has an empty log",
         ),
         Ask(
             "a server with an empty log keeps no entries after the snapshot",
-            _following((), 0),
+            _follower((), 0),
             "entries_to_keep",
             (Snapshot(3, 1, PIECES),),
             begins="n1 has an empty log",
@@ -306,16 +327,16 @@ SNAPSHOT = Exercise(
 # --- membership changes --------------------------------------------------------------------------
 
 
-def _with(voters: str) -> Callable[[Answer], Any]:
+def _server_with(voters: str) -> Callable[[Answer], Any]:
     fields = {"config": Configuration(tuple(voters)), "current_term": 1}
     options = {"members": tuple("abcdefg"), "voters": tuple(voters)}
     return lambda answer: restart(answer("n1", **options), fields)
 
 
-def _can_miss(one: set[str], other: set[str]) -> bool:
+def _majorities_can_be_disjoint(first: set[str], second: set[str]) -> bool:
     """Return whether a majority of one set can be disjoint from a majority of the other."""
-    needed = (majority(len(a)) - len(a - b) for a, b in ((one, other), (other, one)))
-    return sum(max(0, size) for size in needed) <= len(one & other)
+    needed = (majority(len(a)) - len(a - b) for a, b in ((first, second), (second, first)))
+    return sum(max(0, size) for size in needed) <= len(first & second)
 
 
 def _every_change() -> Iterator[Ask]:
@@ -323,12 +344,12 @@ def _every_change() -> Iterator[Ask]:
     for voters in ("abc", "abcd", "abcde"):
         for wanted in ("abc", "ab", "abcd", "abd", "abcde", "cde", "abcdefg", "bcdef"):
             single = len(set(voters) ^ set(wanted)) == 1
-            if not single and not _can_miss(set(voters), set(wanted)):
+            if not single and not _majorities_can_be_disjoint(set(voters), set(wanted)):
                 continue  # nothing changes, or both methods are safe
             learners = () if "g" in wanted else ("g",)
             yield Ask(
                 "",
-                _with(voters),
+                _server_with(voters),
                 "next_configuration",
                 (Configuration(tuple(wanted), learners),),
                 "Only one server is added or removed, so the old and new majorities always overlap."
@@ -361,7 +382,7 @@ MEMBERS = Exercise(
     tries=(
         Ask(
             "a fourth server is added in one step",
-            _with("abc"),
+            _server_with("abc"),
             "next_configuration",
             (Configuration(tuple("abcd")),),
             begins="the voters are a, b and c",
@@ -392,8 +413,15 @@ MEMBERS = Exercise(
         ByHand(
             "the result depends on the term of the last committed entry",
             lambda: (
-                Ask("", _commits(terms, index, term), "has_committed_in_term", (), MEND, begins)
-                for terms, index, term, begins in OWN_TERM
+                Ask(
+                    "",
+                    _leader_with_commits(terms, index, term),
+                    "has_committed_in_term",
+                    (),
+                    MEMBERSHIP_FIX_EXPLANATION,
+                    begins,
+                )
+                for terms, index, term, begins in OWN_TERM_CASES
             ),
         ),
     ),

@@ -10,7 +10,7 @@ from clusterlab.protocols.sharding.messages import Frozen, Installed
 # --- migrating a slot ----------------------------------------------------------------------------
 
 
-class InOrder(SlotServer):
+class MigrationSolution(SlotServer):
     def on_freeze(self, src, m):
         if m.number < self.newest[m.slot]:
             return self.reject_outdated(src, m)
@@ -75,7 +75,7 @@ def _slots_of(owners, servers):
     return held
 
 
-class MovesTheFirst(Planner):
+class PlannerSolution(Planner):
     """Repeatedly moves a slot from the fullest server to the emptiest one."""
 
     def plan(self, owners, servers):
@@ -88,7 +88,7 @@ class MovesTheFirst(Planner):
         return after
 
 
-class FillsUp(Planner):
+class FillsQuotas(Planner):
     """Computes each server's quota, then gives surplus slots to the servers below their quota."""
 
     def plan(self, owners, servers):
@@ -115,6 +115,6 @@ class Recursive(Planner):
 
 
 RIGHT = {
-    "18/hand-over": (InOrder, KeepsRecords),
-    "18/plan": (MovesTheFirst, FillsUp, Recursive),
+    "18/hand-over": (MigrationSolution, KeepsRecords),
+    "18/plan": (PlannerSolution, FillsQuotas, Recursive),
 }

@@ -33,7 +33,7 @@ from clusterlab.protocols.sharding.slots import Planner, slots_by_server
 Owners = Mapping[int, NodeId]
 
 
-def _shares(owners: Owners, servers: tuple[NodeId, ...]) -> str:
+def _describe_slot_counts(owners: Owners, servers: tuple[NodeId, ...]) -> str:
     """Format each server's slot count, as in "n1: 3, n2: 3, n3: 0"."""
     held = slots_by_server(owners, servers)
     return ", ".join(f"{server}: {len(slots)}" for server, slots in held.items())
@@ -52,7 +52,7 @@ def fewest_moves(owners: Owners, servers: tuple[NodeId, ...]) -> int:
 
 
 @dataclass(frozen=True)
-class Joined:
+class PlanTest:
     """A test of the learner's plan for the given owners and servers."""
 
     says: str
@@ -71,7 +71,7 @@ class Joined:
                 "the plan is correct, but it modifies `owners`, which the caller needs to work "
                 "out the moves. Start from a copy, `dict(owners)`"
             )
-        begin = f"{pluralize(len(before), 'slot')} ({_shares(before, self.servers)})"
+        begin = f"{pluralize(len(before), 'slot')} ({_describe_slot_counts(before, self.servers)})"
         return f"with {begin}, {wrong}." if wrong else ""
 
     def _wrong(self, before: Owners, after: Any) -> str:
@@ -86,7 +86,8 @@ class Joined:
             return f"the plan uses {unknown[0]!r}, which isn't one of the servers"
         held = [len(slots) for slots in slots_by_server(after, self.servers).values()]
         if max(held) - min(held) > 1:
-            return f"the plan leaves the servers unbalanced ({_shares(after, self.servers)})"
+            counts = _describe_slot_counts(after, self.servers)
+            return f"the plan leaves the servers unbalanced ({counts})"
         moved = sum(before[slot] != after[slot] for slot in before)
         fewest = fewest_moves(before, self.servers)
         if moved > fewest:
@@ -97,7 +98,7 @@ class Joined:
         return ""
 
 
-def _every_beginning() -> Iterator[Joined]:
+def _every_beginning() -> Iterator[PlanTest]:
     """Yield tests in which up to two new servers join a cluster.
 
     The cluster starts with up to three servers, each of which owns up to four slots.
@@ -112,10 +113,10 @@ def _every_beginning() -> Iterator[Joined]:
                 ranges = [server for server, count in pairs for _ in range(count)]
                 mixed = ranges[::2] + ranges[1::2][::-1]
                 for owners in (ranges, mixed):
-                    yield Joined("servers join", tuple(owners), servers)
+                    yield PlanTest("servers join", tuple(owners), servers)
 
 
-SIX = ("n1", "n1", "n1", "n2", "n2", "n2")
+SIX_SLOTS = ("n1", "n1", "n1", "n2", "n2", "n2")
 
 
 def _rebalancing(server: type[SlotServer], planner: Planner) -> tuple[list[Node], list[Node]]:
@@ -150,8 +151,8 @@ PLAN = Exercise(
     demo=_plan_demo,
     source="MIT 6.5840, lab 5; Karger et al. 1997 (balance and monotonicity)",
     tries=(
-        Joined("a third server joins a cluster of two", SIX, ("n1", "n2", "n3")),
-        Joined("no slot moves if no server joins", SIX, ("n1", "n2")),
+        PlanTest("a third server joins a cluster of two", SIX_SLOTS, ("n1", "n2", "n3")),
+        PlanTest("no slot moves if no server joins", SIX_SLOTS, ("n1", "n2")),
     ),
     looks=(
         ByHand("the plan balances any initial assignment with the fewest moves", _every_beginning),
@@ -164,7 +165,7 @@ PLAN = Exercise(
 MOVER = "mover"
 APPEND = Deliver("c1", Request(1, AppendText("x", "a")))
 """The request from c1, which c1 retries until it gets a reply."""
-ANOTHER = Deliver("c3", Request(1, AppendText("x", "c")))
+OTHER_APPEND = Deliver("c3", Request(1, AppendText("x", "c")))
 VALUES: Pairs = (("x", "ab"),)
 ANSWERS: Answers = (("c1", 1, None), ("c2", 1, None))
 """The slot's deduplication table, from the server that has already executed c1's append."""
@@ -184,23 +185,24 @@ def _install(number: int, slot: int = 0) -> Event:
     return Deliver(MOVER, Install(number, slot, VALUES, ANSWERS))
 
 
-def _not_both(node: Node, effects: Sequence[Effect]) -> str:
+def _rejects_or_confirms(node: Node, effects: Sequence[Effect]) -> str:
     """Report a server that both rejects and confirms a command."""
-    sent = {type(one.msg).__name__ for one in effects if isinstance(one, Send)}
+    sent = {type(effect.msg).__name__ for effect in effects if isinstance(effect, Send)}
     does = "rejects the last command but also confirms it"
     return f"{node.id} {does}" if sent >= {"Outdated", "Installed"} else ""
 
 
 def _orders(commands: Sequence[Event], length_max: int) -> Iterator[list[Event | Crash]]:
     """Yield every sequence of events in which these commands first arrive in the given order."""
-    others: list[Event | Crash | None] = [APPEND, ANOTHER, None, Crash()]
+    others: list[Event | Crash | None] = [APPEND, OTHER_APPEND, None, Crash()]
     for length in range(1, length_max + 1):
         for order in product([*commands, *others], repeat=length):
-            first = [one for one in dict.fromkeys(order) if one in commands]
+            first = [event for event in dict.fromkeys(order) if event in commands]
             if first == [*commands[: len(first)]] and order.count(Crash()) <= 1:
                 # Give each read its own serial number.
                 yield [
-                    one or Deliver("c2", Request(2 + at, Get("x"))) for at, one in enumerate(order)
+                    event or Deliver("c2", Request(2 + at, Get("x")))
+                    for at, event in enumerate(order)
                 ]
 
 
@@ -217,7 +219,7 @@ def _hand_over_demo(answer: Answer) -> Demo:
     )
 
 
-HAND_OVER = Exercise(
+MIGRATION = Exercise(
     name="18/hand-over",
     base=SlotServer,
     writes=("on_freeze", "on_install"),
@@ -242,7 +244,7 @@ HAND_OVER = Exercise(
             "a stale command is rejected and has no other effect",
             _server(2),
             (Start(), _install(2), _freeze(3, "n1"), _install(2)),
-            (_not_both,),
+            (_rejects_or_confirms,),
         ),
         Try(
             "freezing one slot doesn't affect another",
@@ -291,4 +293,4 @@ HAND_OVER = Exercise(
     ),
 )
 
-EXERCISES = (PLAN, HAND_OVER)
+EXERCISES = (PLAN, MIGRATION)

@@ -9,23 +9,25 @@ from collections.abc import Mapping
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.node import NodeId
 
-UNDER_WAY_MS = 200.0
+IN_FLIGHT_MS = 200.0
 """Replies that arrive within this time of a crash are for requests that were already in flight."""
 
 
-def _waiting(cluster: BaseCluster, dead: NodeId) -> tuple[list[NodeId], list[NodeId]]:
+def _split_users_by_reply(cluster: BaseCluster, dead: NodeId) -> tuple[list[NodeId], list[NodeId]]:
     """Return two lists: the users who got no reply after a node crashed, and those who did."""
-    cutoff_ms = cluster.trace.of("kill", node=dead)[-1].at_ms + UNDER_WAY_MS
+    cutoff_ms = cluster.trace.of("kill", node=dead)[-1].at_ms + IN_FLIGHT_MS
     users = [name for name in cluster.clients if cluster.status(name).get("role") == "client"]
     served = {op.client for op in cluster.history.ok() if (op.returned_ms or 0) > cutoff_ms}
-    return [one for one in users if one not in served], [one for one in users if one in served]
+    return [user for user in users if user not in served], [
+        user for user in users if user in served
+    ]
 
 
 def server_crash(cluster: BaseCluster) -> str | None:
     """Report whose writes stopped after a server crashed."""
     killed = [event.node for event in cluster.trace.of("kill") if event.node in cluster.servers]
     dead = [node for node in killed if cluster.health(node) == "dead"]
-    waiting, served = _waiting(cluster, dead[-1]) if dead else ([], [])
+    waiting, served = _split_users_by_reply(cluster, dead[-1]) if dead else ([], [])
     if not waiting:
         return None
     return "its-users" if served else "everybody"
@@ -35,7 +37,7 @@ def mover_dies(cluster: BaseCluster) -> str | None:
     """Report whether only some users have to wait while the mover is down."""
     if not cluster.trace.of("kill", node="mover") or cluster.health("mover") == "up":
         return None
-    waiting, served = _waiting(cluster, "mover")
+    waiting, served = _split_users_by_reply(cluster, "mover")
     return "unavailable" if waiting and served else None
 
 

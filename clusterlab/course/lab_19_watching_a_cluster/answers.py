@@ -6,7 +6,7 @@ from clusterlab.protocols.monitoring.collector import Collector
 # --- merging logs --------------------------------------------------------------------------------
 
 
-class Merge(Collector):
+class CollectorSolution(Collector):
     def is_ready(self, line):
         return self.is_next(line) and self.was_sent(line)
 
@@ -20,13 +20,13 @@ class Merge(Collector):
 # --- alerting ------------------------------------------------------------------------------------
 
 
-class FiveMinutes(Alarm):
+class AlertSolution(Alarm):
     def should_page(self):
         last = self.samples[-5:]
         return sum(one.errors for one in last) > 0.2 * sum(one.requests for one in last)
 
 
-class ThreeInARow(Alarm):
+class ThreeConsecutiveMinutes(Alarm):
     def should_page(self):
         last = self.samples[-3:]
         return len(last) == 3 and all(one.errors > 0.25 * one.requests for one in last)
@@ -42,6 +42,6 @@ class TwoWindows(Alarm):
 
 
 RIGHT = {
-    "19/merge": (Merge,),
-    "19/alarm": (FiveMinutes, ThreeInARow, TwoWindows),
+    "19/merge": (CollectorSolution,),
+    "19/alarm": (AlertSolution, ThreeConsecutiveMinutes, TwoWindows),
 }

@@ -46,15 +46,15 @@ The first of these messages is lost, and the second arrives twice.
 """
 
 
-def _before(line: Line) -> Iterator[Line]:
+def _predecessors(line: Line) -> Iterator[Line]:
     """Yield the lines that must be merged before this line.
 
     These are the previous line from the same node and, for a receive, the matching send.
     """
-    for one in LINES:
-        is_above = one.node == line.node and one.number == line.number - 1
-        if is_above or (line.received is not None and one.sent == line.received):
-            yield one
+    for other in LINES:
+        is_above = other.node == line.node and other.number == line.number - 1
+        if is_above or (line.received is not None and other.sent == line.received):
+            yield other
 
 
 def _quoted(line: Line) -> str:
@@ -62,18 +62,18 @@ def _quoted(line: Line) -> str:
     return f"“{line.text}”" + (f" (sent={line.sent})" if line.sent is not None else "")
 
 
-IN_ORDER = "a line is ready if and only if every line that happened before it has been merged"
+READY_RULE = "a line is ready if and only if every line that happened before it has been merged"
 
 
-def _ask(merged: Sequence[Line], line: Line, says: str = IN_ORDER) -> Ask:
+def _is_ready_test(merged: Sequence[Line], line: Line, says: str = READY_RULE) -> Ask:
     """Build a test of whether `line` is ready, given the lines merged so far."""
-    missing = next((one for one in _before(line) if one not in merged), None)
+    missing = next((other for other in _predecessors(line) if other not in merged), None)
     because = "Everything that happened before this line has been merged."
     if missing is not None:
         own = missing.node == line.node
         why = f"comes before this line in {line.node}'s log" if own else "is the matching send"
         because = f"{_quoted(missing)} {why}, but it hasn't been merged yet."
-    listed = ", ".join(f"{one.node} {_quoted(one)}" for one in merged)
+    listed = ", ".join(f"{other.node} {_quoted(other)}" for other in merged)
     return Ask(
         says,
         lambda answer: restart(answer("logs"), {"merged": list(merged)}),
@@ -84,7 +84,7 @@ def _ask(merged: Sequence[Line], line: Line, says: str = IN_ORDER) -> Ask:
     )
 
 
-def _grown(order: Sequence[Line]) -> Iterator[tuple[Line, ...]]:
+def _reachable_merges(order: Sequence[Line]) -> Iterator[tuple[Line, ...]]:
     """Yield every reachable set of merged lines, trying the lines in the given order."""
     states: list[tuple[Line, ...]] = [()]
     seen = {frozenset[Line]()}
@@ -93,7 +93,11 @@ def _grown(order: Sequence[Line]) -> Iterator[tuple[Line, ...]]:
         yield merged
         for line in order:
             more = frozenset((*merged, line))
-            if line not in merged and more not in seen and all(o in merged for o in _before(line)):
+            if (
+                line not in merged
+                and more not in seen
+                and all(o in merged for o in _predecessors(line))
+            ):
                 seen.add(more)
                 states.append((*merged, line))
 
@@ -101,8 +105,8 @@ def _grown(order: Sequence[Line]) -> Iterator[tuple[Line, ...]]:
 def _every_state() -> Iterator[Ask]:
     """Yield a test for each remaining line in each reachable state."""
     for order in (LINES, LINES[::-1]):
-        for merged in _grown(order):
-            yield from (_ask(merged, line) for line in LINES if line not in merged)
+        for merged in _reachable_merges(order):
+            yield from (_is_ready_test(merged, line) for line in LINES if line not in merged)
 
 
 MERGE = Exercise(
@@ -111,10 +115,12 @@ MERGE = Exercise(
     writes=("is_ready",),
     source="Lamport 1978",
     tries=(
-        _ask((), LINES[0], "a machine's first line is ready immediately"),
-        _ask(LINES[:1], LINES[4], "a receive waits for the matching send"),
-        _ask(LINES[:2], LINES[4], "a receive can follow its send, regardless of timestamps"),
-        _ask(LINES[:1], LINES[2], "each machine's lines stay in order"),
+        _is_ready_test((), LINES[0], "a machine's first line is ready immediately"),
+        _is_ready_test(LINES[:1], LINES[4], "a receive waits for the matching send"),
+        _is_ready_test(
+            LINES[:2], LINES[4], "a receive can follow its send, regardless of timestamps"
+        ),
+        _is_ready_test(LINES[:1], LINES[2], "each machine's lines stay in order"),
     ),
     looks=(ByHand("lines can arrive in any order", _every_state),),
 )
@@ -140,14 +146,16 @@ def _minutes(*errors: int, busy: float = 0.5, requests: int = 400) -> list[Sampl
     return [Sample(minute, requests, count, busy) for minute, count in enumerate(all_)]
 
 
-def _wakes(says: str, samples: Sequence[Sample], expected: bool, because: str, begins: str) -> Ask:
+def _should_page_test(
+    says: str, samples: Sequence[Sample], expected: bool, because: str, begins: str
+) -> Ask:
     return Ask(says, _alarm(samples), "should_page", (), because, begins, expected)
 
 
-ONLY_OUTAGES = "the alarm fires during an outage and at no other time"
+PAGING_RULE = "the alarm fires during an outage and at no other time"
 
 
-def _by_hand() -> Iterator[Ask]:
+def _listed_cases() -> Iterator[Ask]:
     """Yield tests for the cases listed in the exercise."""
     no = (
         (
@@ -181,24 +189,24 @@ def _by_hand() -> Iterator[Ask]:
     )
     many, few = "there are 400 requests per minute", "there are 20 requests per minute"
     for description, samples, why in no:
-        yield _wakes(ONLY_OUTAGES, samples, False, why, f"{many}, and {description}")
+        yield _should_page_test(PAGING_RULE, samples, False, why, f"{many}, and {description}")
     for description, samples in yes:
-        yield _wakes(
-            ONLY_OUTAGES, samples, True, "That is an outage.", f"{many}, and {description}"
+        yield _should_page_test(
+            PAGING_RULE, samples, True, "That is an outage.", f"{many}, and {description}"
         )
     one = _minutes(1, requests=20)
-    yield _wakes(
-        ONLY_OUTAGES, one, False, "A single failure isn't an outage.", f"{few}, and one has failed"
+    yield _should_page_test(
+        PAGING_RULE, one, False, "A single failure isn't an outage.", f"{few}, and one has failed"
     )
     outage, description = (
         _minutes(*[10] * 5, requests=20),
         f"{few}, and half of them have been failing for 5 minutes",
     )
-    yield _wakes(ONLY_OUTAGES, outage, True, "That is an outage, too.", description)
+    yield _should_page_test(PAGING_RULE, outage, True, "That is an outage, too.", description)
 
 
 @dataclass(frozen=True)
-class WholeNights:
+class TenNightsCheck:
     """Runs an alarm over ten simulated nights."""
 
     has_runs: ClassVar[bool] = False
@@ -209,7 +217,7 @@ class WholeNights:
         """Report the first missed outage or false alarm, if there is one."""
         say("ten nights")
         measured = generate_nights(self.seed)
-        rings = _rings(answer, measured.samples)
+        rings = _firing_periods(answer, measured.samples)
         rung = score_alerts(rings, measured.outages)
         for outage, noticed in zip(measured.outages, rung.noticed, strict=True):
             if noticed is None or noticed > NOTICED:
@@ -225,14 +233,14 @@ class WholeNights:
         if rung.false:
             description = _describe_false_alarm(measured, rung.false[0])
             return Finding("", "there are no false alarms", description)
-        mean = sum(one for one in rung.noticed if one) / len(rung.noticed)
+        mean = sum(minutes for minutes in rung.noticed if minutes) / len(rung.noticed)
         return Finding(
             f"ten nights with {len(measured.outages)} outages, detected after {mean:.1f} minutes "
             "on average, with no false alarms"
         )
 
 
-def _rings(answer: Answer, samples: Sequence[Sample]) -> list[range]:
+def _firing_periods(answer: Answer, samples: Sequence[Sample]) -> list[range]:
     """Return the ranges of minutes during which the alarm was firing."""
     node, begun, found = answer("alarm"), None, []
     for sample in samples:
@@ -248,11 +256,13 @@ def _rings(answer: Answer, samples: Sequence[Sample]) -> list[range]:
 def _describe_false_alarm(measured: Nights, minute: int) -> str:
     """Describe the false alarm at this minute."""
     now = measured.samples[minute]
-    ended = [one.stop for one in measured.outages if one.stop <= minute]
+    ended = [outage.stop for outage in measured.outages if outage.stop <= minute]
     if ended and minute - ended[-1] == SETTLED:
         return f"Your alarm is still firing {SETTLED} minutes after an outage has ended"
     description = f"{now.errors} of {now.requests} requests failed"
-    around = ", ".join(str(one.errors) for one in measured.samples[max(0, minute - 5) : minute])
+    around = ", ".join(
+        str(sample.errors) for sample in measured.samples[max(0, minute - 5) : minute]
+    )
     return (
         f"Your alarm fires in a minute in which {description} and CPU usage was {now.busy:.0%}. "
         f"The error counts in the previous five minutes were {around}"
@@ -265,21 +275,21 @@ ALARM = Exercise(
     writes=("should_page",),
     source="Beyer et al. 2018, The Site Reliability Workbook, chapter 5",
     tries=(
-        _wakes(
+        _should_page_test(
             "the alarm stays quiet while the service is healthy",
             _minutes(),
             False,
             "An error rate of 0.5% is normal for this service.",
             "there are 400 requests per minute, of which 2 fail",
         ),
-        _wakes(
+        _should_page_test(
             "high CPU usage doesn't fire the alarm",
             _minutes(busy=0.97),
             False,
             "Users aren't affected.",
             "there are 400 requests per minute, of which 2 fail, and CPU usage is at 97%",
         ),
-        _wakes(
+        _should_page_test(
             "the alarm fires when half of all requests fail",
             _minutes(*[200] * 30),
             True,
@@ -287,7 +297,7 @@ ALARM = Exercise(
             "for the last half hour, 200 of the 400 requests per minute have failed",
         ),
     ),
-    looks=(ByHand(ONLY_OUTAGES, _by_hand), WholeNights(SEED)),
+    looks=(ByHand(PAGING_RULE, _listed_cases), TenNightsCheck(SEED)),
 )
 
 EXERCISES = (MERGE, QUIZ, ALARM)

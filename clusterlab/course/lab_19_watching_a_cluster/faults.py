@@ -174,7 +174,7 @@ OLD_LABELS = {
 
 LOGS = Logs()
 FORM = f"a machine ({MACHINES[0]} to {MACHINES[-1]}) followed by its fault ({', '.join(FAULTS)})"
-CLASSIFYING = Classifying(
+LABELING = Classifying(
     "19/faults", LOGS, "fault", LABELS, _check_label, "shows that", FORM, OLD_LABELS
 )
-QUIZ = Quiz(CLASSIFYING.name, lambda: LOGS, CLASSIFYING.judge)
+QUIZ = Quiz(LABELING.name, lambda: LOGS, LABELING.judge)

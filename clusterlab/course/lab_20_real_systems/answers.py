@@ -4,7 +4,7 @@ from clusterlab.core.spec import Get, Put
 from clusterlab.protocols.systems.cassandra import CassandraNode
 
 
-class TableByTable(CassandraNode):
+class WithClassTable(CassandraNode):
     """Keeps each table's write and read consistency levels in a class attribute."""
 
     stock = ("QUORUM", "QUORUM")
@@ -16,14 +16,14 @@ class TableByTable(CassandraNode):
         return write if isinstance(operation, Put) else read
 
 
-class InATable(CassandraNode):
+class LevelsSolution(CassandraNode):
     def consistency_level(self, operation):
         levels = {"stock": ("QUORUM", "QUORUM"), "prices": ("ALL", "ONE"), "clicks": ("ANY", "ONE")}
         write, read = levels[operation.key.split("/")[0]]
         return write if isinstance(operation, Put) else read
 
 
-class WithTwo(CassandraNode):
+class WithLevelTwo(CassandraNode):
     """Uses TWO, which is a quorum when there are three replicas."""
 
     def consistency_level(self, operation):
@@ -35,4 +35,4 @@ class WithTwo(CassandraNode):
         return "ONE"
 
 
-RIGHT = {"20/levels": (TableByTable, InATable, WithTwo)}
+RIGHT = {"20/levels": (WithClassTable, LevelsSolution, WithLevelTwo)}

@@ -22,7 +22,7 @@ LIMIT_MS = 1500
 """The client timeout. It is shorter than the time needed to detect a crashed replica."""
 
 
-class Shop:
+class ShopCluster:
     """Three replicas of the learner's class, with client c1 connected to n1 and c2 to n2."""
 
     def __init__(self, answer: Answer, table: str) -> None:
@@ -51,7 +51,7 @@ class Shop:
 
 
 @dataclass(frozen=True)
-class Named:
+class KnownLevelTest:
     """Checks that `consistency_level` returns a known level for each operation on each table."""
 
     says: str = "every operation has a valid consistency level"
@@ -72,7 +72,9 @@ class Named:
         return ""
 
 
-def _run(says: str, table: str, guarantee: str, scenario: Callable[[Shop], str]) -> Look:
+def _scenario_check(
+    says: str, table: str, guarantee: str, scenario: Callable[[ShopCluster], str]
+) -> Look:
     """Build a check from `scenario`.
 
     `scenario` returns a description of the failure, or "" if it passed.
@@ -80,7 +82,7 @@ def _run(says: str, table: str, guarantee: str, scenario: Callable[[Shop], str])
 
     def check(answer: Answer, say: Say) -> Finding:
         say(says)
-        shop = Shop(answer, table)
+        shop = ShopCluster(answer, table)
         if wrong := scenario(shop):
             return Finding("", f"{table}: {guarantee}", wrong, shop.cluster.trace)
         return Finding(f"scenario: {says}")
@@ -88,7 +90,7 @@ def _run(says: str, table: str, guarantee: str, scenario: Callable[[Shop], str])
     return check
 
 
-def _one_dead(shop: Shop) -> str:
+def _one_replica_down(shop: ShopCluster) -> str:
     shop.cluster.kill("n3")
     if not shop.put("c1", "new"):
         return "n3 is down, and a write fails because it needs more replicas than are available"
@@ -97,8 +99,8 @@ def _one_dead(shop: Shop) -> str:
     return ""
 
 
-def _two_dead(*, writes: bool) -> Callable[[Shop], str]:
-    def scenario(shop: Shop) -> str:
+def _two_replicas_down(*, writes: bool) -> Callable[[ShopCluster], str]:
+    def scenario(shop: ShopCluster) -> str:
         shop.cluster.kill("n2")
         shop.cluster.kill("n3")
         if writes and not shop.put("c1", "new"):
@@ -110,7 +112,7 @@ def _two_dead(*, writes: bool) -> Callable[[Shop], str]:
     return scenario
 
 
-def _cut(shop: Shop) -> str:
+def _partitioned(shop: ShopCluster) -> str:
     """Check that a write acknowledged on one side of a partition is visible on the other."""
     shop.cluster.partition(["n1", "c1"], ["n2", "n3", "c2"])
     for writer, reader in (("c1", "c2"), ("c2", "c1")):
@@ -124,7 +126,7 @@ def _cut(shop: Shop) -> str:
     return ""
 
 
-def _whole(shop: Shop) -> str:
+def _healthy(shop: ShopCluster) -> str:
     return "" if shop.put("c1", "new") else "A write fails although all three replicas are up"
 
 
@@ -148,38 +150,42 @@ def _demo(answer: Answer) -> Demo:
     )
 
 
-NEWEST = "a read returns the latest acknowledged write"
+READS_ARE_FRESH = "a read returns the latest acknowledged write"
 
-SHOP = Exercise(
+CONSISTENCY_LEVELS = Exercise(
     name="20/levels",
     base=CassandraNode,
     writes=("consistency_level",),
     demo=_demo,
     source="cassandra.apache.org, Dynamo, Tunable Consistency",
-    tries=(Named(),),
+    tries=(KnownLevelTest(),),
     looks=(
-        _run("stock, with one replica partitioned", "stock", NEWEST, _cut),
-        _run(
+        _scenario_check(
+            "stock, with one replica partitioned", "stock", READS_ARE_FRESH, _partitioned
+        ),
+        _scenario_check(
             "stock, with one replica down",
             "stock",
             "reads and writes tolerate one failed replica",
-            _one_dead,
+            _one_replica_down,
         ),
-        _run("prices, with one replica partitioned", "prices", NEWEST, _cut),
-        _run("prices, with all replicas up", "prices", "writes succeed", _whole),
-        _run(
+        _scenario_check(
+            "prices, with one replica partitioned", "prices", READS_ARE_FRESH, _partitioned
+        ),
+        _scenario_check("prices, with all replicas up", "prices", "writes succeed", _healthy),
+        _scenario_check(
             "prices, with two replicas down",
             "prices",
             "a read needs only one replica",
-            _two_dead(writes=False),
+            _two_replicas_down(writes=False),
         ),
-        _run(
+        _scenario_check(
             "clicks, with two replicas down",
             "clicks",
             "writes succeed as long as one replica is up",
-            _two_dead(writes=True),
+            _two_replicas_down(writes=True),
         ),
     ),
 )
 
-EXERCISES = (QUIZ, SHOP)
+EXERCISES = (QUIZ, CONSISTENCY_LEVELS)

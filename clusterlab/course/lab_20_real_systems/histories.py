@@ -19,13 +19,13 @@ from clusterlab.histories.verdict import Verdict
 DURABILITY, RECENCY, NOTHING = "durability", "recency", "nothing"
 
 
-def _lost(history: History) -> str:
+def _lost_write(history: History) -> str:
     lost = missing_writes(history).lost
     writes = (f"{op.client}'s {op.call!r} was acknowledged" for op in lost)
     return f"{' and '.join(writes)} but later lost" if lost else ""
 
 
-def _session(guarantee: str) -> Callable[[History], str]:
+def _session_checker(guarantee: str) -> Callable[[History], str]:
     def judge(history: History) -> str:
         verdict = check_sessions(history, [guarantee])
         return "" if verdict else verdict.explain().partition(": ")[2].rstrip(".")
@@ -33,17 +33,17 @@ def _session(guarantee: str) -> Callable[[History], str]:
     return judge
 
 
-def _old(history: History) -> str:
+def _stale_read(history: History) -> str:
     if check_linearizability(history, KeyValue()):
         return ""
     return "a client read a stale value after a newer write had been acknowledged"
 
 
-JUDGES: Mapping[str, Callable[[History], str]] = {
-    DURABILITY: _lost,
-    READ_YOUR_WRITES: _session(READ_YOUR_WRITES),
-    MONOTONIC_READS: _session(MONOTONIC_READS),
-    RECENCY: _old,
+CHECKERS: Mapping[str, Callable[[History], str]] = {
+    DURABILITY: _lost_write,
+    READ_YOUR_WRITES: _session_checker(READ_YOUR_WRITES),
+    MONOTONIC_READS: _session_checker(MONOTONIC_READS),
+    RECENCY: _stale_read,
 }
 """A checker for each guarantee, starting with the most serious violation.
 
@@ -51,7 +51,7 @@ Each checker returns a description of the violation, or "" if there is none. A h
 one guarantee usually violates the later guarantees too, so the quiz asks for the first violation in
 this order.
 """
-WORDS = (*JUDGES, NOTHING)
+LABELS = (*CHECKERS, NOTHING)
 
 
 HISTORIES = histories(
@@ -69,30 +69,31 @@ F: ann x=old 0-20, bob x=new 120-140, ann x is old 240-260, bob x is old 270-290
 )
 
 
-def broken(history: History) -> str:
+def worst_violation(history: History) -> str:
     """Return the most serious violation in a history, or `nothing` if every guarantee holds."""
-    return next((word for word, judge in JUDGES.items() if judge(history)), NOTHING)
+    return next((word for word, judge in CHECKERS.items() if judge(history)), NOTHING)
 
 
-def _disagrees(history: History, word: str) -> tuple[str, Verdict] | None:
+def _check_label(history: History, word: str) -> tuple[str, Verdict] | None:
     """If the answer is wrong, return an explanation and a verdict. Otherwise return None."""
-    found = broken(history)
+    found = worst_violation(history)
     if word == found:
         return None
     verdict = check_linearizability(history, KeyValue())
     if word == NOTHING:
         return "does violate a guarantee: one of its reads isn't linearizable.", verdict
-    if not JUDGES[word](history):
+    if not CHECKERS[word](history):
         return (
             f"doesn't violate {word}. Check again which client wrote each value and which client "
             "read it."
         ), verdict
     return (
-        f"does violate {word}: {JUDGES[word](history)}. But it also has a more serious violation.",
+        f"does violate {word}: {CHECKERS[word](history)}. "
+        "But it also has a more serious violation.",
         verdict,
     )
 
 
-CLASSIFYING = Classifying("20/guarantees", HISTORIES, "guarantee", WORDS, _disagrees, "violates")
-classify = CLASSIFYING.judge
-QUIZ = CLASSIFYING.quiz()
+LABELING = Classifying("20/guarantees", HISTORIES, "guarantee", LABELS, _check_label, "violates")
+classify = LABELING.judge
+QUIZ = LABELING.quiz()

@@ -10,7 +10,7 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Table
 from clusterlab.experiments.systems.comparison import SERVED
 
-NOTICED_MS = 200
+DETECTION_MS = 200
 SHORT_PAUSE_MS, LONG_PAUSE_MS = 500, 10_000
 
 
@@ -23,7 +23,7 @@ def leader_dies(cluster: BaseCluster) -> str | None:
     moments = [killed_ms, *sorted(at_ms for at_ms in served if at_ms > killed_ms)]
     pauses = (after - before for before, after in pairwise(moments))
     # Replies that were in flight can still arrive after the crash, so skip short gaps.
-    pause_ms = next((ms for ms in pauses if ms > NOTICED_MS), 0.0)
+    pause_ms = next((ms for ms in pauses if ms > DETECTION_MS), 0.0)
     if len(moments) == 1:
         return None
     if pause_ms > LONG_PAUSE_MS:

@@ -23,7 +23,7 @@ OPTIONS: Mapping[str, Mapping[str, Any]] = {
 }
 """The options with which the lab runs these experiments."""
 LATENCIES = ("write, ms", "read, ms")
-RUNS_OF_A_ROW = 3
+RUNS_PER_ROW = 3
 """How many runs to make for each row of the comparison table. Results on real servers vary."""
 
 
@@ -31,12 +31,12 @@ def _experiments() -> Iterable[tuple[str, Experiment]]:
     for name, experiment in ON_REAL_SERVERS.items():
         if name.partition("-")[0] in PROGRAMS and not issubclass(experiment, FiftyFaults):
             yield name, experiment(**OPTIONS.get(name, {}))
-    for one in SYSTEMS.values():
-        if isinstance(one, RealSystemRun):
-            yield one.recording, one
+    for system in SYSTEMS.values():
+        if isinstance(system, RealSystemRun):
+            yield system.recording, system
 
 
-def typical(runs: list[Outcome]) -> Outcome:
+def median_run(runs: list[Outcome]) -> Outcome:
     """Return the median run, with its metrics replaced by the medians over all runs.
 
     If any run wasn't linearizable, the result is marked as not linearizable, because a single stale
@@ -50,13 +50,13 @@ def typical(runs: list[Outcome]) -> Outcome:
     def median(figure: str) -> float:
         found = [metric(run, figure) for run in runs]
         # A latency of 0 means that nothing was measured.
-        return median_low([one for one in found if one or figure not in LATENCIES] or [0.0])
+        return median_low([value for value in found if value or figure not in LATENCIES] or [0.0])
 
     outcome = sorted(runs, key=lambda run: metric(run, SERVED))[len(runs) // 2]
     [(name, row)] = outcome.figures.items()
     medians: dict[str, Metric] = {figure: median(figure) for figure in LATENCIES}
     medians |= {figure: round(median(figure)) for figure in (SERVED, "lost updates")}
-    if any(one["linearizable"] is False for run in runs for one in run.figures.values()):
+    if any(row["linearizable"] is False for run in runs for row in run.figures.values()):
         medians["linearizable"] = False
     outcome.figures = {name: {**row, **medians}}
     return outcome
@@ -64,13 +64,13 @@ def typical(runs: list[Outcome]) -> Outcome:
 
 def _run(experiment: Experiment) -> tuple[Outcome, list[str]]:
     """Run an experiment on real servers. Return its outcome and its output."""
-    times = RUNS_OF_A_ROW if isinstance(experiment, RealSystemRun) else 1
+    times = RUNS_PER_ROW if isinstance(experiment, RealSystemRun) else 1
     output: list[list[str]] = [[] for _ in range(times)]
     runs = [Experiment.execute(experiment, "real", 0, lines.append) for lines in output]
     if times == 1:
         return runs[0], output[0]
     sys.stdout.writelines(f"  {run.figures}\n" for run in runs)
-    outcome = typical([run for run in runs if run.ok] or runs)
+    outcome = median_run([run for run in runs if run.ok] or runs)
     middle = next(lines for run, lines in zip(runs, output, strict=True) if run is outcome)
     return outcome, [*middle, f"This is the median of {times} runs; the table shows the medians."]
 

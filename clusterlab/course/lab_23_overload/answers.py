@@ -7,7 +7,7 @@ from clusterlab.protocols.load_balancing.server import AdmissionControl
 # --- the retry budget ----------------------------------------------------------------------------
 
 
-class Budget(Users):
+class RetryBudgetSolution(Users):
     def earn_tokens(self, tokens):
         self.retry_tokens = min(RETRY_TOKENS_MAX, self.retry_tokens + tokens)
 
@@ -21,13 +21,13 @@ class Budget(Users):
 # --- admission by deadline -----------------------------------------------------------------------
 
 
-class WithAList(AdmissionControl):
+class AdmissionSolution(AdmissionControl):
     def can_meet_deadline(self, m):
         requests = [*self.requests_ahead(), m]
         return not sum(map(self.expected_service_ms, requests)) > self.deadline_ms
 
 
 RIGHT = {
-    "23/retry-budget": (Budget,),
-    "23/admission": (WithAList,),
+    "23/retry-budget": (RetryBudgetSolution,),
+    "23/admission": (AdmissionSolution,),
 }

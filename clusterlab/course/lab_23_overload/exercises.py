@@ -25,13 +25,17 @@ from clusterlab.protocols.load_balancing.server import AdmissionControl
 
 # --- the retry budget ----------------------------------------------------------------------------
 
-EARNS = 0.25
+TOKENS_PER_SUCCESS = 0.25
 """The fraction of a token that each success earns. Multiples of 0.25 have no rounding errors."""
-POOR, RICH, RICHER = 0.5, RETRY_TOKENS_MAX - EARNS, RETRY_TOKENS_MAX - EARNS / 2
-"""Initial token counts. With `RICHER`, one more success would exceed the cap."""
+LOW_BALANCE, BELOW_CAP, NEAR_CAP = (
+    0.5,
+    RETRY_TOKENS_MAX - TOKENS_PER_SUCCESS,
+    RETRY_TOKENS_MAX - TOKENS_PER_SUCCESS / 2,
+)
+"""Initial token counts. With `NEAR_CAP`, one more success would exceed the cap."""
 
 
-def _users(tokens: float, budget: float = EARNS) -> Callable[[Answer], Any]:
+def _users(tokens: float, budget: float = TOKENS_PER_SUCCESS) -> Callable[[Answer], Any]:
 
     def make(answer: Answer) -> Any:
         node = in_a_step(answer("users", to=("n1",), attempts=4, budget=budget))
@@ -48,10 +52,10 @@ def _request(number: int, attempt: int = 1) -> Work:
     return Work(number, "users", None, 1.0, attempt)
 
 
-HAPPENS = {Overdue: "a timeout", Done: "a success"}
+EVENT_LABELS = {Overdue: "a timeout", Done: "a success"}
 
 
-def _after(happens: Iterable[str]) -> Case:
+def _outcome_case(happens: Iterable[str]) -> Case:
     """Build a case with one request per letter: `s` for a success, and `m` for a miss (timeout)."""
     events: list[Event] = []
     for number, what in enumerate(happens, 1):
@@ -64,33 +68,33 @@ def _every_history() -> Iterator[Case]:
     """Yield every sequence of up to five successes and timeouts."""
     for length in range(1, 6):
         for happens in product("ms", repeat=length):
-            yield _after(happens)
+            yield _outcome_case(happens)
 
 
-def _other_parts() -> Iterator[Try]:
+def _other_token_rates() -> Iterator[Try]:
     """Yield tests in which a success earns half a token or a whole token."""
     for earns, happens in product((0.5, 1.0), ("s", "ss", "sm", "ssm", "mssm")):
-        events, wants = _after(happens)
+        events, wants = _outcome_case(happens)
         because = f"In this test, each success adds {earns:g} to the token count."
-        yield Try("", _users(0.0, earns), (*events,), wants, because, HAPPENS)
+        yield Try("", _users(0.0, earns), (*events,), wants, because, EVENT_LABELS)
 
 
-def _bounded(tokens: float, says: str) -> Look:
+def _cap_check(tokens: float, says: str) -> Look:
     """Build a check for cases in which the tokens reach their cap."""
     orders = ("s", "ss", "sm", "ssm", "sms", "mss", "msssss", "ssssssm")
     return in_every_case(
         says,
         _users(tokens),
-        lambda: map(_after, orders),
+        lambda: map(_outcome_case, orders),
         "Cap the token count at `RETRY_TOKENS_MAX`. Otherwise, a long healthy period builds up "
         "enough tokens for a retry storm during the next outage.",
-        HAPPENS,
+        EVENT_LABELS,
     )
 
 
-def _try(says: str, tokens: float, happens: str, because: str) -> Try:
-    events, wants = _after(happens)
-    return Try(says, _users(tokens), (*events,), wants, because, HAPPENS)
+def _budget_test(says: str, tokens: float, happens: str, because: str) -> Try:
+    events, wants = _outcome_case(happens)
+    return Try(says, _users(tokens), (*events,), wants, because, EVENT_LABELS)
 
 
 def _budget_demo(answer: Answer) -> Demo:
@@ -112,19 +116,19 @@ BUDGET = Exercise(
     acts=("may_retry",),
     source="Brooker 2022",
     tries=(
-        _try(
+        _budget_test(
             "a client that has a token spends it on a retry",
             2.0,
             "m",
             "A retry costs one token.",
         ),
-        _try(
+        _budget_test(
             "a success earns a fraction of a token",
             0.0,
             "s",
             "The amount is passed to `earn_tokens`. In this test, it is 0.25.",
         ),
-        _try(
+        _budget_test(
             "a client with less than one token gives up",
             0.75,
             "m",
@@ -134,20 +138,21 @@ BUDGET = Exercise(
     looks=(
         in_every_case(
             "the token count is correct after any sequence of successes and timeouts",
-            _users(POOR),
+            _users(LOW_BALANCE),
             _every_history,
-            f"A success earns {EARNS} tokens, and a retry needs and spends one whole token.",
-            HAPPENS,
+            f"A success earns {TOKENS_PER_SUCCESS} tokens, and a retry needs and spends one "
+            "whole token.",
+            EVENT_LABELS,
         ),
-        ByHand("the amount earned per success is configurable", _other_parts),
-        _bounded(RICH, "the token count never exceeds the cap"),
-        _bounded(RICHER, "the token count can reach the cap exactly"),
+        ByHand("the amount earned per success is configurable", _other_token_rates),
+        _cap_check(BELOW_CAP, "the token count never exceeds the cap"),
+        _cap_check(NEAR_CAP, "the token count can reach the cap exactly"),
     ),
 )
 
 # --- admission by deadline -----------------------------------------------------------------------
 
-EACH_MS = 10
+SERVICE_MS = 10
 
 
 def _server(
@@ -156,24 +161,26 @@ def _server(
     """Return a factory for a server with the given work in progress and in its queue."""
     queue = [("lb", Work(n, "users", None, w), 0) for n, w in enumerate(waiting, 2)]
     now = {} if working is None else {0: ("lb", Work(1, "users", None, working))}
-    options = {"service_ms": EACH_MS, "deadline_ms": deadline_ms}
+    options = {"service_ms": SERVICE_MS, "deadline_ms": deadline_ms}
     return lambda answer: restart(answer("n1", **options), {"working": now, "queue": queue})
 
 
-IN_TIME = "a request is admitted only if it will finish before its deadline"
+ADMISSION_RULE = "a request is admitted only if it will finish before its deadline"
 
 
-def _comes(work: float, working: float | None, *waiting: float, deadline_ms: int = 50) -> Ask:
+def _admission_test(
+    work: float, working: float | None, *waiting: float, deadline_ms: int = 50
+) -> Ask:
     """Build a test of whether the server admits a request that needs this much work."""
     ahead = (working or 0) + sum(waiting)
-    done_ms = EACH_MS * (ahead + work)
-    each = ", ".join(f"{EACH_MS * one:g}" for one in ((working or 0), *waiting))
+    done_ms = SERVICE_MS * (ahead + work)
+    each = ", ".join(f"{SERVICE_MS * amount:g}" for amount in ((working or 0), *waiting))
     return Ask(
-        IN_TIME,
+        ADMISSION_RULE,
         _server(working, waiting, deadline_ms),
         "can_meet_deadline",
         (Work(len(waiting) + 2, "users", None, work),),
-        f"The requests ahead of it take {EACH_MS * ahead:g} ms, so it would finish after "
+        f"The requests ahead of it take {SERVICE_MS * ahead:g} ms, so it would finish after "
         f"{done_ms:g} ms. Its deadline is {deadline_ms} ms.",
         f"n1 has queued requests that take {each} ms" if ahead else "n1 is idle",
     )
@@ -185,13 +192,13 @@ def _every_queue() -> Iterator[Ask]:
     No request finishes exactly at its deadline, because either decision would be acceptable.
     """
     for work in (1.0, 0.5, 2.0, 4.5, 5.5):
-        yield _comes(work, None)
+        yield _admission_test(work, None)
         for working in (1.0, 2.0):
             for length in range(5):
                 for waiting in product((1.0, 0.5), repeat=length):
                     for deadline_ms in (50, 70):
-                        if EACH_MS * (working + sum(waiting) + work) != deadline_ms:
-                            yield _comes(work, working, *waiting, deadline_ms=deadline_ms)
+                        if SERVICE_MS * (working + sum(waiting) + work) != deadline_ms:
+                            yield _admission_test(work, working, *waiting, deadline_ms=deadline_ms)
 
 
 def _admission_demo(answer: Answer) -> Demo:
@@ -217,8 +224,12 @@ ADMISSION = Exercise(
     writes=("can_meet_deadline",),
     demo=_admission_demo,
     source="Beyer et al. 2016, chapter 21",
-    tries=(_comes(1.0, None), _comes(1.0, 1.0, *[1.0] * 9), _comes(1.0, 1.0, 1.0, 1.0, 0.5)),
-    looks=(ByHand(IN_TIME, _every_queue),),
+    tries=(
+        _admission_test(1.0, None),
+        _admission_test(1.0, 1.0, *[1.0] * 9),
+        _admission_test(1.0, 1.0, 1.0, 1.0, 0.5),
+    ),
+    looks=(ByHand(ADMISSION_RULE, _every_queue),),
 )
 
 EXERCISES = (BUDGET, ADMISSION)

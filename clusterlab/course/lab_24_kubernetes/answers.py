@@ -3,7 +3,7 @@
 from clusterlab.protocols.systems.controller import Controller
 
 
-class WithSets(Controller):
+class ControllerSolution(Controller):
     def reconcile(self, replicas, pods):
         should = {f"{self.app}-{i}" for i in range(replicas)}
         for pod in sorted(should - set(pods)):
@@ -25,7 +25,7 @@ class OneAtATime(Controller):
             self.delete(surplus[-1])
 
 
-class AsksForAll(Controller):
+class CreatesAllPods(Controller):
     """Creates every desired pod, and relies on the API server to reject duplicates."""
 
     def reconcile(self, replicas, pods):
@@ -36,4 +36,4 @@ class AsksForAll(Controller):
                 self.delete(pod)
 
 
-RIGHT = {"24/controller": (WithSets, OneAtATime, AsksForAll)}
+RIGHT = {"24/controller": (ControllerSolution, OneAtATime, CreatesAllPods)}

@@ -26,7 +26,7 @@ from clusterlab.protocols.systems.controller import (
 )
 
 API = "api"
-SAID = ("Create", "Delete", "Pods")
+POD_MESSAGES = ("Create", "Delete", "Pods")
 
 
 def _desired(wanted: int, app: str = "web") -> tuple[str, ...]:
@@ -37,19 +37,19 @@ def _controller(app: str = "web") -> Callable[[Answer], Any]:
     return lambda answer: answer("k1", api=API, app=app)
 
 
-def _two(answer: Answer) -> list[Node]:
+def _two_controllers(answer: Answer) -> list[Node]:
     """Create an API server and two controller replicas. One pod is surplus and one is missing."""
     store = PodStore(API, watchers=("k1", "k2"), first=("web-0", "web-3"))
     return [store, answer("k1", api=API), answer("k2", api=API)]
 
 
-def _nothing_else(world: GlobalState) -> bool | str:
+def _no_unwanted_pods(world: GlobalState) -> bool | str:
     unknown = {*(world[API].pods or ())} - {*_desired(world[API].wanted), *world[API].first}
     return f"The desired state doesn't include {', '.join(sorted(unknown))}" if unknown else True
 
 
-def _ends_none(world: GlobalState) -> bool | str:
-    ended = {one.msg.pod for one in world.messages if isinstance(one.msg, Delete)}
+def _deletes_no_desired_pod(world: GlobalState) -> bool | str:
+    ended = {item.msg.pod for item in world.messages if isinstance(item.msg, Delete)}
     wrong = ended & {*_desired(world[API].wanted)}
     return (
         f"The controller deletes {', '.join(sorted(wrong))}, which the desired state includes"
@@ -58,10 +58,10 @@ def _ends_none(world: GlobalState) -> bool | str:
     )
 
 
-def _rests(world: GlobalState) -> bool | str:
+def _converges(world: GlobalState) -> bool | str:
     """Require that the pods match the desired state whenever no pod request is in flight."""
     found, desired = world[API].pods, _desired(world[API].wanted)
-    if found == desired or any(type(one.msg).__name__ in SAID for one in world.messages):
+    if found == desired or any(type(item.msg).__name__ in POD_MESSAGES for item in world.messages):
         return True
     actual = ", ".join(found or ()) or "no pods"
     return (
@@ -73,11 +73,11 @@ def _rests(world: GlobalState) -> bool | str:
 def _case(wanted: int, pods: tuple[str, ...]) -> Case:
     """Build a case with the requests that the controller should send when these pods exist."""
     desired = _desired(wanted, "db")
-    missing = [Create(one) for one in desired if one not in pods]
-    surplus = [Delete(one) for one in pods if one not in desired]
+    missing = [Create(pod) for pod in desired if pod not in pods]
+    surplus = [Delete(pod) for pod in pods if pod not in desired]
     # Creating a pod that already exists is harmless, because the API server rejects it.
     allowed = (*map(Create, desired), *surplus)
-    wants = [sends_only(*(Send(API, one) for one in allowed))]
+    wants = [sends_only(*(Send(API, request) for request in allowed))]
     if len(changes := [*missing, *surplus]) == 1:  # if there are several, some can wait
         wants.append(sends(API, changes[0]))
     return (Deliver(API, Pods(wanted, pods)),), wants
@@ -94,7 +94,7 @@ def _every_state() -> Iterator[Case]:
     yield from (_case(wanted, pods) for wanted in range(4) for pods in subsets)
     # As strings, "db-10" sorts before "db-2" and contains "db-1".
     many = _desired(12, "db")
-    yield from (_case(12, tuple(one for one in many if one != lost)) for lost in many)
+    yield from (_case(12, tuple(pod for pod in many if pod != lost)) for lost in many)
     yield from (_case(wanted, (*many[:wanted], many[-1])) for wanted in range(1, 12))
 
 
@@ -169,11 +169,11 @@ CONTROLLER = Exercise(
         ModelCheck(
             "every interleaving of two replicas of your controller, with one pod crash",
             lambda answer: Model(
-                _two(answer),
+                _two_controllers(answer),
                 properties=(
-                    always("NothingThatNobodyWants", _nothing_else),
-                    always("WhatIsWantedStays", _ends_none, messages=("Delete",)),
-                    always("TheLoopEnds", _rests, messages=SAID),
+                    always("NothingThatNobodyWants", _no_unwanted_pods),
+                    always("WhatIsWantedStays", _deletes_no_desired_pod, messages=("Delete",)),
+                    always("TheLoopEnds", _converges, messages=POD_MESSAGES),
                     sometimes(
                         "the pods match the desired state", lambda w: w[API].pods == _desired(2)
                     ),

@@ -6,7 +6,7 @@ from clusterlab.protocols.computing.policies import Backfill
 # --- ring all-reduce -----------------------------------------------------------------------------
 
 
-class PartAfterPart(Ring):
+class RingSolution(Ring):
     def process_buffer(self):
         while self.is_ready and (self.round, self.step) in self.early:
             self.process_chunk(self.early.pop((self.round, self.step)))
@@ -27,7 +27,7 @@ class PartAfterPart(Ring):
 # --- backfill scheduling -------------------------------------------------------------------------
 
 
-class JobAfterJob(Backfill):
+class BackfillSolution(Backfill):
     def pick(self):
         queue, free = self.job_queue(), len(self.free_machines())
         if not queue or queue[0].machines <= free:
@@ -41,6 +41,6 @@ class JobAfterJob(Backfill):
 
 
 RIGHT = {
-    "25/ring": (PartAfterPart,),
-    "25/backfill": (JobAfterJob,),
+    "25/ring": (RingSolution,),
+    "25/backfill": (BackfillSolution,),
 }

@@ -26,7 +26,7 @@ from clusterlab.protocols.computing.policies import Backfill, batch_cluster
 # --- ring all-reduce -----------------------------------------------------------------------------
 
 
-def _second(members: int = 4, numbers: int = 4) -> Any:
+def _member_n2(members: int = 4, numbers: int = 4) -> Any:
     """Return a factory for member n2 of a ring, just after it has computed its numbers."""
     return lived_through(
         lambda answer: answer.group(members, vector_size=numbers, rounds=2)[1],
@@ -69,28 +69,28 @@ RING = Exercise(
         Try(
             "a received chunk is added to the member's own chunk, and the sum is sent to the "
             "next member in the ring",
-            _second(),
+            _member_n2(),
             (Deliver("n1", Part(1, 0, (1,))),),
             (sends("n3", Part(1, 1, (3,))),),
             "In step 0, n1 sends chunk 0, and n2's value for that chunk is 2.",
         ),
         Try(
             "a chunk that arrives early is processed when its step comes",
-            _second(),
+            _member_n2(),
             (Deliver("n1", Part(1, 1, (10,))), Deliver("n1", Part(1, 0, (1,)))),
             (sends("n3", Part(1, 1, (3,))), sends("n3", Part(1, 2, (18,)))),
             "In step 1, n1 sends chunk 3, and n2's value for that chunk is 8.",
         ),
         Try(
             "a chunk can be empty",
-            _second(numbers=2),
+            _member_n2(numbers=2),
             (Deliver("n1", Part(1, 0, ())),),
             (sends("n3", Part(1, 1, ())),),
             "Splitting two numbers into four chunks leaves two chunks empty.",
         ),
         Try(
             "a chunk for the next round is kept until that round starts",
-            _second(members=2, numbers=2),
+            _member_n2(members=2, numbers=2),
             (
                 *(Deliver("n1", Part(2, 0, (2,))), Deliver("n1", Part(1, 0, (1,)))),
                 *(Deliver("n1", Part(1, 1, (6,))), Fire(Computed())),
@@ -119,16 +119,18 @@ RING = Exercise(
 
 MACHINES = tuple(f"n{number}" for number in range(1, 7))
 NOW_MS = 100
-NEXT = "a job starts only if it is first in the queue or doesn't delay the job that is first"
+BACKFILL_RULE = (
+    "a job starts only if it is first in the queue or doesn't delay the job that is first"
+)
 
 
-def _situation(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, int]]) -> Ask:
+def _pick_test(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, int]]) -> Ask:
     """Build a test of which job starts next. Each job is a (machine count, duration in ms) pair."""
     runs, busy = {}, dict[NodeId, int]()
     for number, (count, until_ms) in enumerate(running, 1):
-        mine = [one for one in MACHINES if one not in busy][:count]
-        busy |= dict.fromkeys(mine, number)
-        runs[number] = Run(Job(90 + number, count, until_ms), tuple(mine), NOW_MS + until_ms)
+        assigned = [machine for machine in MACHINES if machine not in busy][:count]
+        busy |= dict.fromkeys(assigned, number)
+        runs[number] = Run(Job(90 + number, count, until_ms), tuple(assigned), NOW_MS + until_ms)
     # Users request more time than their jobs need.
     line = [Job(number, count, ms // 3, ms) for number, (count, ms) in enumerate(waiting, 1)]
     fields: dict[str, Any] = {"runs": runs, "busy": busy, "waiting": line, "numbered": len(runs)}
@@ -144,25 +146,25 @@ def _situation(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, 
     facts = [f"at {NOW_MS} ms, {free} of 6 machines {'is' if free == 1 else 'are'} free"]
     facts += [f"{count} more will be free at {NOW_MS + until_ms} ms" for count, until_ms in running]
     facts += [f"job {n} needs {size} for up to {ms} ms" for n, (size, ms) in enumerate(waiting, 1)]
-    return Ask(NEXT, make, "pick", (), because, "; ".join(facts), at_ms=NOW_MS)
+    return Ask(BACKFILL_RULE, make, "pick", (), because, "; ".join(facts), at_ms=NOW_MS)
 
 
-def _every_situation() -> Iterator[Ask]:
+def _pick_tests() -> Iterator[Ask]:
     """Yield tests for several combinations of running jobs and three queued jobs."""
     runs: tuple[tuple[tuple[int, int], ...], ...]
     runs = (((4, 100),), ((3, 100), (2, 200)), ((2, 200), (2, 100)), ((1, 100), (4, 300)))
     jobs = ((1, 50), (1, 100), (1, 250), (2, 100), (2, 250), (3, 100))
     for running, first, others in product(runs, (1, 3, 4, 5, 6), product(jobs, repeat=2)):
-        yield _situation(running, ((first, 100), *others))
+        yield _pick_test(running, ((first, 100), *others))
 
 
 def _reserved_ms(scheduler: Any) -> float:
     """Return the earliest time (ms) at which enough machines are free for the first queued job."""
-    free = [one for one in scheduler.machines if one not in scheduler.busy]
+    free = [machine for machine in scheduler.machines if machine not in scheduler.busy]
     left = len(free) - scheduler.waiting[0].machines
     if left >= 0:
         return 0.0
-    for number, run in sorted(scheduler.runs.items(), key=lambda one: one[1].until_ms):
+    for number, run in sorted(scheduler.runs.items(), key=lambda item: item[1].until_ms):
         left += [*scheduler.busy.values()].count(number)
         if left >= 0:
             return float(run.until_ms)
@@ -181,7 +183,7 @@ def _keeps_reservation(before: Any, after: Any) -> bool | str:
     )
 
 
-KEPT = always_step("TheFirstIsNotDelayed", _keeps_reservation)
+RESERVATION_IS_KEPT = always_step("TheFirstIsNotDelayed", _keeps_reservation)
 
 
 def _users(_: tuple[NodeId, ...], seed: int) -> list[Any]:
@@ -195,11 +197,11 @@ def _users(_: tuple[NodeId, ...], seed: int) -> list[Any]:
     return [Submitter("users", jobs=tuple(jobs))]
 
 
-def _line(answer: Answer) -> Model:
+def _queue_model(answer: Answer) -> Model:
     return Model(
         partial(batch_cluster, 4, answer, failure_timeout_ms=None),
         clients=_users,
-        properties=(KEPT, ALL_JOBS_FINISH),
+        properties=(RESERVATION_IS_KEPT, ALL_JOBS_FINISH),
         faults=Faults(reliable=True, clock_ratio=1.0),
     )
 
@@ -226,14 +228,14 @@ BACKFILL = Exercise(
     demo=_backfill_demo,
     source="Lifka 1995, The ANL/IBM SP Scheduling System",
     tries=(
-        _situation([(4, 100)], [(2, 100), (1, 50)]),
-        _situation([(4, 100)], [(5, 100), (1, 100)]),
-        _situation([(4, 100)], [(5, 100), (2, 400), (2, 80)]),
-        _situation([(4, 100)], [(5, 100), (2, 250)]),
+        _pick_test([(4, 100)], [(2, 100), (1, 50)]),
+        _pick_test([(4, 100)], [(5, 100), (1, 100)]),
+        _pick_test([(4, 100)], [(5, 100), (2, 400), (2, 80)]),
+        _pick_test([(4, 100)], [(5, 100), (2, 250)]),
     ),
     looks=(
-        ByHand(NEXT, _every_situation),
-        Storms("queues of 26 jobs on a reliable network", _line, range(6)),
+        ByHand(BACKFILL_RULE, _pick_tests),
+        Storms("queues of 26 jobs on a reliable network", _queue_model, range(6)),
     ),
 )
 

@@ -13,12 +13,12 @@ def dead_member(cluster: BaseCluster) -> str | None:
     if not crashes:
         return None
     crash = crashes[-1]
-    back = next((one.seq for one in cluster.trace.of("restart") if one.seq > crash.seq), None)
+    back = next((event.seq for event in cluster.trace.of("restart") if event.seq > crash.seq), None)
     end = len(cluster.trace) if back is None else back
     if cluster.trace[end - 1].at_ms < crash.at_ms + 2_000:
         return None  # too soon after the crash to tell
-    ended = [one for one in cluster.trace.notes("task counts") if crash.seq < one.seq < end]
-    rounds = {one.data["data"][0] for one in ended}
+    ended = [event for event in cluster.trace.notes("task counts") if crash.seq < event.seq < end]
+    rounds = {event.data["data"][0] for event in ended}
     return "all-wait" if len(rounds) < 2 else "slower"
 
 

@@ -4,13 +4,13 @@ from clusterlab.protocols.transactions import Canceled, SagaService, SnapshotSto
 from clusterlab.protocols.two_phase_commit import Ask, InDoubt, Participant
 
 
-class ListsConflicts(SnapshotStore):
+class FirstCommitterSolution(SnapshotStore):
     def may_commit(self, txn):
         conflicts = [key for key in txn.writes if self.last_commit(key) > txn.snapshot]
         return not conflicts
 
 
-class AsksAtOnce(Participant):
+class RecoverySolution(Participant):
     def on_start(self):
         self.poll()
 
@@ -23,7 +23,7 @@ class AsksAtOnce(Participant):
         self.set_timer(InDoubt(), self.poll_ms)
 
 
-class CountsAgain(SagaService):
+class CompensationSolution(SagaService):
     def on_cancel(self, src, m):
         self.booked.discard(m.trip)
         self.taken = len(self.booked)
@@ -32,7 +32,7 @@ class CountsAgain(SagaService):
 
 
 RIGHT = {
-    "26/first-committer": (ListsConflicts,),
-    "26/recovery": (AsksAtOnce,),
-    "26/compensate": (CountsAgain,),
+    "26/first-committer": (FirstCommitterSolution,),
+    "26/recovery": (RecoverySolution,),
+    "26/compensate": (CompensationSolution,),
 }

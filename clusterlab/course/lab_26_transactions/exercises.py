@@ -113,10 +113,14 @@ FIRST_COMMITTER = Exercise(
 
 # --- the participant's recovery rule -------------------------------------------------------------
 
-DOUBTS = {Prepare: "a Prepare for {m.trip}", Crash: "a restart", InDoubt: "an InDoubt timeout"}
+PARTICIPANT_EVENT_LABELS = {
+    Prepare: "a Prepare for {m.trip}",
+    Crash: "a restart",
+    InDoubt: "an InDoubt timeout",
+}
 PREPARES = (Deliver("boss", Prepare("ada")), Deliver("boss", Prepare("bob")))
 STILL_IN_DOUBT = has(kept=frozenset({"ada", "bob"}), booked=frozenset())
-ASKS = tuple(sends("boss", two_phase_commit.Ask(trip)) for trip in ("ada", "bob"))
+DECISION_REQUESTS = tuple(sends("boss", two_phase_commit.Ask(trip)) for trip in ("ada", "bob"))
 
 
 def _participant(answer: Answer) -> Any:
@@ -160,16 +164,16 @@ RECOVERY = Exercise(
                     (*PREPARES, Crash(), Start()),
                     (STILL_IN_DOUBT, sets("InDoubt")),
                     "A crash cancels all timers, and any single message can be lost.",
-                    DOUBTS,
+                    PARTICIPANT_EVENT_LABELS,
                 ),
                 *(
                     Try(
                         "a participant keeps asking about every trip that is in doubt",
                         _participant,
                         (*PREPARES, *[Fire(InDoubt())] * timeouts),
-                        (STILL_IN_DOUBT, *ASKS, sets("InDoubt")),
+                        (STILL_IN_DOUBT, *DECISION_REQUESTS, sets("InDoubt")),
                         "Only the coordinator knows the decision, however long it is down.",
-                        DOUBTS,
+                        PARTICIPANT_EVENT_LABELS,
                     )
                     for timeouts in (1, 2, 30)
                 ),
@@ -181,7 +185,11 @@ RECOVERY = Exercise(
 
 # --- an idempotent compensation ------------------------------------------------------------------
 
-STEPS = {Reserve: "a Reserve for {m.trip}", Cancel: "a Cancel for {m.trip}", Crash: "a restart"}
+SAGA_EVENT_LABELS = {
+    Reserve: "a Reserve for {m.trip}",
+    Cancel: "a Cancel for {m.trip}",
+    Crash: "a restart",
+}
 MESSAGES = tuple(Deliver("kiosk", m(trip)) for trip in ("ada", "bob") for m in (Reserve, Cancel))
 
 
@@ -230,7 +238,7 @@ COMPENSATE = Exercise(
             lambda answer: answer("airline"),
             lambda: in_every_order([*MESSAGES, Crash()], 4, same("taken", "booked")),
             "A `Cancel` can arrive twice, or before its `Reserve`. It always needs a reply.",
-            STEPS,
+            SAGA_EVENT_LABELS,
         ),
     ),
     demo=_failing_trips,

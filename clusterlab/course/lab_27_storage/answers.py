@@ -13,7 +13,7 @@ class ChecksEachReport(MetadataServer):
         return servers
 
 
-class SwapsTheLast(MetadataServer):
+class SwapsLastReplica(MetadataServer):
     def place_replicas(self, holders, candidates, count):
         chosen = candidates[:count]
         used = {self.racks[server] for server in holders + chosen}
@@ -55,6 +55,6 @@ class XorsBytes(Repairer):
 
 RIGHT = {
     "27/up-to-date": (ChecksEachReport,),
-    "27/placement": (SwapsTheLast, ChoosesAtRandom),
+    "27/placement": (SwapsLastReplica, ChoosesAtRandom),
     "27/rebuild": (XorsBlocks, XorsBytes),
 }

@@ -44,7 +44,7 @@ def _file_system(answer: Answer, size: int, invitation: str) -> Demo:
 
 
 @dataclass(frozen=True)
-class Reported:
+class UpToDateTest:
     """A test of `up_to_date_servers`, given the version that each server has reported."""
 
     says: str
@@ -85,11 +85,11 @@ class Reported:
         ).rstrip()
 
 
-def _every_report() -> Iterator[Reported]:
+def _every_report() -> Iterator[UpToDateTest]:
     for size, current in product(range(4), (1, 4)):
         options = {None, 1, current - 1 or None, current, current + 1, current + 2}
         for versions in product(sorted(options, key=lambda v: v or 0), repeat=size):
-            yield Reported("the recorded version decides", current, versions, chunk=f"f.{size}")
+            yield UpToDateTest("the recorded version decides", current, versions, chunk=f"f.{size}")
 
 
 STALE_REPLICA = Exercise(
@@ -98,21 +98,21 @@ STALE_REPLICA = Exercise(
     writes=("up_to_date_servers",),
     source=f"{GFS}, section 4.5",
     tries=(
-        Reported("replicas with the current version are up to date", 2, (2, 2, 2)),
-        Reported("a server without a replica is left out", 2, (2, None, 2)),
-        Reported(
+        UpToDateTest("replicas with the current version are up to date", 2, (2, 2, 2)),
+        UpToDateTest("a server without a replica is left out", 2, (2, None, 2)),
+        UpToDateTest(
             "a replica with an older version is stale",
             2,
             (1, 2, 2),
             "a1 may have missed writes while it was down.",
         ),
-        Reported(
+        UpToDateTest(
             "stale replicas stay stale even if no other replica is left",
             2,
             (1, 1),
             "The acknowledged writes are on servers that are down at the moment.",
         ),
-        Reported(
+        UpToDateTest(
             "an interrupted version change doesn't make a replica stale",
             2,
             (3, 2, 3),
@@ -135,7 +135,7 @@ RACKS = {"n1": "a", "n2": "a", "n3": "a", "n4": "b", "n5": "b", "n6": "c"}
 
 
 @dataclass(frozen=True)
-class Placed:
+class PlacementTest:
     """A test of `place_replicas`. Any choice that survives the loss of one rack passes."""
 
     says: str
@@ -173,7 +173,7 @@ class Placed:
         return ""
 
 
-def _every_placement() -> Iterator[Placed]:
+def _every_placement() -> Iterator[PlacementTest]:
     """Yield tests with up to two holders and four candidates, for one to four replicas."""
     says = "the replicas survive the loss of any one rack"
     seeds = iter(range(1_000_000))
@@ -184,7 +184,7 @@ def _every_placement() -> Iterator[Placed]:
             orders = {tuple(map(RACKS.get, order)): order for order in permutations(others, size)}
             for candidates in orders.values():
                 for count in range(min(size, 4 - len(holders)) + 1):
-                    yield Placed(says, holders, candidates, count, next(seeds))
+                    yield PlacementTest(says, holders, candidates, count, next(seeds))
 
 
 PLACEMENT = Exercise(
@@ -194,9 +194,13 @@ PLACEMENT = Exercise(
     hides=(across_racks,),
     source=f"{GFS}, sections 4.2 and 4.3",
     tries=(
-        Placed("a new chunk survives a rack failure", (), ("n1", "n2", "n3", "n4", "n5"), 3),
-        Placed("a repaired chunk survives a rack failure", ("n1", "n2"), ("n3", "n4", "n5"), 1),
-        Placed("a chunk gets its replicas if only one rack is left", (), ("n1", "n2", "n3"), 3),
+        PlacementTest("a new chunk survives a rack failure", (), ("n1", "n2", "n3", "n4", "n5"), 3),
+        PlacementTest(
+            "a repaired chunk survives a rack failure", ("n1", "n2"), ("n3", "n4", "n5"), 1
+        ),
+        PlacementTest(
+            "a chunk gets its replicas if only one rack is left", (), ("n1", "n2", "n3"), 3
+        ),
     ),
     looks=(
         ByHand("new and repaired chunks, with the candidates in every order", _every_placement),
@@ -212,7 +216,7 @@ PLACEMENT = Exercise(
 # --- rebuilding a block --------------------------------------------------------------------------
 
 
-def _lost(says: str, data: list[bytes], position: int) -> Ask:
+def _rebuild_test(says: str, data: list[bytes], position: int) -> Ask:
     stripe: list[bytes | None] = [*data, reduce(xor, data)]
     lost, stripe[position] = stripe[position], None
     return Ask(
@@ -232,7 +236,7 @@ def _every_loss() -> Iterator[Ask]:
         distinct = [random.randbytes(size) for _ in range(blocks)]
         for data in (distinct, [distinct[0]] * blocks, [bytes(size), *distinct[1:]]):
             for position in range(blocks + 1):
-                yield _lost("any one block can be rebuilt", data, position)
+                yield _rebuild_test("any one block can be rebuilt", data, position)
 
 
 REBUILD = Exercise(
@@ -241,8 +245,8 @@ REBUILD = Exercise(
     writes=("rebuild",),
     source="Patterson, Gibson and Katz 1988",
     tries=(
-        _lost("a data block is rebuilt", [b"cat", b"dog"], 0),
-        _lost("the parity block is rebuilt", [b"cat", b"dog", b"owl"], 3),
+        _rebuild_test("a data block is rebuilt", [b"cat", b"dog"], 0),
+        _rebuild_test("the parity block is rebuilt", [b"cat", b"dog", b"owl"], 3),
     ),
     looks=(ByHand("every position in stripes of two to seven blocks", _every_loss),),
     demo=lambda answer: Demo(

@@ -11,7 +11,7 @@ from clusterlab.experiments.storage import Stripe
 from clusterlab.experiments.storage.durability import REPORTED
 from clusterlab.experiments.storage.files import READER
 
-AT_ONCE_MS = 200
+IMMEDIATE_MS = 200
 
 
 def four_crashes(cluster: BaseCluster) -> str | None:
@@ -53,4 +53,4 @@ def cached_write(cluster: BaseCluster) -> str | None:
         return None
     if writes[-1].outcome != "ok":
         return "never"
-    return "at_once" if (writes[-1].latency_ms or 0) < AT_ONCE_MS else "expiry"
+    return "at_once" if (writes[-1].latency_ms or 0) < IMMEDIATE_MS else "expiry"

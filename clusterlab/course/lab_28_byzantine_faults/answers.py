@@ -26,7 +26,7 @@ class ComparesFields(PBFT):
         return len(backups) >= self.quorum - 1
 
 
-class ListsWitnesses(PBFTClient):
+class ListsMatchingReplicas(PBFTClient):
     def is_confirmed(self, result, replies):
         witnesses = [name for name in replies if replies[name] == result]
         return len(witnesses) > self.f
@@ -35,5 +35,5 @@ class ListsWitnesses(PBFTClient):
 RIGHT = {
     "28/quorum": (RoundsUp, WaitsForAllHonest),
     "28/prepared": (ComparesFields,),
-    "28/replies": (ListsWitnesses,),
+    "28/replies": (ListsMatchingReplicas,),
 }

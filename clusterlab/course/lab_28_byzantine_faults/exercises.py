@@ -51,7 +51,7 @@ def _replica(size: int, answer: Answer) -> Any:
     return answer("n3", members=_names(size))
 
 
-COMMITS = afterwards(
+COMMIT_TEST = afterwards(
     Try(
         "a backup sends Commit once the primary and two backups have voted",
         partial(_replica, 4),
@@ -64,7 +64,7 @@ COMMITS = afterwards(
 
 
 @dataclass(frozen=True)
-class QuorumFits:
+class QuorumSizeTest:
     """A unit test that accepts any quorum size that is both safe and live."""
 
     n: int
@@ -97,11 +97,11 @@ class QuorumFits:
         return ""
 
 
-def _cluster_sizes() -> Iterator[QuorumFits]:
+def _cluster_sizes() -> Iterator[QuorumSizeTest]:
     """Yield the sizes from small to large, including those with more than 3f + 1 replicas."""
     for n in (*range(4, 17), 100):
         for f in range((n - 1) // 3, 0, -1):
-            yield QuorumFits(n, f)
+            yield QuorumSizeTest(n, f)
 
 
 def _two_against_two(answer: Answer) -> list[Node]:
@@ -141,7 +141,7 @@ QUORUM = Exercise(
             "a primary that splits 4 backups in half",
             lambda answer: _safety_model(_two_against_two(answer)),
         ),
-        COMMITS,
+        COMMIT_TEST,
     ),
     demo=_five_replicas,
 )
@@ -211,7 +211,7 @@ PREPARED = Exercise(
             "request?",
         ),
         ByHand("only matching votes from different backups count", _votes),
-        COMMITS,
+        COMMIT_TEST,
     ),
     demo=_twin_primaries,
 )
