@@ -151,8 +151,8 @@ def test_progress_on_a_renamed_question_still_counts(tmp_path, monkeypatch):
     assert list(progress.chosen_options("saw")) == ["13/after-healing"]
     assert predict("14/second-wish").chosen == predict("14/second-proposal").chosen >= 0
     # This interview question has the old name of an experiment, and Anki knows it by that name.
-    assert progress.newest("answered") == {"poisonous-request": [2, 3]}
-    assert progress.last("answered", "poisonous-request") == [2, 3]
+    assert progress.latest_values("answered") == {"poisonous-request": [2, 3]}
+    assert progress.latest_value("answered", "poisonous-request") == [2, 3]
 
 
 def test_judge_and_check_history_are_the_same_command():

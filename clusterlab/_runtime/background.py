@@ -90,8 +90,8 @@ def cooperative_sleep(seconds: float) -> None:
     if _interrupts:
         raise KeyboardInterrupt
     if IN_BROWSER and not _loop_runs_during_sleep():
-        for one in _running_tasks:
-            one.tick()
+        for task in _running_tasks:
+            task.tick()
 
 
 def _loop_runs_during_sleep() -> bool:

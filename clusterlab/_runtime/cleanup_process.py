@@ -42,15 +42,15 @@ def clean(folder: str) -> None:
     """Kill all processes that are running in the folder, then remove the folder."""
     end = time.monotonic() + TIMEOUT_S
     while time.monotonic() < end:
-        found = list(working_in(folder))
-        if not found:
+        processes = list(working_in(folder))
+        if not processes:
             break
-        for process in found:
+        for process in processes:
             try:
                 process.kill()
             except psutil.Error:
                 continue
-        psutil.wait_procs(found, timeout=0.2)
+        psutil.wait_procs(processes, timeout=0.2)
     shutil.rmtree(folder, ignore_errors=True)
 
 

@@ -36,9 +36,9 @@ class _Skipper:
     def __call__(self, *_: Any, **__: Any) -> None:
         self.count += 1
         frame = sys._getframe(1)
-        place = frame.f_code.co_filename, frame.f_lineno
-        if place not in self._reported:
-            self._reported.add(place)
+        location = frame.f_code.co_filename, frame.f_lineno
+        if location not in self._reported:
+            self._reported.add(location)
             sys.stderr.write(
                 f"Skipping the breakpoint in {frame.f_code.co_name}, line {frame.f_lineno} "
                 "for now. It stops only in a replay, or in a simulation that you run yourself.\n"

@@ -106,11 +106,11 @@ def _reduce(obj: Any) -> Reduced | None:
         return type(None), ()  # a private slot, which the copy of its class doesn't need
     if kind is WeakKeyDictionary:  # `singledispatch` has one
         return WeakKeyDictionary, (dict(obj),)
-    if is_constant(obj) and (found := constant_name(obj) or global_name(obj)):
-        if is_importable(found[0]):
-            return _import_global, found
+    if is_constant(obj) and (name := constant_name(obj) or global_name(obj)):
+        if is_importable(name[0]):
+            return _import_global, name
         named = {} if kind is object else attributes(obj)
-        return _new_constant, (kind, *found), named, None, None, _restore_attributes
+        return _new_constant, (kind, *name), named, None, None, _restore_attributes
     if has_slots(kind) and not is_importable(kind.__module__):
         return by_attributes(obj)
     # `pickle` saves the following by name, which another process couldn't look up.

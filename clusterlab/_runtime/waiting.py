@@ -125,7 +125,7 @@ class Wait:
     def __init__(
         self,
         cluster: BaseCluster,
-        what: str,
+        description: str,
         condition: Callable[..., object] | None = None,
         limit_ms: float = 0.0,
     ) -> None:
@@ -134,7 +134,7 @@ class Wait:
                 "With fail_fast=True, the condition must take the cluster as its argument. "
                 'Write, for example, lambda c: c.leader() == "n2".'
             )
-        self._cluster, self._what = cluster, what
+        self._cluster, self._what = cluster, description
         self._condition, self._end_ms = condition, cluster.now_ms + limit_ms
         self._started_s = now = time.monotonic()
         self._print_at, self._predict_at = now + QUIET_S, now + LOOK_AHEAD_S[0]

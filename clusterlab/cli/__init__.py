@@ -91,8 +91,8 @@ def parser() -> argparse.ArgumentParser:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run a command and return its exit code (see `clusterlab.cli.exit_codes`)."""
-    given = sys.argv[1:] if arguments is None else arguments
-    options = parser().parse_args(given or ["--help"])
+    command_line = sys.argv[1:] if arguments is None else arguments
+    options = parser().parse_args(command_line or ["--help"])
     # Treat `kill` and a closed terminal like Ctrl-C, so that child processes are stopped.
     for name in ("SIGTERM", "SIGHUP"):
         if hasattr(signal, name):

@@ -275,14 +275,14 @@ def _print(text: str) -> None:
 
 
 def _settings(options: argparse.Namespace) -> dict[str, Any]:
-    given = {field.name: getattr(options, field.name, None) for field in fields(Options)}
-    given["nodes"] = given["nodes"] or getattr(options, "node", None)
+    settings = {field.name: getattr(options, field.name, None) for field in fields(Options)}
+    settings["nodes"] = settings["nodes"] or getattr(options, "node", None)
     if path := getattr(options, "nodes_file", None):
         try:
-            given["nodes"] = read_text(path)
+            settings["nodes"] = read_text(path)
         except (OSError, UnicodeDecodeError) as error:
             raise ScenarioError(f"Cannot read --nodes-file {path}: {error}.") from None
-    return {name: value for name, value in given.items() if value is not None}
+    return {name: value for name, value in settings.items() if value is not None}
 
 
 def _test(options: argparse.Namespace) -> int:
@@ -290,9 +290,9 @@ def _test(options: argparse.Namespace) -> int:
     from clusterlab.maelstrom.runner import new_plan
 
     require_positive("--test-count", options.test_count)
-    given = _settings(options)
+    settings = _settings(options)
     name = None if options.challenge is None else challenges.challenge_name(options.challenge)
-    runs = challenges.runs_of(name, given) if name else [Options(**given)]
+    runs = challenges.runs_of(name, settings) if name else [Options(**settings)]
     command: Sequence[str] = [options.bin, *options.arguments]
     if options.bin is None:
         from clusterlab.maelstrom.hosting import command_for
@@ -307,7 +307,7 @@ def _test(options: argparse.Namespace) -> int:
     code, report = _run_until_failure(plans, options.store, strict=options.strict or bool(name))
     if name:
         result = {0: "passed", UNKNOWN: "undecided"}.get(code, "FAILED")
-        if changed := challenges.changed_flags(name, given):
+        if changed := challenges.changed_flags(name, settings):
             result += f", but not with the official settings (you changed {', '.join(changed)})"
         if report.load and report.load.is_overloaded:
             result += ". The tester was overloaded, so test again on a quieter machine"
@@ -404,8 +404,8 @@ def _shrink_plan(plan: Plan, store: Path, limit_s: float) -> int:
 
 
 def _serve(_: argparse.Namespace) -> int:
-    found = (path for path in Path("store").glob("*/*/replay.html") if not path.parent.is_symlink())
-    replays = sorted(found, key=lambda path: path.parent.name)[-10:]
+    saved = (path for path in Path("store").glob("*/*/replay.html") if not path.parent.is_symlink())
+    replays = sorted(saved, key=lambda path: path.parent.name)[-10:]
     if not replays:
         raise ScenarioError("There are no replays in the folder store. Run a test first.")
     _print("Replays need no server. Open one of these in a browser (the latest is last):")

@@ -165,8 +165,8 @@ def read_only_folders() -> Iterable[str]:
         home = ""
     folders = {"/tmp": "/tmp", "/dev/shm": "/dev/shm", "home": home}
     for name, folder in folders.items():
-        is_there = Path(folder).exists() or name == "home"
-        if os.name == "posix" and is_there and not os.access(folder, os.W_OK | os.X_OK):
+        exists = Path(folder).exists() or name == "home"
+        if os.name == "posix" and exists and not os.access(folder, os.W_OK | os.X_OK):
             yield name
 
 
@@ -212,7 +212,7 @@ def try_exercise() -> CheckResult:
     from clusterlab.exercises.exercise import Exercise
     from clusterlab.exercises.subprocess_check import check_in_subprocess
 
-    name, where, begun = "An exercise", "in a notebook", time.monotonic()
+    name, where, start_s = "An exercise", "in a notebook", time.monotonic()
     try:
         exercise, names = find_exercise(EXERCISE), {"__name__": "__main__"}
         assert isinstance(exercise, Exercise)
@@ -232,7 +232,7 @@ def try_exercise() -> CheckResult:
     except Exception as error:  # noqa: BLE001 - any error means that checks don't work
         problem = f"{type(error).__name__}: {error}"
     if not problem:
-        detail = f"passes in a notebook and in the grader, in {time.monotonic() - begun:.0f} s"
+        detail = f"passes in a notebook and in the grader, in {time.monotonic() - start_s:.0f} s"
         return CheckResult(name, "ok", detail)
     fix = (
         f"{problem.rstrip('.')}. Reinstall clusterlab ('make clean setup' in a clone). If that "
@@ -245,7 +245,7 @@ def try_live() -> CheckResult:
     """Start and stop a one-node live cluster, to see whether live clusters work on this machine."""
     from clusterlab.live import LiveCluster
 
-    begun = time.monotonic()
+    start_s = time.monotonic()
     try:
         with LiveCluster([Node("n1")], progress=lambda _: None) as cluster:
             cluster.status("n1")
@@ -254,7 +254,7 @@ def try_live() -> CheckResult:
     except Exception as error:  # noqa: BLE001 - any error means that live clusters don't work
         fix = f'{type(error).__name__}: {error}. Until that is fixed, use engine="sim".'
         return CheckResult("A live cluster", "fail", "does not start", fix)
-    return CheckResult("A live cluster", "ok", f"starts in {time.monotonic() - begun:.0f} s")
+    return CheckResult("A live cluster", "ok", f"starts in {time.monotonic() - start_s:.0f} s")
 
 
 def result_of(
@@ -335,8 +335,8 @@ def _check_for_notebooks(facts: MachineFacts) -> Iterable[CheckResult]:
 
     versions = {name: facts.packages.get(name) for name in ("anywidget", "ipywidgets", "plotly")}
     absent = [name for name, version in versions.items() if version is None]
-    there = ", ".join(f"{name} {version}" for name, version in versions.items())
-    detail = f"not installed: {', '.join(absent)}" if absent else there
+    installed = ", ".join(f"{name} {version}" for name, version in versions.items())
+    detail = f"not installed: {', '.join(absent)}" if absent else installed
     yield result_of("Widgets", detail, not absent, f"Run 'pip install {' '.join(absent)}'.", "fail")
 
     is_quick = facts.packages.get("rfc3987-syntax") is None

@@ -120,11 +120,11 @@ def _bullets(items: Sequence[str]) -> str:
 def _snapshot(run: str) -> str:
     """Draw an experiment as SVG, at the first state change after its last fault."""
     trace = run_experiment(run, engine="sim", say=None).trace
-    faults = [place for place, event in enumerate(trace.events) if event.kind in FAULTS]
+    faults = [index for index, event in enumerate(trace.events) if event.kind in FAULTS]
     changes = [
-        place
-        for place, event in enumerate(trace.events)
-        if event.kind == "state" and faults and place > faults[-1]
+        index
+        for index, event in enumerate(trace.events)
+        if event.kind == "state" and faults and index > faults[-1]
     ]
     end = (changes or faults or [len(trace)])[0] + 1
     state = State(trace.meta.get("servers", ()), trace.meta.get("clients", ()))

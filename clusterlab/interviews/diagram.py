@@ -156,8 +156,8 @@ def _link(link: Link) -> str:
         mark = f'<path d="{cross}" stroke="currentColor" stroke-width="2.5"></path>'
     else:
         angle = math.degrees(math.atan2(y2 - y1, x2 - x1))
-        place = f"translate({x2:g} {y2:g}) rotate({angle:.0f})"
-        mark = f'<path d="M0 0L-9 -4V4Z" transform="{place}"></path>'
+        transform = f"translate({x2:g} {y2:g}) rotate({angle:.0f})"
+        mark = f'<path d="M0 0L-9 -4V4Z" transform="{transform}"></path>'
     if not link.label:
         return line + mark
     label = _text(x + 9, y + 4, link.label, "start") if down else _text(x, y - 9, link.label)

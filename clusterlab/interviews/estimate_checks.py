@@ -46,7 +46,9 @@ def cross_region_write_latency() -> float:
     """The median latency of a write to a store in three data centers, in milliseconds."""
     store = three_data_centers()
     store.run(10_000)
-    return median(one.latency_ms for one in store.history if one.latency_ms is not None)
+    return median(
+        operation.latency_ms for operation in store.history if operation.latency_ms is not None
+    )
 
 
 def slow_query_share() -> float:
@@ -57,7 +59,7 @@ def slow_query_share() -> float:
     )
     search = Simulation([*scatter_gather(SHARDS, part, slots=20), users], record=False)
     search.run(1000 * SHARDS_PER_QUERY / 50 + 4_000)
-    latencies = [one.latency_ms or 0 for one in search.history]
+    latencies = [operation.latency_ms or 0 for operation in search.history]
     return 100 * sum(ms >= LATE_MS for ms in latencies) / len(latencies)
 
 

@@ -86,8 +86,9 @@ class QuestionList:
 
     def __repr__(self) -> str:
         return "\n".join(
-            f"{one.text} ({one.level}; clusterlab run {one.experiment}; lab {one.lab})"
-            for one in self.questions
+            f"{question.text} ({question.level}; clusterlab run {question.experiment}; lab "
+            f"{question.lab})"
+            for question in self.questions
         )
 
     def _html(self) -> str:
@@ -97,8 +98,8 @@ class QuestionList:
                 f"<p><b>{escape(self.questions[0].text)}</b></p>{_answer_html(self.questions[0])}"
             )
         parts = []
-        for topic, group in groupby(self.questions, key=lambda one: one.topic):
-            folded = [_collapsed_question(one) for one in group]
+        for topic, group in groupby(self.questions, key=lambda question: question.topic):
+            folded = [_collapsed_question(question) for question in group]
             title = f"<b>{escape(topics()[topic])}</b> ({len(folded)} questions)"
             parts.append(
                 _details(title, f"<div style='margin-left: 1.5em'>{''.join(folded)}</div>")
@@ -122,27 +123,31 @@ def _details(summary: str, content: str) -> str:
     return f"<details style='margin: 0.4em 0'><summary>{summary}</summary>{content}</details>"
 
 
-def _collapsed_question(one: InterviewQuestion) -> str:
-    return _details(f"{escape(one.text)} <i>{escape(one.level)}</i>", _answer_html(one))
-
-
-def _answer_html(one: InterviewQuestion) -> str:
-    *points, strong = [escape(point) for point in one.points]
-    strong = (
-        f"<b>{STRONG_PREFIX}</b><i>{escape(one.probe)}</i> {strong}"  # it answers that question
+def _collapsed_question(question: InterviewQuestion) -> str:
+    return _details(
+        f"{escape(question.text)} <i>{escape(question.level)}</i>", _answer_html(question)
     )
+
+
+def _answer_html(question: InterviewQuestion) -> str:
+    *points, strong = [escape(point) for point in question.points]
+    # The last point answers the probe.
+    strong = f"<b>{STRONG_PREFIX}</b><i>{escape(question.probe)}</i> {strong}"
     listed = "".join(f"<li>{point}</li>" for point in (*points, strong))
-    then = "".join(
-        _details(escape(ask), f"<p>{escape(answer)}</p>") for ask, answer in one.follow_ups
+    follow_ups = "".join(
+        _details(escape(ask), f"<p>{escape(answer)}</p>") for ask, answer in question.follow_ups
     )
-    sums = "".join(f"<li>{escape(line)}</li>" for line in one.calculation_lines)
-    if one.walkthrough:  # it includes the calculations
-        sums = _details("<b>Full walkthrough</b>", one.walkthrough.html())
+    sums = "".join(f"<li>{escape(line)}</li>" for line in question.calculation_lines)
+    if question.walkthrough:  # it includes the calculations
+        sums = _details("<b>Full walkthrough</b>", question.walkthrough.html())
     elif sums:
         sums = f"<p><b>Calculations:</b></p><ul>{sums}</ul>"
-    terms = f"<p><b>Key terms:</b> {escape(', '.join(one.terms))}</p>" if one.terms else ""
+    terms = (
+        f"<p><b>Key terms:</b> {escape(', '.join(question.terms))}</p>" if question.terms else ""
+    )
     return (
-        f"<ul>{listed}</ul>{terms}{sums}<p><b>Common mistake:</b> {escape(one.mistake)}</p>"
-        f"<p><b>Follow-ups:</b></p>{then}"
-        f"<p>Lab {escape(one.lab)}, <code>clusterlab run {escape(one.experiment)}</code>.</p>"
+        f"<ul>{listed}</ul>{terms}{sums}<p><b>Common mistake:</b> {escape(question.mistake)}</p>"
+        f"<p><b>Follow-ups:</b></p>{follow_ups}"
+        f"<p>Lab {escape(question.lab)}, <code>clusterlab run "
+        f"{escape(question.experiment)}</code>.</p>"
     )

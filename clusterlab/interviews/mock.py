@@ -177,10 +177,10 @@ class Interview:
         before = review_states()
         draw = (random or Random()).random  # only used to break ties
         self._ranks = {
-            one: (*_priority(before.get(one.name)), distance, draw())
-            for one in questions().values()
-            if (not about or one.topic in about)
-            and (distance := abs(LEVELS.index(one.level) - LEVELS.index(level))) <= 1
+            question: (*_priority(before.get(question.name)), distance, draw())
+            for question in questions().values()
+            if (not about or question.topic in about)
+            and (distance := abs(LEVELS.index(question.level) - LEVELS.index(level))) <= 1
         }
         self.turn = self._next_question()
 
@@ -204,38 +204,38 @@ class Interview:
         self.stop_clock()
         assert self.turn is not None
         assert self._done_s is not None
-        of, number, follow_up, then = self.turn
+        of, number, follow_up, follow_ups = self.turn
         for term in self.turn.terms:
             self.terms[term] = self.terms.get(term, False) or term in terms
         if follow_up == 1 and not named[0]:
-            then = then[:2]  # save the remaining time for other questions
+            follow_ups = follow_ups[:2]  # save the remaining time for other questions
         if follow_up:
             named = [*self.answers.pop().covered, *named]
         else:
-            then = ((of.probe, of.points[-1]), *of.follow_ups)
-        self.answers.append(ScoredAnswer(of, tuple(named), then))
+            follow_ups = ((of.probe, of.points[-1]), *of.follow_ups)
+        self.answers.append(ScoredAnswer(of, tuple(named), follow_ups))
         progress.add_record("answered", f"22/{of.name}", [sum(named), len(named)])
         if self.left_s <= 0:
             self.turn = None
-        elif follow_up < len(then):
-            self.turn = Turn(of, number, follow_up + 1, then)
+        elif follow_up < len(follow_ups):
+            self.turn = Turn(of, number, follow_up + 1, follow_ups)
         else:
             self.turn = self._next_question()
         self._ends_s += self._clock() - self._done_s
         self._done_s = None
 
     def _next_question(self) -> Turn | None:
-        asked = {answer.question for answer in self.answers}
-        topics_so_far = Counter(one.topic for one in asked)
-        left = [one for one in self._ranks if one not in asked]
+        answered = {answer.question for answer in self.answers}
+        topics_so_far = Counter(question.topic for question in answered)
+        left = [rank for rank in self._ranks if rank not in answered]
         if not left:
             return None
 
-        def rank(one: InterviewQuestion) -> tuple[float, ...]:
-            priority, share, distance, tiebreak = self._ranks[one]
-            return priority, distance, topics_so_far[one.topic], share, tiebreak
+        def rank(question: InterviewQuestion) -> tuple[float, ...]:
+            priority, share, distance, tiebreak = self._ranks[question]
+            return priority, distance, topics_so_far[question.topic], share, tiebreak
 
-        return Turn(min(left, key=rank), len(asked) + 1)
+        return Turn(min(left, key=rank), len(answered) + 1)
 
     def table(self) -> Table:
         """The results for each topic."""
@@ -247,7 +247,7 @@ class Interview:
                 rows[title] = {
                     "questions": len(answers),
                     "points covered": f"{sum(named)} of {len(named)}",
-                    "strong answers": f"{sum(one.is_strong for one in answers)} of {len(answers)}",
+                    "strong answers": f"{sum(a.is_strong for a in answers)} of {len(answers)}",
                 }
         return Table(rows)
 
@@ -262,13 +262,13 @@ class Interview:
     def failed_answers(self) -> list[ScoredAnswer]:
         """The failed answers, lowest score first."""
         failed = [answer for answer in self.answers if answer.score < PASS_SCORE]
-        return sorted(failed, key=lambda one: one.score)[:REVIEW_MAX]
+        return sorted(failed, key=lambda answer: answer.score)[:REVIEW_MAX]
 
 
 def format_duration(seconds: float) -> str:
     """Format a duration as minutes and seconds, such as `1:40`."""
-    whole = max(0, round(seconds))
-    return f"{whole // 60}:{whole % 60:02}"
+    whole_seconds = max(0, round(seconds))
+    return f"{whole_seconds // 60}:{whole_seconds % 60:02}"
 
 
 def _priority(before: ReviewState | None) -> tuple[int, float]:

@@ -149,14 +149,14 @@ def questions() -> dict[str, InterviewQuestion]:
 
 def questions_in(files: dict[Path, TopicFile]) -> dict[str, InterviewQuestion]:
     """The questions of these topic files. Raises ContentError if two have the same name."""
-    found: dict[str, InterviewQuestion] = {}
+    by_name: dict[str, InterviewQuestion] = {}
     for path, topic in files.items():
         for name, entry in topic["questions"].items():
-            if name in found:
-                problem = f"duplicate name: the topic {found[name].topic!r} already uses it."
+            if name in by_name:
+                problem = f"duplicate name: the topic {by_name[name].topic!r} already uses it."
                 raise content_error(path, f"questions.{name}", problem)
-            found[name] = _question(path, name, entry)
-    return found
+            by_name[name] = _question(path, name, entry)
+    return by_name
 
 
 def _question(path: Path, name: str, entry: QuestionEntry) -> InterviewQuestion:

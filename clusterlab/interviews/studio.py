@@ -24,8 +24,8 @@ from clusterlab.views.page import script
 from clusterlab.workspace.progress import save_pending
 
 HERE = Path(__file__).parent
-POINTS_MAX = max(len(one.points) for one in questions().values())
-TERMS_MAX = max(len(one.terms) for one in questions().values())
+POINTS_MAX = max(len(question.points) for question in questions().values())
+TERMS_MAX = max(len(question.terms) for question in questions().values())
 EVENTS_MAX = 30_000
 """The largest trace that is drawn. A longer one would freeze the browser for seconds."""
 
@@ -144,10 +144,10 @@ class Studio:
             _show_if(panel, name == step)
 
     def _begin(self) -> None:
-        again = due_count()
+        due = due_count()
         self.asked.value = ""
-        report = f"We'll start with {pluralize(again, 'question')} due for review."
-        self.first.value = report if again else ""
+        report = f"We'll start with {pluralize(due, 'question')} due for review."
+        self.first.value = report if due else ""
         self._show_step("begin")
 
     def _restart(self) -> None:
@@ -264,37 +264,37 @@ class Studio:
         _show_run(self.interview.turn.question.experiment, self.output)
 
 
-def _show_run(name: str, place: widgets.VBox) -> None:
+def _show_run(name: str, container: widgets.VBox) -> None:
     expected = known()[name].prediction
-    asked = f"<b>{escape(expected.question)}</b>"
-    report = widgets.HTML(asked, layout=_wide())
-    place.children = (report,)
+    heading = f"<b>{escape(expected.question)}</b>"
+    report = widgets.HTML(heading, layout=_wide())
+    container.children = (report,)
     lines: list[str] = []
 
-    def say(line: str) -> None:
+    def on_progress(line: str) -> None:
         lines.append(line.strip())
-        report.value = f"{asked}<br>{escape(line)}"
+        report.value = f"{heading}<br>{escape(line)}"
 
-    outcome = run_experiment(name, engine="sim", say=say)
-    steps = "".join(f"<li>{escape(one)}</li>" for one in (*lines, *outcome.findings.splitlines()))
+    outcome = run_experiment(name, engine="sim", say=on_progress)
+    steps = "".join(f"<li>{escape(line)}</li>" for line in (*lines, *outcome.findings.splitlines()))
     report.value = (
-        f"{asked}<p>{escape(expected.options[expected.answer])} {escape(expected.because)}</p>"
+        f"{heading}<p>{escape(expected.options[expected.answer])} {escape(expected.because)}</p>"
         f"<details><summary>What happened, step by step</summary><ul>{steps}</ul></details>"
     )
     if outcome.figures:
-        place.children += (widgets.HTML(_as_html(outcome.table), layout=_wide()),)
+        container.children += (widgets.HTML(_as_html(outcome.table), layout=_wide()),)
     if len(outcome.trace) <= EVENTS_MAX:
-        place.children += (show(outcome.trace),)
+        container.children += (show(outcome.trace),)
 
 
 def _review_item(answer: ScoredAnswer) -> str:
-    one, left_out = (
+    question, left_out = (
         answer.question,
         "".join(f"<li>{escape(point)}</li>" for point in answer.missed_points),
     )
     return (
-        f"<p>{escape(one.text)}<br>Lab {escape(one.lab)}, "
-        f"<code>clusterlab run {escape(one.experiment)}</code></p>"
+        f"<p>{escape(question.text)}<br>Lab {escape(question.lab)}, "
+        f"<code>clusterlab run {escape(question.experiment)}</code></p>"
         f"<details><summary>Points you missed</summary><ul>{left_out}</ul></details>"
     )
 

@@ -35,13 +35,13 @@ def run(minutes: float, about: list[str], level: str) -> None:
         console.print(f"\n{summary}", markup=False)
     if interview.failed_answers():
         console.print("\nWork on these first:")
-    for one in interview.failed_answers():
+    for answer in interview.failed_answers():
         console.print(
-            f"  {escape(one.question.text)}\n    lab {one.question.lab}, clusterlab run "
-            f"{one.question.experiment}"
+            f"  {escape(answer.question.text)}\n    lab {answer.question.lab}, clusterlab run "
+            f"{answer.question.experiment}"
         )
         console.print("    You missed:")
-        for point in one.missed_points:
+        for point in answer.missed_points:
             console.print(f"    - {escape(point)}")
     if designs := [
         answer.question.name for answer in interview.answers if answer.question.walkthrough

@@ -91,7 +91,7 @@ def as_property(goal: Goal) -> Property:
             f"{goal!r} is not a goal. Pass a function of the world, an invariant or its name."
         )
     name = getattr(goal, "__name__", "<lambda>").replace("<lambda>", "goal")
-    return sometimes(name, lambda world: bool(goal(world)))
+    return sometimes(name, lambda state: bool(goal(state)))
 
 
 def describe_goal(goal: Property | None) -> str:

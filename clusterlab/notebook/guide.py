@@ -64,15 +64,21 @@ def read_cell(source: str) -> Cell:
         top = symtable.symtable(source, "cell", "exec")
     except (SyntaxError, ValueError):
         return Cell(source, *[frozenset[str]()] * 3)
-    made = [one for one in top.get_symbols() if one.is_assigned() or one.is_imported()]
-    things = [one for one in made if not one.is_imported() and not one.is_namespace()]
+    defined = [
+        symbol for symbol in top.get_symbols() if symbol.is_assigned() or symbol.is_imported()
+    ]
+    mutable = [
+        symbol for symbol in defined if not symbol.is_imported() and not symbol.is_namespace()
+    ]
     reads = {
-        one.get_name()
+        symbol.get_name()
         for table in _tables(top)
-        for one in table.get_symbols()
-        if one.is_referenced() and (table is top or one.is_global())
+        for symbol in table.get_symbols()
+        if symbol.is_referenced() and (table is top or symbol.is_global())
     }
-    makes, kept = (frozenset(one.get_name() for one in some) for some in (made, things))
+    makes, kept = (
+        frozenset(symbol.get_name() for symbol in symbols) for symbols in (defined, mutable)
+    )
     return Cell(source, makes, frozenset(reads) - makes, kept)
 
 
@@ -84,17 +90,19 @@ def _tables(top: symtable.SymbolTable) -> Iterator[symtable.SymbolTable]:
 
 def cells_around(source: str) -> list[Cell]:
     """Return the code cells of the notebook that contains this cell."""
-    here = sorted(Path.cwd().glob("*.ipynb"))
+    local_notebooks = sorted(Path.cwd().glob("*.ipynb"))
     session = os.environ.get("JPY_SESSION_NAME", "")  # the path of the notebook, from Jupyter
-    found = [_code_cells(path) for path in ([Path(session)] if session else []) + here]
-    with_it = [cells for cells in found if source in [one.source for one in cells]]
-    return next(iter(with_it or found), [])
+    notebooks = [
+        _code_cells(path) for path in ([Path(session)] if session else []) + local_notebooks
+    ]
+    matching = [cells for cells in notebooks if source in [cell.source for cell in cells]]
+    return next(iter(matching or notebooks), [])
 
 
 def _code_cells(path: Path) -> list[Cell]:
     try:
         cells = json.loads(path.read_text(encoding="utf-8-sig"))["cells"]
-        return [read_cell("".join(one["source"])) for one in cells if one["cell_type"] == "code"]
+        return [read_cell("".join(cell["source"])) for cell in cells if cell["cell_type"] == "code"]
     except (OSError, ValueError, KeyError, TypeError):
         return []
 
@@ -114,11 +122,11 @@ def exercise_ahead(source: str, value: Any) -> str:
     If this cell has an exercise that hasn't been passed yet, that exercise is next. Otherwise, the
     exercise in the following cell is next.
     """
-    cells = [one.source for one in cells_around(source)]
+    cells = [cell.source for cell in cells_around(source)]
     below = cells[cells.index(source) + 1 :][:1] if source in cells else []
     has_passed = hasattr(value, "exercise") and getattr(value, "ok", False)
     near = below if has_passed else [source, *below]
-    return next((found[1] for one in near if (found := CHECK.search(one))), "")
+    return next((match[1] for nearby_source in near if (match := CHECK.search(nearby_source))), "")
 
 
 def _prepare_check(name: str) -> None:
@@ -148,54 +156,64 @@ class Guide:
     def hint(self, source: str, error: BaseException) -> str | None:
         """Return a hint for an error in a cell, or None if the error is clear enough by itself."""
         if isinstance(error, KeyboardInterrupt):
-            ours = any(name.startswith("clusterlab.") for name in _modules(error.__traceback__))
-            return "The cell was interrupted. You can run it again." if ours else None
+            is_from_clusterlab = any(
+                name.startswith("clusterlab.") for name in _modules(error.__traceback__)
+            )
+            return "The cell was interrupted. You can run it again." if is_from_clusterlab else None
         cells = cells_around(source)
-        sources = [one.source for one in cells]
+        sources = [cell.source for cell in cells]
         near = get_close_matches(source, sources, n=1)  # the notebook may have unsaved edits
-        place = sources.index(near[0]) if near else len(cells)
+        position = sources.index(near[0]) if near else len(cells)
         cell = read_cell(source)
         missing = error.name if isinstance(error, NameError) else None
         if missing:  # the name may be used by a function that this cell calls
             cell = replace(cell, reads=cell.reads | {missing})
-        cells = [*cells[:place], cell, *cells[place + 1 :]]
+        cells = [*cells[:position], cell, *cells[position + 1 :]]
         if isinstance(error, ClusterStopped):
             names = {name for name, value in self._shell.user_ns.items() if value is error.cluster}
-            made = [one for one in cells[:place] if one.defines & names]
-            again = (
-                f"{_run_instruction(made[-1:])} again, and continue from there." if made else None
+            defining = [cell for cell in cells[:position] if cell.defines & names]
+            advice = (
+                f"{_run_instruction(defining[-1:])} again, and continue from there."
+                if defining
+                else None
             )
-            return again and f"This cluster has been stopped. {again}"
+            return advice and f"This cluster has been stopped. {advice}"
         is_clear = isinstance(error, ClusterlabError) and not isinstance(error, UnknownName)
         if is_clear or (
             not missing and (source not in _released_cells() or "YOUR CODE HERE" in source)
         ):
             return None
-        before = [cells[i] for i in sorted(self._missing_cells(cells, place, set()))]
+        before = [cells[i] for i in sorted(self._missing_cells(cells, position, set()))]
         if not before:
             return None
         name = f"`{missing}` isn't defined yet" if missing else "This cell depends on earlier ones"
         return f"{name}. {_run_instruction(before)} first."
 
-    def _missing_cells(self, cells: list[Cell], place: int, found: set[int]) -> set[int]:
+    def _missing_cells(self, cells: list[Cell], position: int, missing: set[int]) -> set[int]:
         """Find the earlier cells that this cell depends on and that still need to be run.
 
         A variable may be changed by any cell between its definition and this cell.
         """
-        for name in cells[place].reads:
-            made = next((i for i in reversed(range(place)) if name in cells[i].defines), None)
-            if made is None:
+        for name in cells[position].reads:
+            definition = next(
+                (i for i in reversed(range(position)) if name in cells[i].defines), None
+            )
+            if definition is None:
                 continue
-            there = name in self._shell.user_ns
-            since = self._ran.get(cells[made].source, 0) if there else sys.maxsize
-            between = range(made + 1, place) if name in cells[made].mutable_names else ()
-            for one in (*(() if there else (made,)), *between):
-                cell = cells[one]
-                uses = one == made or (name in cell.reads and not cell.source.startswith(QUESTIONS))
-                if uses and one not in found and self._ran.get(cell.source, -1) < since:
-                    found.add(one)
-                    self._missing_cells(cells, one, found)
-        return found
+            is_defined = name in self._shell.user_ns
+            since = self._ran.get(cells[definition].source, 0) if is_defined else sys.maxsize
+            between = (
+                range(definition + 1, position) if name in cells[definition].mutable_names else ()
+            )
+            for index in (*(() if is_defined else (definition,)), *between):
+                cell = cells[index]
+                uses = index == definition or (
+                    name in cell.reads and not cell.source.startswith(QUESTIONS)
+                )
+                if uses and index not in missing and self._ran.get(cell.source, -1) < since:
+                    missing.add(index)
+                    self._missing_cells(cells, index, missing)
+        return missing
 
 
 def _modules(traceback: TracebackType | None) -> Iterator[str]:
@@ -209,8 +227,8 @@ def _run_instruction(cells: list[Cell]) -> str:
     if len(cells) == 1:
         return f"Run the cell that begins with {cells[0].beginning}"
     if len(cells) <= CELLS_LISTED_MAX:
-        *most, last = (one.beginning for one in cells)
-        return f"Run the cells that begin with {', '.join(most)} and {last}"
+        *others, last = (cell.beginning for cell in cells)
+        return f"Run the cells that begin with {', '.join(others)} and {last}"
     return f"Run the cells above this one, starting at {cells[0].beginning},"
 
 
@@ -219,7 +237,7 @@ def _start_ray_in_advance(shell: Any, notebook: Path) -> None:
     head_start = RayPrestarter()
 
     def look_ahead(result: Any = None) -> None:
-        cells = [one.source for one in _code_cells(notebook)]
+        cells = [cell.source for cell in _code_cells(notebook)]
         ran = None if result is None or result.info is None else result.info.raw_cell
         head_start.look_ahead(cells, ran)
 
@@ -237,9 +255,9 @@ def load_ipython_extension(shell: Any) -> None:
     guide, show = Guide(shell), shell.showtraceback
 
     def help_with(error: Any, source: str) -> None:
-        sentence = guide.hint(source, error)
-        if sentence is not None:
-            error._render_traceback_ = lambda: [f"{type(error).__name__}: {sentence}"]
+        hint = guide.hint(source, error)
+        if hint is not None:
+            error._render_traceback_ = lambda: [f"{type(error).__name__}: {hint}"]
 
     def show_with_hint(
         shell: Any,
@@ -254,7 +272,7 @@ def load_ipython_extension(shell: Any) -> None:
     if IN_BROWSER:
         send_none_as_null()
 
-    def shown_by_a_widget(*given: Any, **options: Any) -> None:
+    def shown_by_a_widget(*result: Any, **options: Any) -> None:
         """Add a hint to an error in a widget's callback. ipywidgets displays such errors itself."""
         error = sys.exc_info()[1]
         frames = walk_tb(None if error is None else error.__traceback__)
@@ -262,7 +280,7 @@ def load_ipython_extension(shell: Any) -> None:
         if written and isinstance(error, Exception):
             lines = linecache.getlines(written[0].f_code.co_filename)
             help_with(error, "".join(lines).rstrip("\n"))
-        show(*given, **options)
+        show(*result, **options)
 
     shell.showtraceback = shown_by_a_widget
     shell.events.register("post_run_cell", guide.record_run)
@@ -271,8 +289,8 @@ def load_ipython_extension(shell: Any) -> None:
 
 def load_in_current_kernel() -> None:
     """Load this extension into the current kernel, if there is one."""
-    if (here := ipython_shell()) is not None:
-        load_ipython_extension(here)
+    if (shell := ipython_shell()) is not None:
+        load_ipython_extension(shell)
 
 
 def send_none_as_null() -> None:

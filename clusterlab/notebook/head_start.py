@@ -41,9 +41,13 @@ def starts_live_cluster(source: str) -> bool:
         return False
     for call in calls:
         name = getattr(call.func, "id", None) or getattr(call.func, "attr", None)
-        given = {keyword.arg: keyword.value for keyword in call.keywords}
-        is_simulated = getattr(given.get("engine"), "value", None) == "sim"
-        if name in STARTS_CLUSTER and not is_simulated and not given.keys() & {"real", "address"}:
+        keywords = {keyword.arg: keyword.value for keyword in call.keywords}
+        is_simulated = getattr(keywords.get("engine"), "value", None) == "sim"
+        if (
+            name in STARTS_CLUSTER
+            and not is_simulated
+            and not keywords.keys() & {"real", "address"}
+        ):
             return True
     return False
 

@@ -58,9 +58,9 @@ class FormField(NamedTuple):
                 return text
             number = math.nan
         if not abs(number) <= NUMBER_MAX:
-            whole = "whole " if kind is int else ""
+            qualifier = "whole " if kind is int else ""
             raise ScenarioError(
-                f"{self.label} must be a {whole}number from -{NUMBER_MAX} to {NUMBER_MAX}."
+                f"{self.label} must be a {qualifier}number from -{NUMBER_MAX} to {NUMBER_MAX}."
             )
         return number
 
@@ -73,14 +73,14 @@ def fields_of(message: Any) -> list[FormField]:
     >>> [field.label for field in fields_of(Request(1, Put("x", 2)))]
     ['serial', 'operation.key', 'operation.value']
     """
-    found: list[FormField] = []
+    form_fields: list[FormField] = []
 
     def collect(field: FormField) -> Any:
-        found.append(field)
+        form_fields.append(field)
         return field.value
 
     _rebuild(message, (), collect)
-    return found[:FIELDS_MAX]
+    return form_fields[:FIELDS_MAX]
 
 
 def with_field_values(message: Any, texts: object) -> Any:
@@ -98,12 +98,14 @@ def with_field_values(message: Any, texts: object) -> Any:
 
 def suggestions_from(messages: Iterable[Any]) -> dict[str, list[str]]:
     """Return the strings that occur in these messages, by field name."""
-    found: dict[str, list[str]] = {}
+    suggestions: dict[str, list[str]] = {}
     for message in messages:
         for field in fields_of(message):
-            if isinstance(field.value, str) and field.value not in found.get(field.path[-1], ()):
-                found.setdefault(field.path[-1], []).append(field.value)
-    return found
+            if isinstance(field.value, str) and field.value not in suggestions.get(
+                field.path[-1], ()
+            ):
+                suggestions.setdefault(field.path[-1], []).append(field.value)
+    return suggestions
 
 
 def form(message: Any, suggestions: dict[str, list[str]]) -> Iterator[dict[str, Any]]:

@@ -72,15 +72,15 @@ class _ManualSimulation(MonitoredSimulation):
     def choices(self, *, timers: bool) -> list[tuple[PendingEvent, Entry]]:
         """Return the pending timers or messages, oldest first, with their heap entries."""
         numbers = self._numbers[timers]
-        found = []
+        pending = []
         for entry in sorted(self._pending_entries(), key=lambda entry: entry[1]):
             _, key, host, line, payload, _, _ = entry
             if (line is None) == timers:
                 number = numbers.setdefault(key, len(numbers) + 1)
-                found.append(
+                pending.append(
                     (PendingEvent(number, line.src if line else None, host.id, payload), entry)
                 )
-        return found
+        return pending
 
     def make(self, move: NetworkMove) -> None:
         """Carry out a move that is known to be legal."""
@@ -272,12 +272,15 @@ class NetworkGame(Game[NetworkMove]):
             raise ScenarioError(
                 "A user's request doesn't cross the network. You can only deliver it."
             )
-        what = f"{chosen.text} from {'a user' if chosen.src == WORLD else chosen.src}"
+        description = f"{chosen.text} from {'a user' if chosen.src == WORLD else chosen.src}"
         if action != "deliver":
-            return f"You {'dropped' if action == 'drop' else 'duplicated'} {what} to {chosen.dst}."
+            return (
+                f"You {'dropped' if action == 'drop' else 'duplicated'} {description} to "
+                f"{chosen.dst}."
+            )
         if self._sim.health(chosen.dst) == "dead":
-            return f"{what} was lost, because {chosen.dst} has crashed."
-        return f"You delivered {what} to {chosen.dst}."
+            return f"{description} was lost, because {chosen.dst} has crashed."
+        return f"You delivered {description} to {chosen.dst}."
 
     def _oldest(self, src: NodeId | None, dst: NodeId, kind: str | None) -> int:
         options = self.timers if src is None else self.messages

@@ -53,19 +53,19 @@ def progress() -> Table:
     guessed, saw, passed = chosen_options("guessed"), chosen_options("saw"), latest_values("passed")
     labs = {}
     for lab in listed_labs():
-        asked, given = asked_in(lab.number), exercises(lab.number)
-        seen = [name for name in asked if name in saw]
+        lab_questions, lab_exercises = asked_in(lab.number), exercises(lab.number)
+        seen = [name for name in lab_questions if name in saw]
         labs[lab] = _Progress(
-            _Count(sum(name in guessed for name in asked), len(asked)),
+            _Count(sum(name in guessed for name in lab_questions), len(lab_questions)),
             _Count(sum(guessed.get(name) == saw[name] for name in seen), len(seen)),
-            _Count(sum(name in passed for name in given), len(given)),
+            _Count(sum(name in passed for name in lab_exercises), len(lab_exercises)),
         )
     return _CourseMap(labs)
 
 
 def overview() -> str:
     """Return the progress table and the suggested paths through the labs, as plain text."""
-    return "\n".join([str(progress()), "", *(f"{way.title}: {way.order}" for way in WAYS)])
+    return "\n".join([str(progress()), "", *(f"{path.title}: {path.order}" for path in WAYS)])
 
 
 class _CourseMap(Table):
@@ -91,9 +91,9 @@ class _CourseMap(Table):
         head = "".join(f"<th scope='col' style='{_CELL}'>{name}</th>" for name in _HEADINGS)
         body = "".join(_row(lab, done, urls[lab.number]) for lab, done in self._labs.items())
         notes = [
-            f"<b>{escape(way.title)}:</b> "
-            + ", ".join(_link(number, urls.get(number, "")) for number in way.labs)
-            for way in WAYS
+            f"<b>{escape(path.title)}:</b> "
+            + ", ".join(_link(number, urls.get(number, "")) for number in path.labs)
+            for path in WAYS
         ]
         if (labs_folder() / PROJECT).exists() and (url := _url_of(Path(PROJECT))):
             notes.append(f"<b>After the labs:</b> {_link('the term project', url)}")
@@ -134,10 +134,10 @@ def _url_of(path: Path) -> str:
     if IN_BROWSER:  # the site has all of the files
         return f"../{path.as_posix()}"
     with suppress(OSError, ScenarioError):
-        desk = workspace_around(Path.cwd())
-        target = (desk or Path.cwd().parent) / path
-        if desk is not None and path.suffix == ".ipynb":
-            copy_lab(path.stem, to=desk)  # this also copies the pages that labs link to
+        workspace = workspace_around(Path.cwd())
+        target = (workspace or Path.cwd().parent) / path
+        if workspace is not None and path.suffix == ".ipynb":
+            copy_lab(path.stem, to=workspace)  # this also copies the pages that labs link to
         if target.exists():
             return Path(os.path.relpath(target)).as_posix()
     return ""

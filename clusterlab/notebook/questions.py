@@ -47,9 +47,9 @@ def find_question(name: str) -> Question:
         return of_lab[name]
     from clusterlab.experiments import known  # noqa: PLC0415 - slow, and rarely needed
 
-    asked = {one: cls.prediction for one, cls in known().items()}
-    found: Question = find(name, {**questions(), **asked}, "question")
-    return found
+    of_experiments = {experiment: cls.prediction for experiment, cls in known().items()}
+    question: Question = find(name, {**questions(), **of_experiments}, "question")
+    return question
 
 
 def option_texts(name: str) -> dict[str, str]:
@@ -69,12 +69,12 @@ def option_order(name: str) -> list[int]:
     Numeric options stay sorted, in either ascending or descending order.
     """
     options = find_question(name).options
-    places = list(range(len(options)))
+    indexes = list(range(len(options)))
     random = Random(name)
     if all(re.search(r"\d", option) for option in options):
-        return random.choice((places, places[::-1]))
-    random.shuffle(places)
-    return places
+        return random.choice((indexes, indexes[::-1]))
+    random.shuffle(indexes)
+    return indexes
 
 
 class QuestionWidget(ResponsiveWidget):
@@ -92,11 +92,12 @@ class QuestionWidget(ResponsiveWidget):
     arrows_choose = traitlets.Bool(True).tag(sync=True)
     """Whether an arrow key also chooses the option that it moves to."""
 
-    def __init__(self, name: str, before: Any = None, asked: str = "") -> None:
+    @aliases(asked="prefix")
+    def __init__(self, name: str, before: Any = None, prefix: str = "") -> None:
         self.name, self.question = name, find_question(name)
         self._order = option_order(name)
         super().__init__(
-            asked=f"{asked}{self.question.question}",
+            asked=f"{prefix}{self.question.question}",
             options=[self.question.options[index] for index in self._order],
             chosen=self._order.index(before) if before in self._order else -1,
         )
@@ -114,8 +115,8 @@ class QuestionWidget(ResponsiveWidget):
         if self.chosen >= 0:
             options[self.chosen] = f"<b>{options[self.chosen]}</b>"
         listed = "".join(f"<li>{option}</li>" for option in options)
-        said = self.said if self.chosen >= 0 else _paragraph("Run this cell to answer.")
-        return f"<p><b>{escape(self.asked)}</b></p><ul>{listed}</ul>{said}"
+        feedback = self.said if self.chosen >= 0 else _paragraph("Run this cell to answer.")
+        return f"<p><b>{escape(self.asked)}</b></p><ul>{listed}</ul>{feedback}"
 
     def __repr__(self) -> str:
         return self.asked
@@ -228,7 +229,7 @@ class ObservationWidget(QuestionWidget):
 
     def _measurements(self) -> str:
         """The run's measurements, as HTML."""
-        lines = "".join(f"<li>{escape(one)}</li>" for one in self._findings.splitlines())
+        lines = "".join(f"<li>{escape(line)}</li>" for line in self._findings.splitlines())
         title = "<summary>Measured in this run</summary>"
         return f"<details>{title}<ul>{lines}</ul></details>" if lines else ""
 
@@ -255,7 +256,7 @@ def observe(name: str, run: Any) -> ObservationWidget:
     return ObservationWidget(question_name(name), run)
 
 
-def _after_the_next_cell(tell: Callable[[], None]) -> None:
+def _after_the_next_cell(reveal: Callable[[], None]) -> None:
     """Call `reveal` after the next cell, in notebooks that do not call `observe`."""
     shell = get_ipython()
     if shell is None or "observe" in shell.user_ns or "clusterlab" in shell.user_ns:
@@ -265,7 +266,7 @@ def _after_the_next_cell(tell: Callable[[], None]) -> None:
     def ran(result: Any) -> None:
         if (result.execution_count or 0) >= following:
             shell.events.unregister("post_run_cell", ran)
-            tell()
+            reveal()
 
     shell.events.register("post_run_cell", ran)
 
@@ -281,8 +282,8 @@ def _observed_option(question: Question, run: Any) -> int | None:
 
 
 def _comparison_html(question: Question, shown: int, guess: str | None, *, right: bool) -> str:
-    happened = escape(question.options[shown])
-    lines = [f"<b>Correct:</b> {happened}" if right else f"<b>The run showed:</b> {happened}"]
+    observed = escape(question.options[shown])
+    lines = [f"<b>Correct:</b> {observed}" if right else f"<b>The run showed:</b> {observed}"]
     if guess == question.options[shown]:
         lines.append("That matches your prediction.")
     elif guess is not None:
@@ -292,11 +293,11 @@ def _comparison_html(question: Question, shown: int, guess: str | None, *, right
         lines.append(
             "You didn't make a prediction. Try it next time, because it helps you remember."
         )
-    because = question.because
+    explanation = question.because
     if shown != question.answer:
         usual = question.options[question.answer]
-        because = f"Most runs have a different outcome: {usual} {because}"
-    return "".join(map(_paragraph, (*lines, escape(because))))
+        explanation = f"Most runs have a different outcome: {usual} {explanation}"
+    return "".join(map(_paragraph, (*lines, escape(explanation))))
 
 
 def _paragraph(html: str) -> str:

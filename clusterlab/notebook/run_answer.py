@@ -86,17 +86,22 @@ def run_answer(name: str, answer: type[Node], *, engine: str | None = None) -> A
     require_subclass(exercise, answer)
     while _started:
         _started.pop().stop()
-    yours, then = answer.__name__, "Once it passes, run this cell again to see it in a cluster."
+    class_name, advice = (
+        answer.__name__,
+        "Once it passes, run this cell again to see it in a cluster.",
+    )
     if unwritten(exercise, answer):
-        return AnswerRun(f"{yours} isn't finished yet. Complete the exercise above. {then}")
+        return AnswerRun(f"{class_name} isn't finished yet. Complete the exercise above. {advice}")
     if not has_passed(name, answer):
-        return AnswerRun(f"{yours} hasn't passed yet. See the feedback above. {then}")
+        return AnswerRun(f"{class_name} hasn't passed yet. See the feedback above. {advice}")
     demo = demo_of(exercise, answer)
     cluster = Cluster(demo.nodes, engine=engine, network=demo.network, speed=demo.speed)
     _started.append(cluster)
     _add_load(cluster, demo)
     nodes = [node.id for node in (*demo.nodes, *demo.clients) if isinstance(node, answer)]
-    return AnswerRun(f"Your {yours} is running on {', '.join(nodes)}. {demo.invitation}", cluster)
+    return AnswerRun(
+        f"Your {class_name} is running on {', '.join(nodes)}. {demo.invitation}", cluster
+    )
 
 
 def _add_load(cluster: BaseCluster, demo: Demo) -> None:
@@ -117,15 +122,15 @@ def demo_of(exercise: Exercise, answer: Answer) -> Demo:
     """
     if exercise.demo is not None:
         return exercise.demo(answer)
-    for look in exercise.looks:
-        if isinstance(look, Storms):
-            return _from_fuzz_model(as_model(look.model_for(answer)))
+    for check in exercise.looks:
+        if isinstance(check, Storms):
+            return _from_fuzz_model(as_model(check.model_for(answer)))
     for target in TARGETS.values():
         if exercise.base in (target.base, *target.family):
             return _from_fuzz_model(target.models(answer)[0])
-    for look in exercise.looks:
-        if isinstance(look, ModelCheck):
-            model = look.model_for(answer)
+    for check in exercise.looks:
+        if isinstance(check, ModelCheck):
+            model = check.model_for(answer)
             nodes = list(chain(*model.cluster()))
             servers = [node for node in nodes if not isinstance(node, Client)]
             clients = [node for node in nodes if isinstance(node, Client)]

@@ -248,10 +248,10 @@ class TraitorGame(Game[SendMove | WaitMove]):
     def _listed_others(self) -> Iterator[tuple[Message, dict[str, Any]]]:
         """Yield the earlier lies, the received messages and the examples, each newest first."""
         known = {draft.message for draft in self.drafts}
-        lies = [(lie.message, "your lie") for lie in self.moves if isinstance(lie, SendMove)]
+        sent = [(move.message, "your lie") for move in self.moves if isinstance(move, SendMove)]
         received = [(signed.message, f"from {signed.signer}") for signed in self.received]
         examples = [(message, "an example") for message in self._examples]
-        for message, origin in (*examples, *reversed(lies), *reversed(received)):
+        for message, origin in (*examples, *reversed(sent), *reversed(received)):
             if message not in known and not isinstance(message, Invoke):
                 known.add(message)
                 yield message, {"src": self.traitors[0], "to": [], "origin": origin}
@@ -291,7 +291,7 @@ class TraitorGame(Game[SendMove | WaitMove]):
         honest = (name for name in sim.servers + sim.clients if name not in self.traitors)
         before = {name: sim.node(name).copy() for name in honest}
         if isinstance(move, SendMove):
-            seen = {signed for one in self.received for signed in signatures_in(one)}
+            seen = {signed for received in self.received for signed in signatures_in(received)}
             genuine = {signed for signed in seen if not signed.forged}
             message = mark_forgeries(move.message, self.traitors, genuine)
             move = move._replace(message=message)
@@ -335,8 +335,8 @@ def _has_handler(node: Node, src: NodeId, message: Message) -> bool:
 
 
 def _join_items(items: Sequence[str]) -> str:
-    *most, last = items
-    return f"{', '.join(most)}{',' * (len(most) > 1)} and {last}" if most else last
+    *others, last = items
+    return f"{', '.join(others)}{',' * (len(others) > 1)} and {last}" if others else last
 
 
 def _changes(before: Node, after: Node) -> Iterator[str]:

@@ -125,9 +125,9 @@ def show(
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
 
     trace = _trace_of(what, nodes)
-    found = _chapters_of(trace, chapters)
+    attached = _chapters_of(trace, chapters)
     return ClusterView(
-        trace, finding=ViolationDisplay.of(what), layout=layout, unfold=unfold, chapters=found
+        trace, finding=ViolationDisplay.of(what), layout=layout, unfold=unfold, chapters=attached
     )
 
 
@@ -141,8 +141,8 @@ def _chapters_of(trace: Trace, script: Script | None) -> tuple[Chapter, ...] | N
     return None if script is None else find_chapters(trace, script)
 
 
-def _trace_of(what: Trace | HasViolation, nodes: Iterable[Node] = ()) -> Trace:
-    trace = what if isinstance(what, Trace) else what.trace
+def _trace_of(source: Trace | HasViolation, nodes: Iterable[Node] = ()) -> Trace:
+    trace = source if isinstance(source, Trace) else source.trace
     if trace is None:
         raise TraceError(
             "There is no counterexample to show, because nothing was violated. "

@@ -194,11 +194,11 @@ def _by_class(
     """
     kinds: list[list[NodeId]] = []
     for name in servers:
-        mine = _class_of(nodes[name])
+        own_class = _class_of(nodes[name])
         for kind in kinds:
-            theirs = _class_of(nodes[kind[0]])
-            derived = issubclass(mine, theirs) or issubclass(theirs, mine)
-            if mine is theirs or (derived and kind[0] in links.get(name, ())):
+            other_class = _class_of(nodes[kind[0]])
+            derived = issubclass(own_class, other_class) or issubclass(other_class, own_class)
+            if own_class is other_class or (derived and kind[0] in links.get(name, ())):
                 kind.append(name)
                 break
         else:
@@ -340,11 +340,11 @@ def _force(servers: Sequence[NodeId], trace: Trace | None) -> dict[NodeId, Point
         moves = [0j] * count
         for i in range(count):
             for j in range(i):
-                apart = at[i] - at[j]
-                far = abs(apart) or 1e-6
+                offset = at[i] - at[j]
+                far = abs(offset) or 1e-6
                 strength = best * best / far - pull[i, j] * far * far / best
-                moves[i] += apart / far * strength
-                moves[j] -= apart / far * strength
+                moves[i] += offset / far * strength
+                moves[j] -= offset / far * strength
         heat = 0.1 * (1 - step / ROUNDS)
         at = [p + m / (abs(m) or 1) * min(abs(m), heat) for p, m in zip(at, moves, strict=True)]
     low = complex(min(p.real for p in at), min(p.imag for p in at))
@@ -364,9 +364,9 @@ def _traffic(servers: Sequence[NodeId], trace: Trace | None) -> dict[tuple[int, 
         a, b = index.get(event.node or ""), index.get(event.data["dst"])
         if a is not None and b is not None:
             counts[max(a, b), min(a, b)] += 1
-    most = max(counts.values(), default=0)
+    peak = max(counts.values(), default=0)
     return {
-        (i, j): max(0.05, counts[i, j] / most) if most else 1.0
+        (i, j): max(0.05, counts[i, j] / peak) if peak else 1.0
         for i in range(len(servers))
         for j in range(i)
     }

@@ -186,4 +186,4 @@ def _fill_placeholders(caption: str, event: AnyEvent) -> str:
     """Replace the placeholders in a caption. Any other braces are left as they are."""
     src, dst = endpoints(event)
     values = {"node": event.node, "src": src, "dst": dst, "time": f"{event.at_ms:,.0f} ms"}
-    return _PLACEHOLDER.sub(lambda found: str(values[found[1]] or "the network"), caption)
+    return _PLACEHOLDER.sub(lambda match: str(values[match[1]] or "the network"), caption)

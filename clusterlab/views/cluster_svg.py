@@ -71,7 +71,9 @@ def cluster_svg(
     figures = {} if trace is None else (drawings or Drawings(trace)).latest(budget_s)
     rows, rows_height = figure_rows(state, figures, HEIGHT + FOOT, WIDTH)
     height = HEIGHT + FOOT + rows_height
-    arrows = [(n, one["to"]) for n in figures for one in figures[n] if one["kind"] == "arrow"]
+    arrows = [
+        (n, figure["to"]) for n in figures for figure in figures[n] if figure["kind"] == "arrow"
+    ]
     arrangement = arrange(layout, state.servers, trace)
     ring = lay_out(state.servers, state.groups, WIDTH, HEIGHT, arrangement)
     clients = place_clients(state.clients, state.groups, ring, WIDTH, HEIGHT)
@@ -134,8 +136,8 @@ def _mesh(
     servers = state.servers if len(state.servers) <= LABELED_NODES_MAX else []
     side = {name: i for i, group in enumerate(state.groups) for name in group}
     for a, b in combinations(servers, 2):
-        plugged = state.nodes[a].isolated is None and state.nodes[b].isolated is None
-        if plugged and side.get(a) == side.get(b) and (not links or {a, b} in links):
+        is_connected = state.nodes[a].isolated is None and state.nodes[b].isolated is None
+        if is_connected and side.get(a) == side.get(b) and (not links or {a, b} in links):
             (x1, y1), (x2, y2) = positions[a], positions[b]
             yield element("line", x1=x1, y1=y1, x2=x2, y2=y2, stroke=FAINT, stroke_opacity=0.7)
 
@@ -231,8 +233,8 @@ def _server(state: State, node: NodeState, layout: Layout) -> str:
         *_timer(state, node, radius),
     ]
     if node.dead:
-        ghost = {"fill": DEAD, "stroke": PALE, "stroke_width": 2, "stroke_dasharray": "4 4"}
-        parts.append(element("circle", r=radius, **ghost))
+        crashed_style = {"fill": DEAD, "stroke": PALE, "stroke_width": 2, "stroke_dasharray": "4 4"}
+        parts.append(element("circle", r=radius, **crashed_style))
         at = {"transform": f"scale({radius / 13:.2f})", "stroke_linecap": "round"}
         parts.append(stroke(CROSS, "#c3c8ce", 3, **at))
     else:
@@ -273,36 +275,38 @@ def _body(sides: int, turn: float, radius: float, color: str, opacity: float | N
 
 def _marks(node: NodeState, radius: float) -> Iterator[str]:
     line = {"stroke_width": 1.5, "stroke_linecap": "round"}
-    aside = radius * 0.72 + 7
-    trouble = DISK_STYLES.get(node.disk)
-    if trouble is not None:
-        d, position = ICONS["disk"] + trouble.sign, _at((aside, aside), " scale(1.3)")
+    offset = radius * 0.72 + 7
+    disk_style = DISK_STYLES.get(node.disk)
+    if disk_style is not None:
+        d, position = ICONS["disk"] + disk_style.sign, _at((offset, offset), " scale(1.3)")
         dash = "2.5 2.5" if node.disk == "lies" else None
         style = {"fill": BACKGROUND, "stroke": BAD, "stroke_dasharray": dash, **line}
         yield element("path", class_="disk", d=d, transform=position, **style)
         if radius >= MIN_NAMED_RADIUS:
-            yield text_at(aside + 12, aside + 5, trouble.words, 11, INK)
+            yield text_at(offset + 12, offset + 5, disk_style.words, 11, INK)
     elif node.disk and radius >= MIN_NAMED_RADIUS:
         style = {"fill": "#a8d9cb", "stroke": MUTED, **line}
         yield element(
-            "path", class_="disk", d=ICONS["disk"], transform=_at((aside, aside)), **style
+            "path", class_="disk", d=ICONS["disk"], transform=_at((offset, offset)), **style
         )
     words = describe_skew(node)
     if words:
-        position = _at((-aside, aside))
+        position = _at((-offset, offset))
         yield element(
             "path", d=ICONS["clock"], transform=position, fill=BACKGROUND, stroke=INK, **line
         )
-        yield text_at(-aside - 10, aside + 4, words, 11, INK, "end")
+        yield text_at(-offset - 10, offset + 4, words, 11, INK, "end")
 
 
 def _queue(waiting: int, radius: float) -> Iterator[str]:
     """Draw a badge that shows a node's queue length. The badge grows with the queue."""
     if waiting:
-        most = min(10.0 if radius < MIN_NAMED_RADIUS else 22.0, 6 + math.sqrt(waiting))
-        position = _at((radius * 0.72 + most / 2, -radius * 0.72 - most / 2))
-        disc = element("circle", r=round(most, 1), fill="#f0e442", stroke=INK, stroke_width=1)
-        size = round(min(13, most * (1.15 if waiting < 100 else 0.85)), 1)
+        badge_radius = min(10.0 if radius < MIN_NAMED_RADIUS else 22.0, 6 + math.sqrt(waiting))
+        position = _at((radius * 0.72 + badge_radius / 2, -radius * 0.72 - badge_radius / 2))
+        disc = element(
+            "circle", r=round(badge_radius, 1), fill="#f0e442", stroke=INK, stroke_width=1
+        )
+        size = round(min(13, badge_radius * (1.15 if waiting < 100 else 0.85)), 1)
         number = text_at(0, size * 0.36, str(waiting), size, INK, "middle", 600)
         yield element("g", disc + number, class_="queue", transform=position)
 
@@ -344,21 +348,25 @@ def _node_label(
         return
     if radius < MIN_NAMED_RADIUS:
         turn = math.atan2((y - HEIGHT / 2 - 6) * 1.6, x - WIDTH / 2)
-        across, away = math.cos(turn), radius + 11
+        across, distance = math.cos(turn), radius + 11
         anchor = "start" if across > 0.4 else "end" if across < -0.4 else "middle"
-        x, y = x + across * away, y + math.sin(turn) * away * 1.15 + 3.5
+        x, y = x + across * distance, y + math.sin(turn) * distance * 1.15 + 3.5
         yield text_at(x, y, truncate(node.name, 16), 10, INK, anchor, 600)
         return
-    crowd = len(layout.positions) > LABELED_NODES_MAX
-    head, label = ("", "") if crowd else (node_headline(node), node.label)
+    is_crowded = len(layout.positions) > LABELED_NODES_MAX
+    head, label = ("", "") if is_crowded else (node_headline(node), node.label)
     if len(node.name) > 4:
         head = " · ".join(filter(None, [node.name, head]))
-    away = radius + (24 if node.isolated else 16)
+    distance = radius + (24 if node.isolated else 16)
     dx, dy, anchor = {
-        "left": (-away, -1.0, "end"),
-        "right": (away, -1.0, "start"),
-        "below": (0.0, away + 9, "middle"),
-        "above": (0.0, -away - (24 if label else 8) - 6 * (node.role in LEADER_ROLES), "middle"),
+        "left": (-distance, -1.0, "end"),
+        "right": (distance, -1.0, "start"),
+        "below": (0.0, distance + 9, "middle"),
+        "above": (
+            0.0,
+            -distance - (24 if label else 8) - 6 * (node.role in LEADER_ROLES),
+            "middle",
+        ),
     }[
         _side(
             node.name,
@@ -378,20 +386,20 @@ def _side(name: NodeId, layout: Layout, positions: Mapping[NodeId, Point], half:
         return layout.label_sides.get(name, "above" if odd else "below")
     x, y = layout.positions[name]
     reach = layout.radius + 12
-    outwards = "left" if x < WIDTH / 2 - 20 else "right"
-    away = layout.radius + 17 + half
-    middles = {"left": (x - away, y), "right": (x + away, y), "below": (x, y + reach + 18)}
-    inwards = "right" if outwards == "left" else "left"
+    outer_side = "left" if x < WIDTH / 2 - 20 else "right"
+    distance = layout.radius + 17 + half
+    middles = {"left": (x - distance, y), "right": (x + distance, y), "below": (x, y + reach + 18)}
+    inner_side = "right" if outer_side == "left" else "left"
 
     def hides(side: str, other: NodeId) -> bool:
         near = reach if other in layout.positions else CLIENT_REACH
         dx, dy = (abs(a - b) for a, b in zip(middles[side], positions[other], strict=True))
         return other != name and dx < near + half and dy < near + 18
 
-    for side in (outwards, "below" if layout.partition_lines else inwards):
+    for side in (outer_side, "below" if layout.partition_lines else inner_side):
         if not any(hides(side, other) for other in positions):
             return side
-    return "below" if y < HEIGHT / 2 else outwards
+    return "below" if y < HEIGHT / 2 else outer_side
 
 
 def _is_odd(name: NodeId, layout: Layout) -> bool:

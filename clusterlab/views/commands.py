@@ -19,8 +19,10 @@ Command = Mapping[str, Any]
 
 def _fault(fault_class: type[Fault], command: Command) -> tuple[Fault, ...]:
     """Build a fault from the matching fields of a command."""
-    given = {item.name: command[item.name] for item in fields(fault_class) if item.name in command}
-    return (fault_class(**{name: _frozen(value) for name, value in given.items()}),)
+    arguments = {
+        item.name: command[item.name] for item in fields(fault_class) if item.name in command
+    }
+    return (fault_class(**{name: _frozen(value) for name, value in arguments.items()}),)
 
 
 def _frozen(value: Any) -> Any:
@@ -31,8 +33,8 @@ def _frozen(value: Any) -> Any:
 def _links(command: Command) -> tuple[Fault, ...]:
     """Build the faults for a link, in one or both directions."""
     reverse = {**command, "src": command["dst"], "dst": command["src"]}
-    there = _fault(Link, command)
-    return (*there, *_fault(Link, reverse)) if command.get("both") else there
+    forward = _fault(Link, command)
+    return (*forward, *_fault(Link, reverse)) if command.get("both") else forward
 
 
 COMMANDS: dict[str, Callable[[Command], tuple[Fault, ...]]] = {
@@ -100,7 +102,9 @@ class UndoStack:
             for the status line. Call the function only after the action has finished.
         """
         with self._lock:
-            self._actions = [one for one in self._actions if one.reverse or not one.is_over]
+            self._actions = [
+                action for action in self._actions if action.reverse or not action.is_over
+            ]
             if not self._actions:
                 return None, lambda: "there is nothing to undo"
             action = self._actions.pop()
@@ -108,8 +112,14 @@ class UndoStack:
 
         def undo() -> str:
             changed = [self._cluster.apply(item) for item in action.reverse]
-            what = " ".join(filter(None, (fault.kind.replace("_", " "), fault.affected_node)))
-            return f"{what} was undone" if any(changed) else f"{what} had already been undone"
+            description = " ".join(
+                filter(None, (fault.kind.replace("_", " "), fault.affected_node))
+            )
+            return (
+                f"{description} was undone"
+                if any(changed)
+                else f"{description} had already been undone"
+            )
 
         return fault, undo
 

@@ -83,10 +83,10 @@ def when_run_again(call: Callable[[], None]) -> Callable[[], None]:
     if shell is None:
         return lambda: None
     parent = (shell.get_parent() if hasattr(shell, "get_parent") else None) or {}
-    here = parent.get("metadata", {}).get("cellId") or shell.history_manager.input_hist_raw[-1]
+    cell_id = parent.get("metadata", {}).get("cellId") or shell.history_manager.input_hist_raw[-1]
 
     def begins(cell: Any) -> None:
-        if here in (cell.cell_id, cell.raw_cell):
+        if cell_id in (cell.cell_id, cell.raw_cell):
             call()
 
     return _register("pre_run_cell", begins)

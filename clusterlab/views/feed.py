@@ -152,7 +152,7 @@ class Feed:
         action = str(content.get("do"))
         about = f"{action} {content['node']}" if "node" in content else action
 
-        def say(text: str) -> bool:
+        def notify(text: str) -> bool:
             reply({"type": "said", "text": text})
             return False
 
@@ -170,10 +170,10 @@ class Feed:
             node = None if fault is None else fault.affected_node
             changed = self._command_queues.run(node, lambda: reporting(work))
             if changed is None and node in self._starting():
-                then = "" if action in ("restart", "undo") else f", and '{about}' will follow"
-                say(f"{node} is starting{then}")
+                suffix = "" if action in ("restart", "undo") else f", and '{about}' will follow"
+                notify(f"{node} is starting{suffix}")
             elif changed is None:
-                say(f"{about}: in progress")
+                notify(f"{about}: in progress")
             return changed is not False
 
         def begin() -> bool:
@@ -182,14 +182,14 @@ class Feed:
                 return False
             if action == "undo":
                 fault, undo = self._undo_stack.plan_undo()
-                return in_turn(fault, lambda: say(undo()))
+                return in_turn(fault, lambda: notify(undo()))
             if action not in COMMANDS:
                 raise ValueError(f"there is no command {action!r}")
             if action == "restart" and content.get("node") in self._starting():
-                return say(f"{content['node']} is already starting")
+                return notify(f"{content['node']} is already starting")
             faults = COMMANDS[action](content)
             apply = self._undo_stack.plan(faults)
-            return in_turn(faults[0], lambda: apply() or say(f"{about}: nothing changed"))
+            return in_turn(faults[0], lambda: apply() or notify(f"{about}: nothing changed"))
 
         return reporting(begin)
 
@@ -234,7 +234,7 @@ class Feed:
             with self._lock:
                 limit_s = time.monotonic() - VIEW_TIMEOUT_S
                 self._closed_views |= {
-                    view for view, heard in self._views.items() if heard < limit_s
+                    view for view, last_seen_s in self._views.items() if last_seen_s < limit_s
                 }
                 self._views = {name: at for name, at in self._views.items() if at >= limit_s}
                 if not self._views:

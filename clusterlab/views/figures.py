@@ -122,7 +122,7 @@ def _box(
 
 
 def _last_index(log: Plain) -> int:
-    return int(max([log["first"] + len(log["cells"]) - 1, *(one[0] for one in log["lost"])]))
+    return int(max([log["first"] + len(log["cells"]) - 1, *(entry[0] for entry in log["lost"])]))
 
 
 def _log(log: Plain, context: Context) -> Iterator[str]:
@@ -157,19 +157,23 @@ def _log(log: Plain, context: Context) -> Iterator[str]:
 def _value(value: Plain, context: Context) -> Iterator[str]:
     siblings = context.column[context.node]
     held = {
-        name: tuple(sorted(str(one["text"]) for one in own))
+        name: tuple(sorted(str(span["text"]) for span in own))
         for name, own in context.column.items()
         if own[0]["compare"] and own[0]["text"] is not None and not context.state.nodes[name].dead
     }
     counts = Counter(held.values())
-    mine = held.get(context.node)
-    differs = mine is not None and any(n >= counts[mine] for k, n in counts.items() if k != mine)
+    own_value = held.get(context.node)
+    differs = own_value is not None and any(
+        n >= counts[own_value] for k, n in counts.items() if k != own_value
+    )
     yield _caption(value["name"] + (" ≠ others" if differs else ""), context.width)
     width = context.width / len(siblings)
-    for number, one in enumerate(siblings):
-        known = one["text"] is not None
-        style = _shade(one["shade"]) if known and one["compare"] else GRAY
-        yield _box(number * width, width - 3, style, one["text"] or "", one["version"], solid=known)
+    for number, sibling in enumerate(siblings):
+        known = sibling["text"] is not None
+        style = _shade(sibling["shade"]) if known and sibling["compare"] else GRAY
+        yield _box(
+            number * width, width - 3, style, sibling["text"] or "", sibling["version"], solid=known
+        )
 
 
 def _quorum(quorum: Plain, context: Context) -> Iterator[str]:

@@ -53,19 +53,19 @@ class ViolationDisplay:
     """The values of the relevant fields on those nodes, as short strings."""
 
     @classmethod
-    def of(cls, found: HasViolation | Trace) -> ViolationDisplay | None:
+    def of(cls, result: HasViolation | Trace) -> ViolationDisplay | None:
         """Return the violation in a report or trace, or None if there is none to show.
 
         A trace that was saved with its violation stores the violation in `meta`.
         """
-        if isinstance(found, Trace):
-            trace: Trace | None = found
-            name, explanation = found.meta.get("property"), found.meta.get("explanation", "")
+        if isinstance(result, Trace):
+            trace: Trace | None = result
+            name, explanation = result.meta.get("property"), result.meta.get("explanation", "")
         else:
-            trace, name, explanation = found.trace, found.property, found.explanation
+            trace, name, explanation = result.trace, result.property, result.explanation
         if not name or trace is None or not trace.events:
             return None
-        get_story = getattr(found, "story", None)
+        get_story = getattr(result, "story", None)
         story = (
             get_story() if get_story else explain_run(trace, property=name, explanation=explanation)
         )

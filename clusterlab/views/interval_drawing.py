@@ -80,8 +80,8 @@ class IntervalDrawing:
         self.written: dict[tuple[str, int], float] = {}
         """The x coordinate at which the last label of each lane ends."""
         lanes = [(bar.operation.client, bar.lane) for bar in chart.bars]
-        crowd = max((lanes.count(lane) for lane in set(lanes)), default=0)
-        self.width: float = min(WIDTH_MAX, max(WIDTH, GUTTER + MARGIN + 112 * crowd))
+        max_per_lane = max((lanes.count(lane) for lane in set(lanes)), default=0)
+        self.width: float = min(WIDTH_MAX, max(WIDTH, GUTTER + MARGIN + 112 * max_per_lane))
         while self.width < PAGE and any(map(self._is_truncated, chart.bars)):
             self.width = min(PAGE, self.width * 1.1)
         head, dot, rest = _clean(str(chart.verdict)).partition(". ")
@@ -304,10 +304,10 @@ class IntervalDrawing:
         """Return whether to right-align a label, and how many characters fit."""
         left, right = self._ends(bar)
         before, after = self._label_limits(bar)
-        letter = _char_width(bar)
-        wanted = letter * len(label)
+        char_width = _char_width(bar)
+        wanted = char_width * len(label)
         backwards = wanted > after - left and right - before > after - left and bar.known
-        return backwards, int((right - before if backwards else after - left) / letter)
+        return backwards, int((right - before if backwards else after - left) / char_width)
 
     def _is_truncated(self, bar: Bar) -> bool:
         label = _clean(self.labels[id(bar)])
@@ -391,7 +391,10 @@ def _theme_css() -> str:
         **{f'[fill="{pale}"]': f"fill: color-mix(in srgb, {strong} {percent}%, {ground})"
            for pale, (strong, percent) in PALE_FILLS.items()},
     }  # fmt: skip
-    return " ".join(f".clusterlab-verdict {which} {{ {how} }}" for which, how in rules.items())
+    return " ".join(
+        f".clusterlab-verdict {selector} {{ {declarations} }}"
+        for selector, declarations in rules.items()
+    )
 
 
 def _box(

@@ -86,7 +86,7 @@ class IntervalLayout:
             for bar in self.bars
             if bar.operation.outcome == "ok" and bar.operation.value is not None
         }
-        found = {}
+        labels = {}
         for bar in self.bars:
             operation, name = bar.operation, type(bar.operation.call).__name__
             label = format_call(operation.call)
@@ -94,8 +94,8 @@ class IntervalLayout:
                 label += f" → {_value(operation.value)}"
             if bar.style == "failing" and self.verdict.violation and not self.verdict.violations:
                 label += f", not {_value(self.verdict.expected_result)}"
-            found[id(bar)] = label + (" failed" if operation.outcome == "fail" else "")
-        return found
+            labels[id(bar)] = label + (" failed" if operation.outcome == "fail" else "")
+        return labels
 
 
 def _value(value: Any) -> str:
@@ -159,16 +159,16 @@ def _nearest(verdict: Verdict, operations: list[Operation]) -> list[Operation]:
     If the verdict has no `failing_operation` operation, distance is measured from the start of the
     history.
     """
-    misfit = verdict.failing_operation
+    failing = verdict.failing_operation
     shown = verdict.violations[0].operations if verdict.violations else ()
-    start_ms = operations[0].invoked_ms if misfit is None else misfit.invoked_ms
-    keys = {_key(op) for op in shown} if shown else {None if misfit is None else _key(misfit)}
+    start_ms = operations[0].invoked_ms if failing is None else failing.invoked_ms
+    keys = {_key(op) for op in shown} if shown else {None if failing is None else _key(failing)}
 
     def rank(operation: Operation) -> tuple[bool, bool, float]:
-        required = operation is misfit or any(operation is op for op in shown)
-        other = misfit is not None and _key(operation) not in keys
+        required = operation is failing or any(operation is op for op in shown)
+        other = failing is not None and _key(operation) not in keys
         distance_ms = abs(operation.invoked_ms - start_ms)
-        if misfit is not None and operation.invoked_ms > (misfit.returned_ms or start_ms):
+        if failing is not None and operation.invoked_ms > (failing.returned_ms or start_ms):
             distance_ms *= 6  # later operations rarely explain the violation
         return not required, other, distance_ms
 
@@ -228,8 +228,8 @@ def _place_moments(chart: IntervalLayout) -> None:
             bar.moment_ms = (low + high) / 2
             continue
         # Spread out operations that share a time range, so that their numbers don't overlap.
-        alike = [i for i, other in enumerate(ranges) if other == (low, high)]
-        share = (alike.index(position) + 1) / (len(alike) + 1)
+        same_range = [i for i, other in enumerate(ranges) if other == (low, high)]
+        share = (same_range.index(position) + 1) / (len(same_range) + 1)
         bar.moment_ms = low + (high - low) * share
 
 
@@ -242,13 +242,13 @@ def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPerio
     A crash lasts until the node restarts, and a partition until it heals. Faults that are still
     active end at `last_ms`.
     """
-    found: list[FaultPeriod] = []
+    periods: list[FaultPeriod] = []
     active: dict[Any, tuple[str, float]] = {}
 
     def end(key: Any, at_ms: float) -> None:
         if key in active:
             words, start_ms = active.pop(key)
-            found.append(FaultPeriod(words, start_ms, at_ms, is_network=key[0] == "net"))
+            periods.append(FaultPeriod(words, start_ms, at_ms, is_network=key[0] == "net"))
 
     def begin(key: Any, words: str, at_ms: float) -> None:
         if key not in active or active[key][0] != words:  # otherwise, it just continues
@@ -264,7 +264,7 @@ def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPerio
             case "restart":
                 end(("kill", node), at_ms)
                 if fault_of(event, Restart).disk == "lose":
-                    found.append(FaultPeriod(f"{node} lost its disk", at_ms, None))
+                    periods.append(FaultPeriod(f"{node} lost its disk", at_ms, None))
             case "pause":
                 begin(("pause", node), f"{node} is paused", at_ms)
             case "resume":
@@ -285,10 +285,10 @@ def fault_periods(faults: Iterable[AnyEvent], last_ms: float) -> list[FaultPerio
                 for key in [key for key in active if key[0] == "net"]:
                     end(key, at_ms)
             case "skew":
-                found.append(FaultPeriod(f"{node}'s clock is skewed", at_ms, None))
+                periods.append(FaultPeriod(f"{node}'s clock is skewed", at_ms, None))
     for key in list(active):
         end(key, last_ms)
-    return sorted(found, key=lambda strip: strip.start_ms)
+    return sorted(periods, key=lambda strip: strip.start_ms)
 
 
 def _sides(groups: Iterable[Iterable[NodeId]]) -> str:

@@ -55,8 +55,8 @@ def lay_out(
     points = [at[name] for name in servers]
     near = min((math.dist(a, b) for i, a in enumerate(points) for b in points[:i]), default=width)
     radius = max(6.0, min(28.0, 0.36 * near - 2))
-    walls = voronoi({name: at[name] for name in servers}, groups, width, height)
-    return Layout(at, radius, walls, boxes, arrangement.label_sides, arrangement.curvature, fixed)
+    lines = voronoi({name: at[name] for name in servers}, groups, width, height)
+    return Layout(at, radius, lines, boxes, arrangement.label_sides, arrangement.curvature, fixed)
 
 
 def _ring(servers: Sequence[NodeId], groups: Sequence[Sequence[NodeId]]) -> dict[NodeId, Point]:
@@ -67,7 +67,7 @@ def _ring(servers: Sequence[NodeId], groups: Sequence[Sequence[NodeId]]) -> dict
     slots: list[NodeId | None] = [*servers]
     first = -math.pi if len(servers) == PAIR else -math.pi / 2
     if len(sides) > 1 and sum(map(len, sides)) == len(servers):
-        slots = [one for side in sides for one in (*side, None)]  # a gap for the wall
+        slots = [member for side in sides for member in (*side, None)]  # a gap for the wall
         first = math.pi * (1 - (len(sides[0]) - 1) / len(slots))
     turns = {n: first + 2 * math.pi * i / len(slots) for i, n in enumerate(slots) if n is not None}
     return {
@@ -136,17 +136,17 @@ def voronoi(
     """The edges of the nodes' Voronoi diagram that separate nodes of different groups."""
     side = {name: i for i, group in enumerate(groups) for name in group}
     names = [name for name in positions if name in side]
-    walls: list[tuple[Point, Point]] = []
-    for i, one in enumerate(names):
+    lines: list[tuple[Point, Point]] = []
+    for i, first in enumerate(names):
         for other in names[:i]:
-            if side[one] == side[other]:
+            if side[first] == side[other]:
                 continue
-            (ax, ay), (bx, by) = positions[one], positions[other]
+            (ax, ay), (bx, by) = positions[first], positions[other]
             x, y, dx, dy = (ax + bx) / 2, (ay + by) / 2, ay - by, bx - ax
             # Find the visible part of the bisector on which no other node is nearer than these two.
             bounds = [(dx, width - 10 - x), (-dx, x - 10), (dy, height - 10 - y), (-dy, y - 10)]
             for name in names:
-                if name not in (one, other):
+                if name not in (first, other):
                     cx, cy = positions[name]
                     slope = 2 * (dx * (cx - ax) + dy * (cy - ay))
                     room = cx * cx + cy * cy - ax * ax - ay * ay
@@ -160,5 +160,5 @@ def voronoi(
                 elif room < 0:
                     high = -math.inf
             if low < high:
-                walls.append(((x + low * dx, y + low * dy), (x + high * dx, y + high * dy)))
-    return walls
+                lines.append(((x + low * dx, y + low * dy), (x + high * dx, y + high * dy)))
+    return lines

@@ -38,9 +38,9 @@ RECORDED_LIMIT = 200_000
 @cache
 def script(entry: str = "cluster_view") -> str:
     """Return the module `js/<entry>.js` with all of its imports, as `make bundle` built it."""
-    looks = json.dumps(for_browser(), separators=(",", ":"))
+    palette = json.dumps(for_browser(), separators=(",", ":"))
     bundle = (HERE / "bundles" / f"{entry}.js").read_text(encoding="utf-8")
-    return f"const LOOKS = {looks};\n{bundle}"
+    return f"const LOOKS = {palette};\n{bundle}"
 
 
 @cache

@@ -57,10 +57,10 @@ def brief(value: Any) -> str:
 def format_call(operation: Any) -> str:
     """Format an operation as a call, omitting trailing default arguments: `Put('x', 1)`."""
     if is_dataclass(operation) and not isinstance(operation, type):
-        given = [(getattr(operation, f.name), f.default) for f in fields(operation)]
-        while given and given[-1][0] == given[-1][1]:
-            given.pop()
-        inside = ", ".join(_short.repr(value) for value, _ in given)
+        arguments = [(getattr(operation, f.name), f.default) for f in fields(operation)]
+        while arguments and arguments[-1][0] == arguments[-1][1]:
+            arguments.pop()
+        inside = ", ".join(_short.repr(value) for value, _ in arguments)
         return truncate(f"{type(operation).__name__}({inside})")
     return brief(operation)
 
@@ -88,13 +88,13 @@ def describe_link_faults(link: Link) -> list[str]:
 def _sent(d: SendData) -> dict[str, Any]:
     msg = d["msg"]
     delay_ms = d.get("delay_ms")
-    slim = {
+    data = {
         "dst": d["dst"],
         "type": type_of(msg),
         "text": brief(msg),
         "delay_ms": None if delay_ms is None else round(delay_ms, 3),
     }
-    return {**slim, "reordered": True} if d.get("reordered") else slim
+    return {**data, "reordered": True} if d.get("reordered") else data
 
 
 def label_of(shown: StateData) -> str:
@@ -191,7 +191,7 @@ def record(event: AnyEvent) -> dict[str, Any] | None:
     """Convert an event to a dict for the browser, or return None if views don't show it."""
     if is_external(event):
         return None
-    slim = {
+    convert = {
         "seq": event.seq,
         "at_ms": round(event.at_ms, 3),
         "node": event.node,
@@ -205,5 +205,5 @@ def record(event: AnyEvent) -> dict[str, Any] | None:
 
 def records_json(events: Iterable[AnyEvent]) -> str:
     """The records of these events, as one JSON array."""
-    slim = [r for r in map(record, events) if r is not None]
-    return json.dumps(slim, ensure_ascii=False, separators=(",", ":"))
+    converted = [r for r in map(record, events) if r is not None]
+    return json.dumps(converted, ensure_ascii=False, separators=(",", ":"))

@@ -279,14 +279,14 @@ def describe_state(state: State) -> str:
     servers = [state.nodes[name] for name in state.servers]
     count = NUMBERS[len(servers)] if len(servers) < len(NUMBERS) else str(len(servers))
     start = f"{count} node{'' if len(servers) == 1 else 's'} at {state.at_ms:,.0f} ms"
-    said = [_describe_leaders(state, servers)]
-    said.append(_describe_group([n.name for n in servers if n.dead], "down"))
-    said.append(_describe_group([n.name for n in servers if n.health == "paused"], "paused"))
-    said.append(_describe_group([n.name for n in servers if n.isolated], "isolated"))
+    parts = [_describe_leaders(state, servers)]
+    parts.append(_describe_group([n.name for n in servers if n.dead], "down"))
+    parts.append(_describe_group([n.name for n in servers if n.health == "paused"], "paused"))
+    parts.append(_describe_group([n.name for n in servers if n.isolated], "isolated"))
     if state.groups:
         sides = " | ".join(", ".join(group) for group in state.groups)
-        said.append(f"the network is partitioned: {sides}")
-    inside = "; ".join(filter(None, said))
+        parts.append(f"the network is partitioned: {sides}")
+    inside = "; ".join(filter(None, parts))
     return f"{start}: {inside}." if inside else f"{start}."
 
 
@@ -329,10 +329,10 @@ def _count_role(count: int, role: str) -> str:
     return f"{count} {role}s"
 
 
-def _describe_group(names: list[NodeId], what: str) -> str:
+def _describe_group(names: list[NodeId], predicate: str) -> str:
     if len(names) < 2:
-        return f"{names[0]} is {what}" if names else ""
-    return f"{', '.join(names[:-1])} and {names[-1]} are {what}"
+        return f"{names[0]} is {predicate}" if names else ""
+    return f"{', '.join(names[:-1])} and {names[-1]} are {predicate}"
 
 
 def node_headline(node: NodeState) -> str:
@@ -340,8 +340,11 @@ def node_headline(node: NodeState) -> str:
     if node.dead:
         return "crashed"
     # Many labels already include the epoch under another name, such as "view 3".
-    told = re.search(rf"[A-Za-z] {re.escape(str(node.epoch))}(\D|$)", node.label)
-    words = [node.role or "", f"epoch {node.epoch}" if node.epoch is not None and not told else ""]
+    in_label = re.search(rf"[A-Za-z] {re.escape(str(node.epoch))}(\D|$)", node.label)
+    words = [
+        node.role or "",
+        f"epoch {node.epoch}" if node.epoch is not None and not in_label else "",
+    ]
     words += ["paused" if node.paused else "", "isolated" if node.isolated else ""]
     return " · ".join(filter(None, words))
 

@@ -122,8 +122,8 @@ def _summary(report: Report, graph: StateGraph) -> str:
 
 def _draw_edges(figure: Chart, graph: StateGraph, positions: Sequence[Position]) -> None:
     path = list(zip(graph.path, graph.path[1:], strict=False))
-    onward = [(edge.source, edge.target) for edge in graph.edges]
-    _line(figure, onward, positions, "transition", {"color": "#B8BEC6", "width": 1})
+    pairs = [(edge.source, edge.target) for edge in graph.edges]
+    _line(figure, pairs, positions, "transition", {"color": "#B8BEC6", "width": 1})
     if path:
         _line(figure, path, positions, "path", {"color": GAP, "width": 4})
     moves = {(edge.source, edge.target): edge.moves for edge in graph.edges}
@@ -190,7 +190,7 @@ def _draw_states(
         else:
             kind = "not expanded" if index in graph.open else "state"
         kinds.setdefault(kind, []).append(index)
-    looks = {
+    styles = {
         "state": ("#56B4E9", "circle"),
         "initial state": ("#009E73", "square"),
         "not expanded": ("#CC79A7", "circle-open"),
@@ -198,7 +198,7 @@ def _draw_states(
     }
     first = graph.states[0]
     for kind, group in kinds.items():
-        color, symbol = looks.get(kind, (GAP, "x"))
+        color, symbol = styles.get(kind, (GAP, "x"))
         figure.add_scatter(
             x=[positions[index][0] for index in group],
             y=[positions[index][1] for index in group],

@@ -13,8 +13,8 @@ def element(name: str, inside: str = "", /, **attributes: object) -> str:
 
     Attributes that are None are omitted, and `stroke_width` becomes `stroke-width`.
     """
-    given = {k.rstrip("_").replace("_", "-"): v for k, v in attributes.items() if v is not None}
-    quoted = "".join(f" {k}={quoteattr(_number(v))}" for k, v in given.items())
+    present = {k.rstrip("_").replace("_", "-"): v for k, v in attributes.items() if v is not None}
+    quoted = "".join(f" {k}={quoteattr(_number(v))}" for k, v in present.items())
     return f"<{name}{quoted}>{inside}</{name}>" if inside else f"<{name}{quoted}/>"
 
 

@@ -109,20 +109,22 @@ class FieldHistory:
                 "changes": self._changes[first:last] if ready else [],
             }
 
-    def answer(self, asked: Mapping[str, Any]) -> dict[str, JSON]:
+    def answer(self, request: Mapping[str, Any]) -> dict[str, JSON]:
         """Build the reply to a view's request for a window."""
-        found = self.window(int(asked["from"]), int(asked["until"]), base=not asked.get("onwards"))
-        return {"type": "values", "to": asked["view"], **found}
+        window = self.window(
+            int(request["from"]), int(request["until"]), base=not request.get("onwards")
+        )
+        return {"type": "values", "to": request["view"], **window}
 
     def saved(self, start: int) -> dict[str, JSON]:
         """Return the changes to store in a saved page.
 
         The result starts at event `start` and contains at most SAVED_MAX changes.
         """
-        found = self.window(start, len(self._trace), None)
-        kept = found["changes"][:SAVED_MAX]
-        until = found["until"] if len(kept) == len(found["changes"]) else kept[-1].seq + 1
-        return {**found, "changes": kept, "until": until}
+        window = self.window(start, len(self._trace), None)
+        kept = window["changes"][:SAVED_MAX]
+        until = window["until"] if len(kept) == len(window["changes"]) else kept[-1].seq + 1
+        return {**window, "changes": kept, "until": until}
 
     def _kinds(self) -> dict[str, str]:
         """Return where each field is stored: `disk` or `memory`."""
@@ -136,11 +138,13 @@ class FieldHistory:
         return kinds
 
     def _follow(self, end: int, budget_s: float | None) -> None:
-        begun = time.perf_counter()
+        start_s = time.perf_counter()
         steps = self._walk.until(end)
-        while some := list(islice(steps, CHUNK)):
-            self._changes += [change for seen in some if (change := self._change(seen)) is not None]
-            if budget_s is not None and time.perf_counter() - begun > budget_s:
+        while chunk := list(islice(steps, CHUNK)):
+            self._changes += [
+                change for seen in chunk if (change := self._change(seen)) is not None
+            ]
+            if budget_s is not None and time.perf_counter() - start_s > budget_s:
                 return
 
     def _change(self, seen: NodeState) -> FieldChange | None:
@@ -217,7 +221,11 @@ def _as_json(old: Any, new: Any, start: int) -> JSON:
         pairs = zip(before.entries, log.entries, strict=False)
         shorter = min(len(before.entries), len(log.entries))
         keep = next((at for at, (a, b) in enumerate(pairs) if a is not b and a != b), shorter)
-    return {"start": log.start, "keep": keep, "cells": [_cell(one) for one in log.entries[keep:]]}
+    return {
+        "start": log.start,
+        "keep": keep,
+        "cells": [_cell(entry) for entry in log.entries[keep:]],
+    }
 
 
 def _cell(entry: Any) -> JSON:
@@ -229,8 +237,8 @@ def _cell(entry: Any) -> JSON:
 def _plain(marks: Mapping[str, Mapping[str, int]]) -> dict[str, dict[str, int]]:
     """Return the marks without `start`, which is an offset rather than a position."""
     return {
-        field: {word: count for word, count in some.items() if word != "start"}
-        for field, some in marks.items()
+        field: {word: count for word, count in field_marks.items() if word != "start"}
+        for field, field_marks in marks.items()
     }
 
 

@@ -62,18 +62,21 @@ def workspace_around(folder: Path) -> Path | None:
 
     If this folder is itself `my-labs`, return it.
     """
-    return next((one for one in (folder, *folder.parents) if one.name == WORKSPACE_NAME), None)
+    return next(
+        (ancestor for ancestor in (folder, *folder.parents) if ancestor.name == WORKSPACE_NAME),
+        None,
+    )
 
 
 def _workspace(labs: Path) -> Path:
     """Return the folder for the learner's copies, creating it if necessary."""
     tried = []
-    for place in _workspace_locations(labs):
-        tried.append(str(place))
+    for location in _workspace_locations(labs):
+        tried.append(str(location))
         with suppress(OSError):
-            place.mkdir(parents=True, exist_ok=True)
-            if os.access(place, os.W_OK):
-                return place
+            location.mkdir(parents=True, exist_ok=True)
+            if os.access(location, os.W_OK):
+                return location
     raise ScenarioError(
         f"Can't create a folder for your copies at {' or '.join(tried)}. "
         "Free some disk space, or run this in a folder that you can write to."
@@ -84,7 +87,7 @@ def existing_workspace() -> Path | None:
     """Return the folder that holds the learner's copies, or None if it doesn't exist yet."""
     with suppress(OSError, ScenarioError):
         known = (workspace_around(Path.cwd()), *_workspace_locations(labs_folder()))
-        return next((one for one in known if one is not None and one.is_dir()), None)
+        return next((name for name in known if name is not None and name.is_dir()), None)
     return None
 
 
@@ -102,12 +105,12 @@ def _workspace_locations(labs: Path) -> Iterator[Path]:
 def find_lab(labs: Path, name: str) -> Path:
     """Return the only lab whose name starts with `name`. `9` and `09` refer to the same lab."""
     name = name.zfill(2) if name.isdecimal() else name
-    found = [path for path in _labs(labs) if path.stem.startswith(name)]
-    if len(found) != 1:
-        names = ", ".join(path.stem for path in found or _labs(labs))
-        problem = "Several labs start" if found else "No lab starts"
+    matches = [path for path in _labs(labs) if path.stem.startswith(name)]
+    if len(matches) != 1:
+        names = ", ".join(path.stem for path in matches or _labs(labs))
+        problem = "Several labs start" if matches else "No lab starts"
         raise ScenarioError(f"{problem} with {name!r}. Choose one of {names}.")
-    return found[0]
+    return matches[0]
 
 
 def lab_names() -> list[str]:
@@ -125,21 +128,21 @@ def copy_lab(name: str, *, fresh: bool = False, to: Path | None = None) -> Path:
     """
     labs = labs_folder()
     lab = find_lab(labs, name)
-    desk = (
+    workspace = (
         _workspace(labs)
         if to is None
         else workspace_around(to.resolve()) or to.resolve() / WORKSPACE_NAME
     )
-    copy = desk / lab.relative_to(labs)
+    copy = workspace / lab.relative_to(labs)
     # A full disk can leave an empty file behind. Such a file doesn't count as a copy.
     exists = copy.exists() and copy.stat().st_size > 0
     if exists and not fresh:
         with suppress(OSError):  # the lab is usable without them
-            _copy_linked_files(lab, desk, update=False)
+            _copy_linked_files(lab, workspace, update=False)
         return copy
     try:
         copy.parent.mkdir(parents=True, exist_ok=True)
-        _copy_linked_files(lab, desk, update=True)
+        _copy_linked_files(lab, workspace, update=True)
         _write(copy.parent / DIGEST_FILE, _digest(lab))
         _write(copy, lab.read_bytes(), keep=exists)
     except OSError as error:
@@ -156,10 +159,10 @@ def linked_files(lab: Path) -> list[Path]:
     return [*sorted(lab.parent.glob(FIGURES)), *pages]
 
 
-def _copy_linked_files(lab: Path, desk: Path, *, update: bool) -> None:
+def _copy_linked_files(lab: Path, workspace: Path, *, update: bool) -> None:
     """Copy the linked files that are missing, and with `update` also those that differ."""
     for original in linked_files(lab):
-        copy, content = desk / original.relative_to(lab.parents[1]), original.read_bytes()
+        copy, content = workspace / original.relative_to(lab.parents[1]), original.read_bytes()
         if not copy.exists() or (update and copy.read_bytes() != content):
             copy.parent.mkdir(exist_ok=True)
             _write(copy, content, keep=copy.exists())
@@ -232,14 +235,16 @@ def jupyter_command(notebook: Path, *, port: int | None = None, browser: bool = 
         raise ScenarioError(
             "JupyterLab is not installed. Run `make setup` or `pip install jupyterlab`."
         )
-    desk = notebook.parents[1]
-    workspace = _write_jupyter_layout(desk, notebook.relative_to(desk).as_posix())
+    workspace_folder = notebook.parents[1]
+    workspace = _write_jupyter_layout(
+        workspace_folder, notebook.relative_to(workspace_folder).as_posix()
+    )
     command = [sys.executable, "-m", "jupyter", "lab", "--ServerApp.ip=127.0.0.1"]
     command += [  # override the learner's own Jupyter settings
-        f"--ServerApp.root_dir={desk}",
-        *(f"--{manager}.{option}={desk}" for manager in MANAGERS for option in FOLDERS),
+        f"--ServerApp.root_dir={workspace_folder}",
+        *(f"--{manager}.{option}={workspace_folder}" for manager in MANAGERS for option in FOLDERS),
         f"--LabApp.default_url=/lab/workspaces/{workspace}",
-        f"--LabApp.workspaces_dir={desk / JUPYTER_WORKSPACES}",
+        f"--LabApp.workspaces_dir={workspace_folder / JUPYTER_WORKSPACES}",
     ]
     command.append("--LabApp.extension_manager=readonly")  # the default manager goes online
     if (files := Path(sys.prefix, "share", "jupyter", "lab")).is_dir():
@@ -264,7 +269,7 @@ def _is_wsl() -> bool:
     return "WSL_DISTRO_NAME" in os.environ or "microsoft" in platform.release().lower()
 
 
-def _write_jupyter_layout(desk: Path, path: str) -> str:
+def _write_jupyter_layout(workspace_folder: Path, path: str) -> str:
     """Write a JupyterLab workspace that shows this notebook and the folder of all labs.
 
     Opening the notebook by its URL would show only that notebook's folder. Each notebook gets its
@@ -284,23 +289,26 @@ def _write_jupyter_layout(desk: Path, path: str) -> str:
     }
     name = f"clusterlab-{sha256(path.encode()).hexdigest()[:8]}"
     workspace = json.dumps({"data": begin, "metadata": {"id": name}})
-    WorkspacesManager(str(desk / JUPYTER_WORKSPACES)).save(name, workspace)
+    WorkspacesManager(str(workspace_folder / JUPYTER_WORKSPACES)).save(name, workspace)
     return name
 
 
-def jupyter_environment(desk: Path) -> dict[str, str]:
+def jupyter_environment(workspace: Path) -> dict[str, str]:
     """Return the environment for JupyterLab, with announcements and update checks turned off.
 
-    If the home folder isn't writable, Jupyter keeps its settings in `desk`.
+    If the home folder isn't writable, Jupyter keeps its settings in `workspace`.
     """
-    here = str(Path(__file__).parent / "jupyter")
+    config_folder = str(Path(__file__).parent / "jupyter")
     others = os.environ.get("JUPYTER_CONFIG_PATH")
-    found = {**os.environ, "JUPYTER_CONFIG_PATH": f"{here}{os.pathsep}{others}" if others else here}
-    found.pop("JUPYTERLAB_DIR", None)  # it would point to another installation
+    environment = {
+        **os.environ,
+        "JUPYTER_CONFIG_PATH": f"{config_folder}{os.pathsep}{others}" if others else config_folder,
+    }
+    environment.pop("JUPYTERLAB_DIR", None)  # it would point to another installation
     if not os.access(Path.home(), os.W_OK):
-        found["HOME"] = str(desk / ".home")
-        Path(found["HOME"]).mkdir(exist_ok=True)
-    return found
+        environment["HOME"] = str(workspace / ".home")
+        Path(environment["HOME"]).mkdir(exist_ok=True)
+    return environment
 
 
 def _is_free(port: int) -> bool:

@@ -129,7 +129,11 @@ def records_of(kind: Kind) -> list[tuple[datetime, str, Any]]:
 
     Options are given as their positions in release b263d25. Use `chosen_options` to get names.
     """
-    return [(at, one["name"], one["value"]) for at, one in _all_records() if one["did"] == kind]
+    return [
+        (at, record["name"], record["value"])
+        for at, record in _all_records()
+        if record["did"] == kind
+    ]
 
 
 def _all_records() -> list[tuple[datetime, dict[str, Any]]]:
@@ -138,7 +142,7 @@ def _all_records() -> list[tuple[datetime, dict[str, Any]]]:
     copies = sorted(own.parent.glob("progress*.jsonl")) if own.name == FILE else []
     if not os.environ.get(VARIABLE):
         copies.append(_home() / FILE)
-    found: list[tuple[datetime, dict[str, Any]]] = []
+    records: list[tuple[datetime, dict[str, Any]]] = []
     for path in dict.fromkeys([own, *copies]):
         try:
             notes = _with_times(list(parse_records(read_text(path, errors="replace"))))
@@ -149,10 +153,13 @@ def _all_records() -> list[tuple[datetime, dict[str, Any]]]:
                 f"The progress saved in {path} could not be read ({error.strerror}).\n"
             )
             continue
-        known = {repr(one) for _, one in found}
-        found = [*(note for note in notes if repr(note[1]) not in known), *found]
+        known = {repr(record) for _, record in records}
+        records = [*(note for note in notes if repr(note[1]) not in known), *records]
     now = datetime.now(UTC)
-    return [*sorted(found, key=itemgetter(0)), *((now, one) for one in with_options(_unsaved))]
+    return [
+        *sorted(records, key=itemgetter(0)),
+        *((now, option) for option in with_options(_unsaved)),
+    ]
 
 
 def _with_times(notes: list[dict[str, Any]]) -> list[tuple[datetime, dict[str, Any]]]:
@@ -160,15 +167,15 @@ def _with_times(notes: list[dict[str, Any]]) -> list[tuple[datetime, dict[str, A
 
     Otherwise, a question that was answered "in 2099" wouldn't come up for review until that year.
     """
-    later, found = datetime.now(UTC), []
-    for one in reversed(notes):
+    later, records = datetime.now(UTC), []
+    for note in reversed(notes):
         try:
-            at = datetime.fromisoformat(str(one.get("at"))).astimezone(UTC)
+            at = datetime.fromisoformat(str(note.get("at"))).astimezone(UTC)
         except (OverflowError, ValueError):
             at = later
         later = at if EARLIEST_TIME <= at <= later else later
-        found.append((later, one))
-    return found[::-1]
+        records.append((later, note))
+    return records[::-1]
 
 
 def parse_records(text: str) -> Iterator[dict[str, Any]]:

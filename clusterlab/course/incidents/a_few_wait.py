@@ -27,8 +27,8 @@ def log_hot_threads(scene: Scene) -> None:
         lambda event: event.at_ms > scene.now_ms - 1_000, reversed(scene.cluster.trace.events)
     )
     recent = [event.data["operation"] for event in newest if event.kind == "invoke"]
-    most = Counter(getattr(work, "key", None) for work in recent).most_common(3)
-    top = ", ".join(f"thread {key} ({times})" for key, times in most)
+    hottest = Counter(getattr(work, "key", None) for work in recent).most_common(3)
+    top = ", ".join(f"thread {key} ({times})" for key, times in hottest)
     scene.log("lb", f"{len(recent)} req/s; top keys: {top}")
 
 

@@ -20,10 +20,10 @@ PATCHED = "shutting down: host is rebooting for patching"
 def patch(scene: Scene) -> None:
     """Reboot the hosts one at a time. Flags in `stopped` select the placement and the downtime."""
     hosts = APART if "apart" in scene.stopped else TOGETHER
-    away_ms = 2_000 if "quick" in scene.stopped else 3_000
+    downtime_ms = 2_000 if "quick" in scene.stopped else 3_000
     for number, servers in enumerate(hosts):
-        begin_ms = number * (away_ms + 500)
-        scene.later([(begin_ms, partial(reboot, servers=servers, away_ms=away_ms))])
+        begin_ms = number * (downtime_ms + 500)
+        scene.later([(begin_ms, partial(reboot, servers=servers, downtime_ms=downtime_ms))])
 
 
 def hang_reboot(scene: Scene) -> None:
@@ -32,10 +32,10 @@ def hang_reboot(scene: Scene) -> None:
         scene.do(Kill(name))
 
 
-def reboot(scene: Scene, servers: tuple[str, ...], away_ms: float) -> None:
+def reboot(scene: Scene, servers: tuple[str, ...], downtime_ms: float) -> None:
     for name in servers:
         scene.log(name, PATCHED)
-        restart(name, after_ms=away_ms)(scene)
+        restart(name, after_ms=downtime_ms)(scene)
 
 
 def scene(seed: int) -> Scene:

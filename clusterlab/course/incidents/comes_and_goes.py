@@ -35,8 +35,8 @@ def publish(scene: Scene) -> None:
     if "files" in scene.stopped:
         return
     number = round(scene.now_ms / EVERY_MS)
-    doubled = number % 4 in (2, 3) or "half" in scene.stopped
-    lines = LINES_DOUBLED if doubled else LINES
+    is_doubled = number % 4 in (2, 3) or "half" in scene.stopped
+    lines = LINES_DOUBLED if is_doubled else LINES
     push_config(scene, Version(number, broken=lines > LINES_MAX))
     for name in SERVERS:
         scene.log(name, f"received config v{number} from db{number % 4 + 1} ({lines} rules)")

@@ -29,13 +29,13 @@ def save_then_read(user: str) -> Workload:
 def stale_reads(scene: Scene) -> Collection[Operation]:
     """Find the reads that didn't return the user's own latest write."""
     saved: dict[str, object] = {}
-    found = []
-    for one in scene.history:
-        if isinstance(one.call, Put):
-            saved[one.client] = one.call.value
-        elif one.outcome == "ok" and one.value != saved.get(one.client):
-            found.append(one)
-    return found
+    stale = []
+    for operation in scene.history:
+        if isinstance(operation.call, Put):
+            saved[operation.client] = operation.call.value
+        elif operation.outcome == "ok" and operation.value != saved.get(operation.client):
+            stale.append(operation)
+    return stale
 
 
 def scene(seed: int) -> Scene:

@@ -45,13 +45,13 @@ def edit(scene: Scene) -> None:
 def lost_edits(scene: Scene) -> Collection[Operation]:
     """Find the reads that didn't return the latest write."""
     saved: dict[str, object] = {}
-    found = []
-    for one in scene.history:
-        if isinstance(one.call, Put):
-            saved[one.call.key] = one.call.value
-        elif isinstance(one.call, Get) and one.value != saved.get(one.call.key):
-            found.append(one)
-    return found
+    lost = []
+    for operation in scene.history:
+        if isinstance(operation.call, Put):
+            saved[operation.call.key] = operation.call.value
+        elif isinstance(operation.call, Get) and operation.value != saved.get(operation.call.key):
+            lost.append(operation)
+    return lost
 
 
 def scene(seed: int) -> Scene:

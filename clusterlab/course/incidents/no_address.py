@@ -25,8 +25,8 @@ def lookups(_: str) -> Workload:
 def address(scene: Scene) -> int | None:
     """The number of the active plan, or None if that plan has been deleted."""
     machine = scene.cluster.state(scene.cluster.leader() or "n1").get("machine") or {}
-    found: int | None = machine.get(KEY)
-    return found
+    plan: int | None = machine.get(KEY)
+    return plan
 
 
 def newest(scene: Scene) -> int:
@@ -55,8 +55,8 @@ def write(scene: Scene, worker: str, seen: int, plan: int) -> None:
     """Write the plan to the record, and schedule the cleanup of old plans."""
     if "workers" in scene.stopped:
         return
-    careful = "condition" in scene.stopped
-    operation: Message = CompareAndSet(KEY, seen, plan) if careful else Put(KEY, plan)
+    is_conditional = "condition" in scene.stopped
+    operation: Message = CompareAndSet(KEY, seen, plan) if is_conditional else Put(KEY, plan)
     scene.cluster.submit(worker, operation)
     scene.log(worker, f"applying plan {plan}; deleting plans older than {newest(scene) - KEPT}")
     scene.later([(40, clean_up)])
@@ -70,7 +70,11 @@ def clean_up(scene: Scene) -> None:
 
 def empty_lookups(scene: Scene) -> Collection[Operation]:
     """Find the lookups that returned no address."""
-    return [one for one in scene.history if isinstance(one.call, Get) and one.value is None]
+    return [
+        operation
+        for operation in scene.history
+        if isinstance(operation.call, Get) and operation.value is None
+    ]
 
 
 def late(worker: str) -> Callable[[Scene], None]:
@@ -101,12 +105,12 @@ def repair_manually(scene: Scene) -> None:
 def workers_on(*words: str) -> Callable[[Scene], None]:
     """Return an action that writes the latest plan and re-enables the workers with these flags."""
 
-    def happens(scene: Scene) -> None:
+    def step(scene: Scene) -> None:
         scene.cluster.submit("w1", Put(KEY, newest(scene)))
         scene.later([(100, lambda scene: scene.stopped.clear())])
         scene.later([(110, lambda scene: scene.stopped.update(words))])
 
-    return happens
+    return step
 
 
 INCIDENT = Incident.from_toml(

@@ -87,8 +87,8 @@ def both(*happenings: Action) -> Callable[[Scene], None]:
     """Return an action that performs several actions in order."""
 
     def action(scene: Scene) -> None:
-        for one in happenings:
-            scene.do(one)
+        for happening in happenings:
+            scene.do(happening)
 
     return action
 

@@ -25,18 +25,18 @@ ERROR_TEXT = {
 def users(trace: Trace, within_ms: float, width: int = 60, bars: str = BARS) -> str:
     """Chart the total and successful requests per second, followed by latency and errors."""
     history = History.of(trace)
-    last = int(max((one.invoked_ms for one in history), default=0) // 1000)
+    last = int(max((operation.invoked_ms for operation in history), default=0) // 1000)
     seconds = [
         ServiceStats.of(history, since_ms=at * 1000, until_ms=(at + 1) * 1000, within_ms=within_ms)
         for at in range(max(0, last + 1 - width), last)
     ]
-    most = max((one.offered for one in seconds), default=1)
-    asked = "".join(_bar(one.offered, most, bars) for one in seconds)
-    answered = "".join(_bar(one.good, most, bars) for one in seconds)
+    peak = max((second.offered for second in seconds), default=1)
+    offered = "".join(_bar(second.offered, peak, bars) for second in seconds)
+    answered = "".join(_bar(second.good, peak, bars) for second in seconds)
     lines = [
-        f"requests {asked}",
+        f"requests {offered}",
         f"OK       {answered}",
-        f"Each column is 1 s, and a full bar is {most} req/s.",
+        f"Each column is 1 s, and a full bar is {peak} req/s.",
     ]
     if seconds:
         lines.append(
@@ -58,9 +58,9 @@ def errors(trace: Trace) -> str:
     history = History.of(trace)
     end_ms = trace.events[-1].at_ms if trace.events else 0.0
     reasons = Counter(
-        str(one.value or "no answer")
-        for one in history
-        if one.outcome != "ok" and (one.returned_ms or 0) > end_ms - RECENT_MS
+        str(operation.value or "no answer")
+        for operation in history
+        if operation.outcome != "ok" and (operation.returned_ms or 0) > end_ms - RECENT_MS
     )
     summary = ", ".join(
         f"{ERROR_TEXT.get(reason, reason)} ({count:,} {'request' if count == 1 else 'requests'})"
@@ -69,33 +69,33 @@ def errors(trace: Trace) -> str:
     return f"Errors in the last {RECENT_MS // 1000} s: {summary or 'none'}."
 
 
-def _bar(count: int, most: int, bars: str) -> str:
-    return bars[-(-count * (len(bars) - 1) // max(1, most))]
+def _bar(count: int, peak: int, bars: str) -> str:
+    return bars[-(-count * (len(bars) - 1) // max(1, peak))]
 
 
-def messages(film: Trace) -> Table:
+def messages(recording: Trace) -> Table:
     """Count the messages sent and lost between each pair of nodes, by message type."""
-    clients = set(film.meta["clients"])
+    clients = set(recording.meta["clients"])
 
     def name(node: str | None) -> str:
         return "users" if node in clients else str(node)
 
     sent: Counter[tuple[str, str]] = Counter()
     lost: Counter[tuple[str, str]] = Counter()
-    for event in film:
+    for event in recording:
         if event.kind not in ("send", "drop"):
             continue
         if event.kind == "drop":
-            way = f"{name(event.data['src'])} to {name(event.node)}"
+            link = f"{name(event.data['src'])} to {name(event.node)}"
         else:
-            way = f"{name(event.node)} to {name(event.data['dst'])}"
+            link = f"{name(event.node)} to {name(event.data['dst'])}"
         count = sent if event.kind == "send" else lost
-        count[way, type(event.data["msg"]).__name__] += 1
+        count[link, type(event.data["msg"]).__name__] += 1
     return Table(
         {
-            f"{way}, {kind}": {"sent": sent[way, kind], "lost": lost[way, kind]}
-            for way, kind in sorted({*sent, *lost})
-            if not way.endswith("to world")
+            f"{link}, {kind}": {"sent": sent[link, kind], "lost": lost[link, kind]}
+            for link, kind in sorted({*sent, *lost})
+            if not link.endswith("to world")
         }
     )
 

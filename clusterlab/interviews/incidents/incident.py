@@ -66,8 +66,8 @@ def _no_incorrect_results(_: Scene) -> Collection[Operation]:
     return ()
 
 
-def _choices(says: Sequence[str], does: Sequence[Action | None]) -> list[Choice]:
-    return [Choice(*both) for both in zip(says, does, strict=True)]
+def _choices(labels: Sequence[str], actions: Sequence[Action | None]) -> list[Choice]:
+    return [Choice(*both) for both in zip(labels, actions, strict=True)]
 
 
 @aliases(
@@ -204,8 +204,8 @@ class Incident(KeepsOwnNames):
         words = defaultdict[str, list[str]](list)
         for kind, paragraph in re.findall(r"^(\w+): (.+(?:\n +.+)*)", text, re.MULTILINE):
             words[kind].append(" ".join(paragraph.split()))
-        page, system, why, there = (
-            " ".join(words[one]) for one in ("Alarm", "System", "Why", "There")
+        page, system, why, summary = (
+            " ".join(words[label]) for label in ("Alarm", "System", "Why", "There")
         )
         title, _, url = words["Model"][0].rpartition(" ")
         lab, _, question = words["Lab"][0].partition(", ")
@@ -216,7 +216,7 @@ class Incident(KeepsOwnNames):
             causes=words["Cause"],
             fixes=_choices(words["Cure"], cures),
             explanation=why,
-            postmortem=PostMortem(title, url, there),
+            postmortem=PostMortem(title, url, summary),
             lab=lab,
             question=question,
             **others,
@@ -225,9 +225,15 @@ class Incident(KeepsOwnNames):
     def served(self, scene: Scene, since_ms: float, until_ms: float) -> RequestCounts:
         """Count the outcomes of the requests that were sent between these times."""
         wrong = {operation.invoke_seq for operation in self.find_incorrect(scene)}
-        sent = [one for one in scene.history if since_ms <= one.invoked_ms < until_ms]
-        in_time = [one for one in sent if one.outcome == "ok" and self._is_in_time(one)]
-        bad = sum(one.invoke_seq in wrong for one in in_time)
+        sent = [
+            operation for operation in scene.history if since_ms <= operation.invoked_ms < until_ms
+        ]
+        in_time = [
+            operation
+            for operation in sent
+            if operation.outcome == "ok" and self._is_in_time(operation)
+        ]
+        bad = sum(operation.invoke_seq in wrong for operation in in_time)
         return RequestCounts(len(sent), len(in_time) - bad, bad)
 
     def _is_in_time(self, operation: Operation) -> bool:

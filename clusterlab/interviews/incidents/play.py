@@ -35,8 +35,8 @@ REWOUND_NOTICE = "The simulation has been rewound so that you can choose again."
 def incidents() -> dict[str, Incident]:
     """All incidents by name. For example, `course/incidents/sold_twice.py` defines `sold-twice`."""
     return {
-        found.name.rpartition(".")[2].replace("_", "-"): import_module(found.name).INCIDENT
-        for found in iter_modules([str(COURSE / "incidents")], "clusterlab.course.incidents.")
+        module.name.rpartition(".")[2].replace("_", "-"): import_module(module.name).INCIDENT
+        for module in iter_modules([str(COURSE / "incidents")], "clusterlab.course.incidents.")
     }
 
 

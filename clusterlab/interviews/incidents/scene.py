@@ -79,13 +79,13 @@ class Scene:
 
     def later(self, plan: Plan) -> None:
         """Schedule actions, timed in ms from now."""
-        self._plan += [(self.now_ms + at_ms, what) for at_ms, what in plan]
+        self._plan += [(self.now_ms + at_ms, action) for at_ms, action in plan]
 
     def run(self, ms: float) -> None:
         """Advance the simulation by `ms`, performing scheduled actions as they come due."""
         end_ms = self.now_ms + ms
-        while due := [one for one in self._plan if one[0] <= end_ms]:
-            first = min(due, key=lambda one: one[0])
+        while due := [entry for entry in self._plan if entry[0] <= end_ms]:
+            first = min(due, key=lambda entry: entry[0])
             self._plan.remove(first)
             self.cluster.advance_to(max(first[0], self.now_ms))
             self.do(first[1])
@@ -108,7 +108,9 @@ class Scene:
             return new
 
         now = self._situation()
-        servers, clients = ([changed(node) for node in some] for some in (now.servers, now.clients))
+        servers, clients = (
+            [changed(node) for node in names] for names in (now.servers, now.clients)
+        )
         self._resume(replace(now, servers=servers, clients=clients))
 
     def fork(self) -> Self:
@@ -142,10 +144,10 @@ class Scene:
         first = len(self.cluster.trace)
         self.run(ms)
         meta = {key: self.cluster.trace.meta[key] for key in ("servers", "clients", "classes")}
-        film = Trace(engine="sim", seed=self.cluster.seed, **meta)
+        recording = Trace(engine="sim", seed=self.cluster.seed, **meta)
         begin_ms = now.now_ms
         for name, status in shown.items():
-            film.append(0.0, name, "state", status)
+            recording.append(0.0, name, "state", status)
         seqs: dict[int | None, int] = {}
         for event in self.cluster.trace.events[first:]:
             if event.kind not in FAULT_KINDS:
@@ -154,9 +156,9 @@ class Scene:
                     data = {"src": event.data["src"], "msg": event.data["msg"], "why": "lost"}
                 at_ms = event.at_ms - begin_ms
                 cause = seqs.get(event.cause)
-                seqs[event.seq] = film.append(at_ms, event.node, event.kind, data, cause)
+                seqs[event.seq] = recording.append(at_ms, event.node, event.kind, data, cause)
         self._resume(self._situation())
-        return film
+        return recording
 
     def status_table(self) -> Table:
         """Return a table of the status that each reachable machine reports."""

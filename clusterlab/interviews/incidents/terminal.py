@@ -86,25 +86,25 @@ def _answer(console: Console, attempt: IncidentAttempt) -> None:
             return
         elif typed:
             names = ", ".join(attempt.checks)
-            most = len(attempt.options)
+            count = len(attempt.options)
             console.print(
-                f"Type a number from 1 to {most}, a check ({names}), or q to quit.", markup=False
+                f"Type a number from 1 to {count}, a check ({names}), or q to quit.", markup=False
             )
         else:
             _ask(console, attempt)
 
 
 def _show(console: Console, attempt: IncidentAttempt, at: str) -> None:
-    found = attempt.inspect(at)
-    if isinstance(found, Table):
-        console.print(repr(found), markup=False, soft_wrap=True)
-    elif isinstance(found, list):
-        console.print(dashboards.log(found), markup=False)
+    result = attempt.inspect(at)
+    if isinstance(result, Table):
+        console.print(repr(result), markup=False, soft_wrap=True)
+    elif isinstance(result, list):
+        console.print(dashboards.log(result), markup=False)
     elif at == USERS:
-        _show_users(console, attempt, found)
+        _show_users(console, attempt, result)
         console.print(attempt.complaints(), markup=False)
     elif at == MESSAGES:
-        _show_messages(console, found)
+        _show_messages(console, result)
 
 
 def _show_users(console: Console, attempt: IncidentAttempt, trace: Trace) -> None:
@@ -114,14 +114,16 @@ def _show_users(console: Console, attempt: IncidentAttempt, trace: Trace) -> Non
     console.print(result, markup=False)
 
 
-def _show_messages(console: Console, film: Trace) -> None:
+def _show_messages(console: Console, recording: Trace) -> None:
     console.print(
-        f"Messages in the last {CHECK_MS / 1000:g} s:", repr(dashboards.messages(film)), sep="\n"
+        f"Messages in the last {CHECK_MS / 1000:g} s:",
+        repr(dashboards.messages(recording)),
+        sep="\n",
     )
     page = progress.progress_path().with_name("incident.html")
     try:
         console.print(
-            f"To see them animated, open {save_html(film, page)}", markup=False, soft_wrap=True
+            f"To see them animated, open {save_html(recording, page)}", markup=False, soft_wrap=True
         )
     except (OSError, TraceError):
         console.print(f"Can't save the animation in {page.parent}.", markup=False)

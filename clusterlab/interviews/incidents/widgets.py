@@ -48,8 +48,8 @@ class IncidentPanel:
             f"log. Each check takes {CHECK_MS / 1000:g} s of simulated time, during which the "
             "incident continues.</p>"
         )
-        looks = [_button(at, partial(self._inspect, at)) for at in self.play.checks]
-        self.checks.children = [*looks, _button("Start over", self._begin)]
+        check_buttons = [_button(at, partial(self._inspect, at)) for at in self.play.checks]
+        self.checks.children = [*check_buttons, _button("Start over", self._begin)]
         self.output.children = ()
         self.message.value = ""
         self._ask()
@@ -65,8 +65,8 @@ class IncidentPanel:
             _button(option, partial(self._choose, number, turn))
             for number, option in enumerate(play.options)
         ]
-        asked = widgets.HTML(f"<b>{escape(PROMPTS[play.stage])}</b>", layout=_wide())
-        self.choices.children = [asked, *options]
+        prompt = widgets.HTML(f"<b>{escape(PROMPTS[play.stage])}</b>", layout=_wide())
+        self.choices.children = [prompt, *options]
 
     def _choose(self, number: int, turn: int) -> None:
         if turn != self.play.tries.total():
@@ -82,15 +82,15 @@ class IncidentPanel:
     def _inspect(self, at: str) -> None:
         if self.play.stage == "over":
             return
-        found = self.play.inspect(at)
-        if isinstance(found, Table):
-            self.output.children = [_html(found)]
-        elif isinstance(found, list):
-            self.output.children = [_text(dashboards.log(found))]
+        result = self.play.inspect(at)
+        if isinstance(result, Table):
+            self.output.children = [_html(result)]
+        elif isinstance(result, list):
+            self.output.children = [_text(dashboards.log(result))]
         elif at == USERS:
-            self.output.children = [*self._users(found), _text(self.play.complaints())]
+            self.output.children = [*self._users(result), _text(self.play.complaints())]
         else:
-            self.output.children = [show(found), _html(dashboards.messages(found))]
+            self.output.children = [show(result), _html(dashboards.messages(result))]
         self.cost.value = escape(self.play.cost())
 
     def _users(self, trace: Trace) -> list[widgets.Widget]:
@@ -123,9 +123,9 @@ def _text(text: str) -> widgets.HTML:
     return widgets.HTML(f"<pre style='white-space: pre-wrap'>{escape(text)}</pre>", layout=_wide())
 
 
-def _in_output_widget(what: Any) -> widgets.Output:
+def _in_output_widget(displayable: Any) -> widgets.Output:
     """Wrap an object that only JupyterLab can render in an output widget."""
-    data = {"output_type": "display_data", "data": what._repr_mimebundle_(), "metadata": {}}
+    data = {"output_type": "display_data", "data": displayable._repr_mimebundle_(), "metadata": {}}
     return widgets.Output(outputs=(data,))
 
 

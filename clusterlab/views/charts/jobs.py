@@ -174,8 +174,8 @@ def _summary(done: list[Task]) -> str:
     if not done:
         return "no task has started, so there is no result"
     if not used:
-        begun = pluralize(len({task.number for task in done}), "task")
-        return f"{begun} started, with no result yet"
+        started = pluralize(len({task.number for task in done}), "task")
+        return f"{started} started, with no result yet"
     last = max(used, key=lambda task: task.until_ms)
     numbers = {task.number for task in used}
     together = len(numbers) < len(used)  # the members of a gang-scheduled job share one task

@@ -188,16 +188,16 @@ def messages(trace: Trace, every_ms: float = 100.0) -> Chart:
         else:
             arrived.setdefault(type_of(event.data["msg"]), []).append(event.at_ms)
     total = sum(map(len, arrived.values()))
-    most = max(arrived, key=lambda name: len(arrived[name]), default="none")
+    commonest = max(arrived, key=lambda name: len(arrived[name]), default="none")
     figure = figure_of(
         "Messages",
-        f"{total:,} delivered (most common type: {most}), {len(lost):,} lost",
+        f"{total:,} delivered (most common type: {commonest}), {len(lost):,} lost",
         f"Messages per {every_ms:.0f} ms",
         trace,
     )
-    looks = {name: message_style(name) for name in arrived}
+    styles = {name: message_style(name) for name in arrived}
     rows = [
-        (name, at, looks[name].colour, PATTERNS[SHAPES.index(looks[name].corners)])
+        (name, at, styles[name].colour, PATTERNS[SHAPES.index(styles[name].corners)])
         for name, at in arrived.items()
     ]
     if lost:
@@ -247,13 +247,13 @@ def queues(trace: Trace, every_ms: float = 100.0) -> Chart:
             count(event.data["dst"], 1, event.at_ms)
         elif event.kind in ("deliver", "drop") and event.cause in in_flight:
             count(in_flight.pop(event.cause), -1, event.at_ms)
-    most = {node: peak_per_window(changes, windows) for node, changes in updates.items()}
-    peak = max(most, key=lambda node: max(most[node]), default=None)
+    peaks = {node: peak_per_window(changes, windows) for node, changes in updates.items()}
+    peak = max(peaks, key=lambda node: max(peaks[node]), default=None)
     summary = "no messages were in flight"
-    if peak and any(most[peak]):
-        summary = f"the peak was {max(most[peak]):,} in flight to {peak}"
+    if peak and any(peaks[peak]):
+        summary = f"the peak was {max(peaks[peak]):,} in flight to {peak}"
     figure = figure_of("Queues", summary, "Messages in flight", trace)
-    for number, (node, row) in enumerate(most.items()):
+    for number, (node, row) in enumerate(peaks.items()):
         times = (*(seconds(window * every_ms) for window in range(windows)), seconds(end))
         add_line(figure, node, times, (*row, row[-1]), **line_style(number, shape="hv"))
     return figure

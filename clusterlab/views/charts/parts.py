@@ -66,20 +66,20 @@ def bands(trace: Trace) -> list[Band]:
     A crash lasts until the node restarts, and a partition until it heals. Overlapping network
     faults are merged into one band.
     """
-    found: list[Band] = []
+    result: list[Band] = []
     network_faults: list[Band] = []
-    for label, since_ms, until_ms, of_network in fault_periods(trace, _end_ms(trace)):
+    for label, since_ms, until_ms, is_network in fault_periods(trace, _end_ms(trace)):
         if until_ms is None:
             continue  # an instantaneous fault
-        if not of_network:
-            found.append(Band(label, since_ms, until_ms))
+        if not is_network:
+            result.append(Band(label, since_ms, until_ms))
         elif network_faults and since_ms <= network_faults[-1].until_ms:
             network_faults[-1] = network_faults[-1]._replace(
                 until_ms=max(until_ms, network_faults[-1].until_ms)
             )
         else:
             network_faults.append(Band("network fault", since_ms, until_ms))
-    return sorted([*found, *network_faults], key=lambda band: band.since_ms)
+    return sorted([*result, *network_faults], key=lambda band: band.since_ms)
 
 
 def _end_ms(trace: Trace) -> float:
@@ -110,7 +110,7 @@ def gaps(trace: Trace, at_least_ms: float = 0.0) -> list[Gap]:
     still in flight. The outage ends when an operation succeeds or all waiting clients have crashed.
     Idle time between a success and the next request doesn't count.
     """
-    found: list[Gap] = []
+    outages: list[Gap] = []
     since: float | None = None
     in_flight: Counter[NodeId | None] = Counter()
     for event in trace:
@@ -125,11 +125,11 @@ def gaps(trace: Trace, at_least_ms: float = 0.0) -> list[Gap]:
         succeeded = event.kind == "return" and event.data["outcome"] == "ok"
         is_over = succeeded or (crashed and not in_flight)
         if since is not None and is_over:
-            found.append(Gap(since, event.at_ms))
+            outages.append(Gap(since, event.at_ms))
             since = event.at_ms if in_flight else None
     if since is not None:
-        found.append(Gap(since, trace.events[-1].at_ms))
-    return sorted((g for g in found if g.ms > at_least_ms), key=lambda g: (-g.ms, g.since_ms))
+        outages.append(Gap(since, trace.events[-1].at_ms))
+    return sorted((g for g in outages if g.ms > at_least_ms), key=lambda g: (-g.ms, g.since_ms))
 
 
 def history_of(trace: Trace) -> History:

@@ -60,25 +60,25 @@ class _Run(NamedTuple):
 
     def windows(self, every_ms: float) -> list[list[Operation]]:
         """Group the operations into windows of `every_ms` by invocation time."""
-        found: list[list[Operation]] = []
+        windows: list[list[Operation]] = []
         for operation in self.operations:
             number = int((operation.invoked_ms - self.begin_ms) // every_ms)
-            while len(found) <= number:
-                found.append([])
-            found[number].append(operation)
-        return found[:-1] if len(found) > 2 else found  # the last window is incomplete
+            while len(windows) <= number:
+                windows.append([])
+            windows[number].append(operation)
+        return windows[:-1] if len(windows) > 2 else windows  # the last window is incomplete
 
     def faults(self) -> list[Band]:
         """Return the run's faults, with times measured from its first request."""
         return [
-            Band(what, max(0.0, since_ms - self.begin_ms), until_ms - self.begin_ms)
-            for what, since_ms, until_ms in bands(self.trace)
+            Band(label, max(0.0, since_ms - self.begin_ms), until_ms - self.begin_ms)
+            for label, since_ms, until_ms in bands(self.trace)
             if until_ms > self.begin_ms
         ]
 
-    def labeled(self, what: str) -> str:
+    def labeled(self, label: str) -> str:
         """Prefix a label with the run's name, if it has one."""
-        return f"{self.name}: {what}" if self.name else what
+        return f"{self.name}: {label}" if self.name else label
 
 
 def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
@@ -89,7 +89,7 @@ def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
     named = {"": runs} if isinstance(runs, Trace) else dict(runs)
     if not named:
         raise ScenarioError("There is no run to plot. Pass a trace, or a dict of named traces.")
-    found = []
+    prepared = []
     for number, (name, growing) in enumerate(named.items()):
         trace = trace_snapshot(growing)
         operations = history_of(trace).operations
@@ -97,13 +97,13 @@ def _runs(runs: Runs, *, eventful_only: bool = False) -> list[_Run]:
             since_ms, _ = initial_range(trace)
             operations = [op for op in operations if op.invoked_ms >= since_ms] or operations
         color = COLORS[number % len(COLORS)]
-        found.append(_Run(name, trace, operations, operations[0].invoked_ms, color))
-    return found
+        prepared.append(_Run(name, trace, operations, operations[0].invoked_ms, color))
+    return prepared
 
 
-def _figure(title: str, summaries: Sequence[str], what: str, runs: Sequence[_Run]) -> Chart:
+def _figure(title: str, summaries: Sequence[str], y_title: str, runs: Sequence[_Run]) -> Chart:
     """Create a chart with a summary for each run. Faults are shaded if there is only one run."""
-    figure = figure_of(title, "; ".join(summaries), what)
+    figure = figure_of(title, "; ".join(summaries), y_title)
     figure.update_xaxes(title="Time (s)")
     if len(runs) == 1:
         shade(figure, runs[0].faults())
@@ -306,8 +306,13 @@ def shares(runs: Runs) -> Chart:
     ]
     summaries = []
     for run, count in counts:
-        (most, many), few = max(count.items(), key=lambda item: item[1]), min(count.values())
-        summaries.append(run.labeled(f"{few:,} to {many:,} each, with the most at {most}"))
+        (busiest, max_count), min_count = (
+            max(count.items(), key=lambda item: item[1]),
+            min(count.values()),
+        )
+        summaries.append(
+            run.labeled(f"{min_count:,} to {max_count:,} each, with the most at {busiest}")
+        )
     figure = figure_of("Requests per server", "; ".join(summaries), "Requests answered")
     values = sorted({value for _, count in counts for value in count}, key=_natural_sort_key)
     for run, count in counts:
@@ -406,8 +411,8 @@ def _middles(row: Sequence[int], every_ms: float) -> list[float]:
 def _natural_sort_key(value: object) -> tuple[str, int, str]:
     """Return a sort key that puts `n2` before `n10`."""
     text = str(value)
-    letters = text.rstrip("0123456789")
-    return letters, int(text[len(letters) :] or 0), text
+    prefix = text.rstrip("0123456789")
+    return prefix, int(text[len(prefix) :] or 0), text
 
 
 def _by_name(item: tuple[NodeId, object]) -> tuple[str, int, str]:

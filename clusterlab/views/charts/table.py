@@ -211,10 +211,10 @@ def scatter(
             hovertemplate="%{text}: %{x:.3g}, %{y:.3g}<extra></extra>",
         )
     # On a linear axis, one outlier would squeeze all other points together.
-    least, most = min(p.x for p in all_points), max(p.x for p in all_points)
-    far = least > 0 and most > LOG_SCALE_RATIO * least
+    x_min, x_max = min(p.x for p in all_points), max(p.x for p in all_points)
+    far = x_min > 0 and x_max > LOG_SCALE_RATIO * x_min
     across_at = log10 if far else float
-    begin, end = (log10(least * 0.7), log10(most * 2)) if far else (0.0, most * 1.35 or 1.0)
+    begin, end = (log10(x_min * 0.7), log10(x_max * 2)) if far else (0.0, x_max * 1.35 or 1.0)
     height = max(p.y for p in all_points) * 1.15 or 1.0
     for group in _overlapping_groups(
         [p._replace(x=across_at(p.x)) for p in all_points], end - begin, height
