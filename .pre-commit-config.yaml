@@ -33,7 +33,7 @@ repos:
         files: ^clusterlab/.*\.py$|^pyproject\.toml$
       - id: tidy
         name: layers and tidiness
-        entry: .venv/bin/python -m pytest -q tests/test_layers.py tests/test_tidy.py
+        entry: .venv/bin/python -m pytest -q tests/test_layers.py tests/test_conventions.py
         language: system
         pass_filenames: false
         always_run: true

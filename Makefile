@@ -57,7 +57,7 @@ check: setup lint-js  ## check lint, formatting, types, import rules and wording
 	@$(BIN)/ruff check $(if $(ARGS),--fix)
 	@$(BIN)/mypy
 	@$(PY) -m tests.wording
-	@$(PY) -m pytest -q tests/test_layers.py tests/test_tidy.py
+	@$(PY) -m pytest -q tests/test_layers.py tests/test_conventions.py
 
 lint-js: setup  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
 	@command -v npx > /dev/null || { echo "The JavaScript linter needs Node.js 20 or newer, with npm. Install it (on Debian: apt install npm) and try again." >&2; exit 1; }
@@ -75,13 +75,13 @@ labs: setup  ## generate labs/ from solutions/
 	@$(PY) -m clusterlab._authoring.release
 
 cell-order: setup  ## run every lab with skipped and repeated cells (ARGS="09 12" selects labs; ARGS="--engine live" uses Ray)
-	@$(PY) -m tests.labs.stray $(ARGS)
+	@$(PY) -m tests.labs.cell_order $(ARGS)
 
 screenshots: setup  ## retake the screenshots of the README and the manual
-	@$(PY) -m tests.views.pictures
+	@$(PY) -m tests.views.state_screenshots
 	@$(PY) -m tests.views.animation
-	@$(PY) -m tests.views.chart_pictures
-	@$(PY) -m tests.labs.manual_pictures
+	@$(PY) -m tests.views.chart_screenshots
+	@$(PY) -m tests.labs.manual_screenshots
 
 answers: setup  ## test the exercises with hundreds of correct and incorrect answers (ARGS="14/acceptor --verbose" selects one)
 	@$(PY) -m clusterlab._authoring.answers $(ARGS)

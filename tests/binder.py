@@ -20,7 +20,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusterlab.cluster import ENGINE_VARIABLE
-from tests.labs.jupyter import browser_page, see_a_leader
+from tests.labs.jupyter import browser_page, wait_for_leader
 from tests.pythons import find
 
 ROOT = Path(__file__).parent.parent
@@ -165,7 +165,7 @@ def try_lab(engine: str | None, *, limited: bool) -> None:
         peak, done = [0], threading.Event()
         threading.Thread(target=_measure, args=(machine, peak, done), daemon=True).start()
         try:
-            see_a_leader(page, f"http://127.0.0.1:{port}/{LAB}?token=binder")
+            wait_for_leader(page, f"http://127.0.0.1:{port}/{LAB}?token=binder")
             leader = time.monotonic() - begun
         finally:
             done.set()

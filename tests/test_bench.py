@@ -13,8 +13,8 @@ from rich.console import Console
 import tests.bench
 from tests.bench import heartbeats, requests
 from tests.bench.failover import QUIET_S, gap_after
-from tests.bench.figures import Comparison, Section, table
 from tests.bench.machine import ROOT
+from tests.bench.results import Comparison, Section, table
 
 BEATS = 7
 
@@ -28,7 +28,7 @@ def test_both_simulators_do_the_same_work() -> None:
     assert requests.ours(300, record=True).done == requests.simpy(300).done == 300
 
 
-def test_a_ratio_is_that_of_neighbours_in_time() -> None:
+def test_a_ratio_compares_adjacent_samples() -> None:
     # The machine was three times as slow in the last two rounds, for both.
     assert Comparison("x", "1/s", (60.0, 20.0, 22.0), "peer", (30.0, 10.0, 10.0)).ratio == 2.0
 
@@ -37,16 +37,16 @@ def test_a_ratio_is_that_of_neighbours_in_time() -> None:
     ("target", "peer", "met"),
     [("≤ 10x", (1,), True), ("≥ 10x", (1,), False), ("≤ 10x", (), None), ("≥ 8", (), True)],
 )
-def test_a_target_is_of_our_figure_or_of_the_ratio(target, peer, met) -> None:
+def test_a_target_applies_to_our_metric_or_to_the_ratio(target, peer, met) -> None:
     assert Comparison("x", "ms", (8,), "peer", peer, target).met is met
 
 
-def test_a_table_tells_each_figure_once_what_was_missed_and_what_was_left_out() -> None:
+def test_the_table_lists_each_metric_once_with_missed_targets_and_skipped_parts() -> None:
     section = Section("Part", notes=["so"])
     for what, ms, peer in (("a", 11, "x"), ("a", 11, "y"), ("b", 12, "x"), ("a", 13, "x")):
         section.add(what, "ms", ms, peer, [1.0])
     section.add("speed", "1/s", 5, target="≥ 9,000")
-    assert section.lacks("pytest", "no_such_module", what="the peer")
+    assert section.skip_if_missing("pytest", "no_such_module", what="the peer")
     console = Console(file=StringIO(), width=120)
     console.print(table(section))
     shown = console.file.getvalue()  # type: ignore[attr-defined]
@@ -56,13 +56,13 @@ def test_a_table_tells_each_figure_once_what_was_missed_and_what_was_left_out() 
     assert json.loads(json.dumps(section.as_json()))["lines"][-1]["met"] is False
 
 
-def test_the_gap_is_the_longest_that_ends_after_the_kill() -> None:
+def test_the_outage_is_the_longest_gap_that_ends_after_the_kill() -> None:
     before, during, after = [0.0, 3.0], [3.4], [3.5, 3.6]
     assert gap_after(before + during + after, killed_s=3.05) == 0.4
     assert gap_after(before, killed_s=3.05) == QUIET_S
 
 
-def test_importing_the_benchmark_starts_and_needs_nothing() -> None:
+def test_importing_the_benchmark_has_no_side_effects_or_optional_dependencies() -> None:
     names = [f"tests.bench.{m.name}" for m in pkgutil.iter_modules(tests.bench.__path__)]
     assert "tests.bench.heartbeats" in names
     for name in names:

@@ -89,7 +89,7 @@ for kind in (SetOrder, SetPop, Orderly):
             """
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.linearizability import check_linearizability
-from tests.histories.histories import made_stale, recorded
+from tests.histories.strategies import made_stale, recorded
 for history in (recorded(1, unknown=0.1), made_stale(recorded(2, unknown=0.1), 0.5)):
     verdict = check_linearizability(history, KeyValue())
     print(verdict.ok, verdict.states, verdict, [str(one) for one in verdict.order])

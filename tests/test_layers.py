@@ -132,7 +132,7 @@ def violations(package: Path) -> list[str]:
     return found
 
 
-def circles(package: Path) -> list[list[str]]:
+def cycles(package: Path) -> list[list[str]]:
     """Groups of modules that import each other, each sorted."""
     known = modules(package)
     graph = nx.DiGraph()
@@ -144,10 +144,10 @@ def circles(package: Path) -> list[list[str]]:
     return sorted(sorted(one) for one in nx.strongly_connected_components(graph) if len(one) > 1)
 
 
-def test_imports_run_one_way_and_in_no_circle() -> None:
+def test_imports_follow_the_layers_and_have_no_cycles() -> None:
     assert {path.name for path in PACKAGE.iterdir()} >= {"core", "cluster.py"}, "nothing to look at"
     assert violations(PACKAGE) == []
-    assert circles(PACKAGE) == []
+    assert cycles(PACKAGE) == []
 
 
 def test_the_javascript_has_no_import_cycle_between_modules_or_folders() -> None:
@@ -164,7 +164,7 @@ def test_the_javascript_has_no_import_cycle_between_modules_or_folders() -> None
     assert list(nx.simple_cycles(folders)) == []
 
 
-def test_a_broken_rule_is_found_wherever_it_stands(tmp_path: Path) -> None:
+def test_a_forbidden_import_is_found_anywhere_in_a_file(tmp_path: Path) -> None:
     files = {
         "cli.py": "from clusterlab import course, views\n",
         "core/__init__.py": "import json\n",
@@ -191,4 +191,4 @@ def test_a_broken_rule_is_found_wherever_it_stands(tmp_path: Path) -> None:
         "sim/__init__.py:2: sim may not import protocols",
         "views/__init__.py:2: views may not import experiments",
     ]
-    assert circles(tmp_path) == [["clusterlab.core.errors", "clusterlab.core.node"]]
+    assert cycles(tmp_path) == [["clusterlab.core.errors", "clusterlab.core.node"]]

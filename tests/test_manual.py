@@ -54,7 +54,7 @@ def _anchors(page: Path) -> set[str]:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=_id)
-def test_links_and_pictures_lead_somewhere(page: Path) -> None:
+def test_links_and_images_exist(page: Path) -> None:
     for link in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
         if not link.startswith("https://"):
             path, _, anchor = link.partition("#")
@@ -140,7 +140,7 @@ def test_folders_name_the_modules_that_they_have() -> None:
     assert not missing
 
 
-def test_other_machines_get_the_ray_that_is_locked() -> None:
+def test_the_manual_names_the_locked_ray_version_for_other_machines() -> None:
     locked = re.search(r"^ray==([\d.]+)", (ROOT / "requirements.lock").read_text(), re.MULTILINE)
     assert locked is not None
     assert f'rayVersion: "{locked[1]}"' in (ROOT / "docs" / "raycluster.yaml").read_text()

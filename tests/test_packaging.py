@@ -169,7 +169,7 @@ def test_the_locks_have_what_pyproject_asks_for_and_agree(python: str, system: s
     [(LOCK, 100), (REAL, 5), (TOOLS, 20), (BROWSER, 20), (BINDER, 0)],
     ids=["all", "real", "site", "browser", "binder"],
 )
-def test_a_lock_has_hashes_and_no_address(lock: str, least: int) -> None:
+def test_locks_have_hashes_and_no_urls(lock: str, least: int) -> None:
     if least:  # Binder's pip takes names and versions only
         entries = re.findall(r"^[a-z0-9][^\n]*(?:\n {4}--hash=[^\n]+)*", lock, re.MULTILINE)
         assert len(entries) > least
@@ -179,7 +179,7 @@ def test_a_lock_has_hashes_and_no_address(lock: str, least: int) -> None:
     assert not re.search(r"^ *-(?!-hash=)", lock, re.MULTILINE)
 
 
-def test_a_browser_has_the_versions_of_the_lock_and_what_labs_import() -> None:
+def test_the_browser_build_has_the_locked_versions_and_the_labs_imports() -> None:
     here, locked = pins(BROWSER, "3.14", "linux"), pins(LOCK, "3.14", "linux")
     both = here.keys() & locked.keys()
     assert {name: here[name] for name in both} == {name: locked[name] for name in both}

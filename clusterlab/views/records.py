@@ -191,7 +191,7 @@ def record(event: AnyEvent) -> dict[str, Any] | None:
     """Convert an event to a dict for the browser, or return None if views don't show it."""
     if is_external(event):
         return None
-    convert = {
+    converted = {
         "seq": event.seq,
         "at_ms": round(event.at_ms, 3),
         "node": event.node,
@@ -200,7 +200,7 @@ def record(event: AnyEvent) -> dict[str, Any] | None:
         "cause": event.cause,
     }
     fault = event.fault
-    return slim if fault is None else {**slim, "description": fault.describe()}
+    return converted if fault is None else {**converted, "description": fault.describe()}
 
 
 def records_json(events: Iterable[AnyEvent]) -> str:

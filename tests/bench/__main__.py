@@ -13,7 +13,7 @@ import psutil
 from rich.console import Console
 
 from tests.bench import machine
-from tests.bench.figures import Section, table
+from tests.bench.results import Section, table
 from tests.processes import describe, kill_all, leaked_processes, mark_session
 
 PARTS = {
@@ -25,19 +25,20 @@ PARTS = {
     "isolation": "isolation",
     "memory": "memory",
     "live": "commits",
-    "death": "failover",
+    "failover": "failover",
     "maelstrom": "maelstrom",
     "challenges": "challenges",
     "lab": "lab",
-    "pictures": "pictures",
+    "views": "views",
     "sliders": "explorables",
     "install": "install",
 }
+OLD_PART_NAMES = {"death": "failover", "pictures": "views"}
 LONG = ("challenges", "install")
 """Parts that run only if asked for, since they take long."""
 INTERRUPTED = 130
 WIDTH = 130
-"""The width of the report in letters, if the output is no terminal."""
+"""The width of the report in characters, if the output isn't a terminal."""
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -45,7 +46,7 @@ def main(arguments: list[str] | None = None) -> int:
     options = _options(arguments)
     progress = Console(stderr=True, highlight=False)
     begun = time.monotonic()
-    plan = machine.Plan(
+    plan = machine.BenchPlan(
         options.quick,
         lambda text: progress.print(f"[dim]{time.monotonic() - begun:4.0f} s  {text} ...[/]"),
     )
@@ -74,14 +75,14 @@ def _options(arguments: list[str] | None) -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="fewer and shorter rounds")
     parser.add_argument("--json", type=Path, metavar="FILE", help="save all values as JSON")
     options = parser.parse_args(arguments)
-    options.only = options.only.split(",")
+    options.only = [OLD_PART_NAMES.get(part, part) for part in options.only.split(",")]
     unknown = set(options.only) - PARTS.keys()
     if unknown:
-        parser.error(f"--only knows {', '.join(PARTS)}, not {', '.join(sorted(unknown))}")
+        parser.error(f"--only accepts {', '.join(PARTS)}, not {', '.join(sorted(unknown))}")
     return options
 
 
-def _measure(options: argparse.Namespace, plan: machine.Plan) -> int:
+def _measure(options: argparse.Namespace, plan: machine.BenchPlan) -> int:
     console = Console(highlight=False)
     if not console.is_terminal:
         console.width = WIDTH

@@ -15,8 +15,8 @@ from typing import Any
 
 from rich.console import Console
 
-from tests.bench.figures import Section, table
-from tests.bench.machine import Plan
+from tests.bench.machine import BenchPlan
+from tests.bench.results import Section, table
 from tests.browser import LIMIT_MS, browser
 from tests.maelstrom.solutions import SOLUTIONS, solution
 
@@ -25,24 +25,26 @@ TWO_FRAMES = "new Promise(done => requestAnimationFrame(() => requestAnimationFr
 VIEW = "document.getElementById('clusterlab').clusterView"
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Run all challenges, or only the largest two if the plan is quick."""
     with tempfile.TemporaryDirectory() as folder:
-        return _measure(Path(folder), ("3d", "5b") if plan.quick else tuple(SOLUTIONS), plan.say)
+        return _measure(
+            Path(folder), ("3d", "5b") if plan.quick else tuple(SOLUTIONS), plan.on_progress
+        )
 
 
 def _measure(
-    folder: Path, names: Sequence[str], say: Callable[[str], None], *, runs: bool = True
+    folder: Path, names: Sequence[str], on_progress: Callable[[str], None], *, runs: bool = True
 ) -> Section:
     section = Section("Replays of the Gossip Glomers challenges")
-    if section.lacks("playwright"):
+    if section.skip_if_missing("playwright"):
         return section
     section.notes.append(
         "Opening lasts from loading the file until the cluster and the diagram have been drawn. "
         "The whole run is the diagram after pressing 0."
     )
     for name in names if runs else ():
-        say(f"challenge {name}")
+        on_progress(f"challenge {name}")
         binary, *arguments = solution(name)
         words = ["--challenge", name, "--store", folder / name, "--bin", binary, "--", *arguments]
         command = [sys.executable, "-m", "clusterlab", "maelstrom", "test", *words]

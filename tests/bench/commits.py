@@ -14,14 +14,14 @@ from clusterlab import Client, Network, counting_writes
 from clusterlab.core.node import Node, NodeId
 from clusterlab.protocols.raft.snapshots import Snapshots
 from tests.bench.bare_ray import round_trips_ms
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, processor_s, version
+from tests.bench.machine import BenchPlan, cpu_time_s, version
+from tests.bench.results import Section
 from tests.bench.syncobj import SyncObjCluster
 
 if TYPE_CHECKING:
     from clusterlab.live import LiveCluster
 
-MANY = 64
+MANY_CLIENTS = 64
 WARM_UP_MS = 500
 ROUND_TRIPS_MAX = 10
 CATCH_UP_LIMIT_MS = 10_000
@@ -43,24 +43,30 @@ class Case(NamedTuple):
 
 CASES = (
     Case("five nodes, 1 client", 5, 1),
-    Case(f"five nodes, {MANY} clients", 5, MANY),
-    Case(f"three nodes, {MANY} clients", 3, MANY, tuned=True),
-    Case(f"three nodes, {MANY} clients, only the history", 3, MANY, tuned=True, record=False),
+    Case(f"five nodes, {MANY_CLIENTS} clients", 5, MANY_CLIENTS),
+    Case(f"three nodes, {MANY_CLIENTS} clients", 3, MANY_CLIENTS, tuned=True),
+    Case(
+        f"three nodes, {MANY_CLIENTS} clients, only the history",
+        3,
+        MANY_CLIENTS,
+        tuned=True,
+        record=False,
+    ),
 )
 
 
-class Commits(NamedTuple):
+class CommitStats(NamedTuple):
     """The acknowledged writes of one run."""
 
     latencies_ms: list[float]
     per_s: float
-    processor_s: float
+    cpu_s: float
     """User and system time of all nodes, of the clients, and of the process that looks on."""
 
     @property
-    def processor_us(self) -> float:
+    def cpu_us(self) -> float:
         """The processor time for each write: other load disturbs it less than the rate."""
-        return self.processor_s / len(self.latencies_ms) * 1e6
+        return self.cpu_s / len(self.latencies_ms) * 1e6
 
     @property
     def median_ms(self) -> float:
@@ -68,10 +74,10 @@ class Commits(NamedTuple):
         return statistics.median(self.latencies_ms)
 
 
-COLUMNS: tuple[tuple[str, str, Callable[[Commits], float]], ...] = (
+COLUMNS: tuple[tuple[str, str, Callable[[CommitStats], float]], ...] = (
     ("writes", "1/s", lambda run: run.per_s),
     ("median", "ms", lambda run: run.median_ms),
-    ("processor time", "µs a write", lambda run: run.processor_us),
+    ("processor time", "µs a write", lambda run: run.cpu_us),
 )
 
 
@@ -97,15 +103,15 @@ def add_writers(
         cluster.add_client(Client(name, servers=cluster.servers, workload=writes, **times))
 
 
-def ours(case: Case, seconds: float) -> Commits:
+def ours(case: Case, seconds: float) -> CommitStats:
     """Measure the writes of our cluster, by the history in its trace."""
     with live(Snapshots.group(case.nodes, **COMPACT), record=case.record) as cluster:
         add_writers(cluster, case.callers)
         cluster.run(WARM_UP_MS)
         pids = {os.getpid(), *map(cluster.pid, cluster.servers + cluster.clients)}
-        begun_ms, begun_s = cluster.now_ms, processor_s(pids)
+        begun_ms, begun_s = cluster.now_ms, cpu_time_s(pids)
         cluster.run(seconds * 1000)
-        ended_ms, used_s = cluster.now_ms, processor_s(pids) - begun_s
+        ended_ms, used_s = cluster.now_ms, cpu_time_s(pids) - begun_s
         while not len(cluster.trace) or cluster.trace[-1].at_ms < ended_ms:
             if cluster.now_ms > ended_ms + CATCH_UP_LIMIT_MS:
                 raise TimeoutError("the trace did not catch up with the cluster")
@@ -114,37 +120,37 @@ def ours(case: Case, seconds: float) -> Commits:
     assert not trace.notes("trace is full"), "the whole trace is what is measured"
     done = [op for op in history.ok() if begun_ms <= (op.returned_ms or 0.0) <= ended_ms]
     latencies = [op.latency_ms for op in done if op.latency_ms is not None]
-    return Commits(latencies, len(done) / (ended_ms - begun_ms) * 1000, used_s)
+    return CommitStats(latencies, len(done) / (ended_ms - begun_ms) * 1000, used_s)
 
 
-def pysyncobj(case: Case, seconds: float) -> Commits:
+def pysyncobj(case: Case, seconds: float) -> CommitStats:
     """Measure the writes of pysyncobj, with the callers in the leader's process."""
     with SyncObjCluster(servers=case.nodes, tuned=case.tuned) as cluster:
         leader = cluster.servers[cluster.wait_until_ready()]
         leader.write(case.callers, WARM_UP_MS / 1000)
-        begun_s = processor_s(cluster.pids)
+        begun_s = cpu_time_s(cluster.pids)
         latencies = leader.write(case.callers, seconds)
-        used_s = processor_s(cluster.pids) - begun_s
-    return Commits(latencies, len(latencies) / seconds, used_s)
+        used_s = cpu_time_s(cluster.pids) - begun_s
+    return CommitStats(latencies, len(latencies) / seconds, used_s)
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure in turns: a bare Ray call, and each case of ours and of the peer."""
     section = Section("Live: Raft on Ray, acknowledged writes")
-    if section.lacks("ray"):
+    if section.skip_if_missing("ray"):
         return section
     from clusterlab.live import connect
 
     seconds, rounds = (3.0, 1) if plan.quick else (5.0, 3)
     runs: dict[str, Callable[[], Any]] = {"a call": lambda: statistics.median(round_trips_ms(2000))}
-    has_peer = not section.lacks("pysyncobj", what="the peer")
+    has_peer = not section.skip_if_missing("pysyncobj", what="the peer")
     for case in CASES:
         runs[case.what] = partial(ours, case, seconds)
         if has_peer:
             runs[f"{case.what}, pysyncobj"] = partial(pysyncobj, case, seconds)
-    plan.say("live: starting Ray")
+    plan.on_progress("live: starting Ray")
     connect()
-    found = plan.turns("live", rounds, runs)
+    found = plan.interleave("live", rounds, runs)
     alone_ms = [run.median_ms for run in found[CASES[0].what]]
     peer = f"Ray {version('ray')} round trip", found["a call"]
     section.add("1 client: one commit", "ms", alone_ms, *peer, f"≤ {ROUND_TRIPS_MAX}x")

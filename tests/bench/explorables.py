@@ -4,11 +4,11 @@ from functools import partial
 
 from clusterlab import explorable
 from clusterlab.experiments.explorables import false_positives, queue_length
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, timed
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.results import Section
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Move each figure's first slider through all of its values, and keep the slowest redraw."""
     section = Section("Explorable figures")
     figures = {
@@ -16,7 +16,9 @@ def measure(plan: Plan) -> Section:
         "false positives": explorable(false_positives, timeout_ms=range(150, 501, 25)),
     }
     sweeps = {name: partial(_slowest_redraw_ms, figure) for name, figure in figures.items()}
-    for name, times in plan.turns("explorable figures", 1 if plan.quick else 5, sweeps).items():
+    for name, times in plan.interleave(
+        "explorable figures", 1 if plan.quick else 5, sweeps
+    ).items():
         section.add(f"slowest redraw: {name}", "ms", times, target="≤ 200")
     section.notes.append(
         "CPU time in the kernel, for the simulation and the SVG. The browser's time isn't included."

@@ -10,8 +10,8 @@ from typing import Any
 from clusterlab.protocols.raft import Raft
 from tests.bench.bare_ray import load_ray
 from tests.bench.commits import add_writers, live
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, death_of, version
+from tests.bench.machine import BenchPlan, exit_time, version
+from tests.bench.results import Section
 from tests.bench.syncobj import SyncObjCluster
 
 WRITERS = 4
@@ -24,20 +24,20 @@ QUIET_S = 4.0
 """How many seconds after a kill are searched for the gap."""
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Kill some leaders of ours and of the peer, and some bare actors."""
     section = Section("Death of the leader: five Raft nodes on Ray")
-    if section.lacks("ray"):
+    if section.skip_if_missing("ray"):
         return section
     from clusterlab.live import connect
 
     kills, rounds = (2, 1) if plan.quick else (4, 2)
-    runs: dict[str, Any] = {"ours": partial(ours, kills), "Ray": partial(bare_deaths_ms, kills)}
-    if not section.lacks("pysyncobj", what="the peer"):
+    runs: dict[str, Any] = {"ours": partial(ours, kills), "Ray": partial(bare_kill_times_ms, kills)}
+    if not section.skip_if_missing("pysyncobj", what="the peer"):
         runs["pysyncobj"] = partial(pysyncobj, kills)
-    plan.say("death: starting Ray")
+    plan.on_progress("death: starting Ray")
     connect()
-    found = plan.turns(f"death, {kills} kills", rounds, runs)
+    found = plan.interleave(f"death, {kills} kills", rounds, runs)
     mine, bare, theirs = (
         [*itertools.chain(*found.get(one, ()))] for one in ("ours", "Ray", "pysyncobj")
     )
@@ -63,7 +63,7 @@ def ours(kills: int) -> list[tuple[float, float]]:
         for _ in range(kills):
             cluster.run(1000)
             leader = cluster.run_until_leader()
-            death = death_of(cluster.pid(leader))
+            death = exit_time(cluster.pid(leader))
             killed_ms, killed = cluster.now_ms, time.monotonic()
             cluster.kill(leader)
             died_ms = (death.result() - killed) * 1000
@@ -75,7 +75,7 @@ def ours(kills: int) -> list[tuple[float, float]]:
     return found
 
 
-def bare_deaths_ms(kills: int) -> list[float]:
+def bare_kill_times_ms(kills: int) -> list[float]:
     """The times (ms) from `ray.kill` to the death of an empty actor."""
     ray = load_ray()
 
@@ -86,7 +86,7 @@ def bare_deaths_ms(kills: int) -> list[float]:
     took = []
     for _ in range(kills):
         actor = ray.remote(num_cpus=0)(Empty).remote()
-        death = death_of(ray.get(actor.pid.remote()))
+        death = exit_time(ray.get(actor.pid.remote()))
         killed = time.monotonic()
         ray.kill(actor)
         took.append((death.result() - killed) * 1000)

@@ -6,8 +6,8 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.sim import Simulation
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, timed, version
+from tests.bench.machine import BenchPlan, timed, version
+from tests.bench.results import Section
 
 NODES = 5
 EVERY_MS = 50
@@ -32,7 +32,7 @@ class HeartbeatDue(Timer):
     """The timer for the next heartbeat."""
 
 
-class Beating(Node):
+class HeartbeatNode(Node):
     """A node that sends heartbeats to its peers and counts all messages that it gets."""
 
     peers: tuple[NodeId, ...]
@@ -55,24 +55,24 @@ class Beating(Node):
         self.received += 1
 
 
-class Run(NamedTuple):
+class RunStats(NamedTuple):
     """One run of a simulator: the messages that arrived, or the requests that were answered."""
 
     done: int
     cpu_s: float
 
 
-def ours(beats: int, *, record: bool) -> Run:
+def ours(beats: int, *, record: bool) -> RunStats:
     """Run the heartbeats on the simulator of clusterlab."""
     names = tuple(f"n{i}" for i in range(1, NODES + 1))
-    nodes = [Beating(n, peers=tuple(peer for peer in names if peer != n)) for n in names]
+    nodes = [HeartbeatNode(n, peers=tuple(peer for peer in names if peer != n)) for n in names]
     simulation = Simulation(nodes, record=record)
     _, cpu_s = timed(lambda: simulation.run(beats * EVERY_MS + SETTLE_MS))
     delivered = sum(simulation.state(name)["received"] for name in names)
     if record:
         recorded = sum(event.kind == "deliver" for event in simulation.trace)
         assert recorded == delivered, "the trace must hold every delivery that is counted"
-    return Run(delivered, cpu_s)
+    return RunStats(delivered, cpu_s)
 
 
 def simpy_network(latency_ms: tuple[float, float]) -> tuple[Any, random.Random, Any]:
@@ -89,7 +89,7 @@ def simpy_network(latency_ms: tuple[float, float]) -> tuple[Any, random.Random, 
     return env, draw, fly
 
 
-def simpy(beats: int) -> Run:
+def simpy(beats: int) -> RunStats:
     """Run the same in SimPy, with a Store for each node and a process for each message."""
     import simpy as sp
 
@@ -117,7 +117,7 @@ def simpy(beats: int) -> Run:
         env.process(beat(me))
         env.process(node(me))
     _, cpu_s = timed(lambda: env.run(beats * EVERY_MS + SETTLE_MS))
-    return Run(sum(received), cpu_s)
+    return RunStats(sum(received), cpu_s)
 
 
 def expected(beats: int) -> int:
@@ -125,17 +125,17 @@ def expected(beats: int) -> int:
     return beats * NODES * (NODES - 1) * 2
 
 
-def beside_simpy(
-    section: Section, plan: Plan, unit: str, due: int, runs: dict[str, Callable[[], Run]]
+def compare_with_simpy(
+    section: Section, plan: BenchPlan, unit: str, due: int, runs: dict[str, Callable[[], RunStats]]
 ) -> None:
     """Measure all runs and SimPy's in turns, each of which must get `due` done.
 
     The first of ours keeps a trace and the last one nothing: these two have a target.
     """
-    if section.lacks("simpy", what="the peer"):
+    if section.skip_if_missing("simpy", what="the peer"):
         runs = {name: run for name, run in runs.items() if name != "SimPy"}
     rates = {}
-    for name, found in plan.turns("simulator", 3 if plan.quick else 5, runs).items():
+    for name, found in plan.interleave("simulator", 3 if plan.quick else 5, runs).items():
         assert {run.done for run in found} == {due}, f"{name} got other work done"
         rates[name] = [run.done / run.cpu_s for run in found]
     peer = f"SimPy {version('simpy')}", rates.pop("SimPy", [])
@@ -144,7 +144,7 @@ def beside_simpy(
         section.add(name, unit, values, *peer, targets.get(name, ""))
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure in turns: with a trace, SimPy, and without a trace."""
     section = Section(
         f"Simulator: {NODES} nodes with heartbeats, messages delivered per CPU second"
@@ -155,7 +155,7 @@ def measure(plan: Plan) -> Section:
         "SimPy": lambda: simpy(beats),
         "no trace": lambda: ours(beats, record=False),
     }
-    beside_simpy(section, plan, "messages/s", expected(beats), runs)
+    compare_with_simpy(section, plan, "messages/s", expected(beats), runs)
     section.notes.append(
         f"{expected(beats):,} messages in each run, the same number in both; median (range) of "
         "rounds in turns. SimPy: a Store a node, a process a message; it keeps no trace."

@@ -13,8 +13,8 @@ from tempfile import TemporaryDirectory
 
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, timed
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.results import Section
 
 MODULE, VERSION = "github.com/anishathalye/porcupine", "v1.3.1"
 DRIVER = Path(__file__).with_name("porcupine_driver.go")
@@ -23,7 +23,7 @@ HISTORIES = {"c50-ok.txt": True, "c50-bad.txt": False}
 TIMEOUT_S = 300
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Run both checkers in turn, and make sure that both give the expected verdict."""
     section = Section("Linearizability: read and check a history of 50 clients (CPU time)")
     if shutil.which("go") is None:
@@ -31,7 +31,7 @@ def measure(plan: Plan) -> Section:
         return section
     with TemporaryDirectory() as name:
         folder = Path(name)
-        plan.say("building Porcupine")
+        plan.on_progress("building Porcupine")
         try:
             data = _build(folder) / "test_data" / "kv"
         except subprocess.CalledProcessError as error:
@@ -42,7 +42,7 @@ def measure(plan: Plan) -> Section:
                 "ours": partial(_ours, data / file),
                 "Porcupine": partial(_porcupine, folder, data / file),
             }
-            results = plan.turns(file, 1 if plan.quick else 5, runs)
+            results = plan.interleave(file, 1 if plan.quick else 5, runs)
             assert all(valid is is_valid for rounds in results.values() for valid, _ in rounds)
             ours, peer = ([seconds for _, seconds in results[who]] for who in runs)
             target = "≤ 3x" if is_valid else ""

@@ -12,8 +12,8 @@ from random import Random
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from tests.bench.figures import Section
-from tests.bench.machine import Plan
+from tests.bench.machine import BenchPlan
+from tests.bench.results import Section
 
 SMALL, LARGE = 10_000, 100_000
 CLIENTS, ACTIVE_KEYS, WRITES_PER_KEY = 10, 10, 32
@@ -34,14 +34,14 @@ print(json.dumps([verdict.ok, time.process_time() - began, megabytes]))
 """
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Check each workload at two sizes, and make sure that the verdict is the expected one."""
     section = Section("Isolation: read and check an EDN history (CPU time)")
     with TemporaryDirectory() as folder:
         for name, (write, is_valid) in WORKLOADS.items():
             seconds, megabytes = {}, {}
             for count in (SMALL, LARGE):
-                plan.say(f"{count:,} transactions: {name}")
+                plan.on_progress(f"{count:,} transactions: {name}")
                 path = Path(folder, "history.edn")
                 path.write_text("".join(history(count, write, is_valid)), encoding="utf-8")
                 rounds = [_check(path) for _ in range(1 if plan.quick else 3)]

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 import psutil
 
 from tests.bench.bare_ray import DIRECTORY, FIVE_EMPTY_ACTORS
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, family, version
+from tests.bench.machine import BenchPlan, process_tree, version
 from tests.bench.notebook import write_notebook
+from tests.bench.results import Section
 
 if TYPE_CHECKING:
     from playwright.sync_api import Locator, Page
@@ -25,7 +25,7 @@ READING_S = 10
 LIMIT_MS = 90_000
 LAB = "00"
 STAGES = ("the server answers", "the kernel is ready", "shown after Run All")
-BARE_SAYS = "five actors"
+BARE_OUTPUT = "five actors"
 LEADER = '.clusterlab-view [data-node][data-role="leader"]'
 
 # Runs in the page. Playwright's own waits would add up to a second of polling delay.
@@ -45,17 +45,17 @@ TIME_FROM_ENTER = f"""() => {{
 }}"""
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure lab 00, cold and after reading, and a notebook that starts five empty actors."""
     section = Section("Lab 00: from `clusterlab lab --no-browser` to the first leader shown")
-    if section.lacks("ray", "jupyterlab", "playwright"):
+    if section.skip_if_missing("ray", "jupyterlab", "playwright"):
         return section
     runs = {
         f"lab {LAB}, cold": first_leader,
         "a notebook with a bare Ray": first_answer,
         f"lab {LAB}, after reading": after_reading,
     }
-    ours, bare, read = plan.turns("lab", 1 if plan.quick else 3, runs).values()
+    ours, bare, read = plan.interleave("lab", 1 if plan.quick else 3, runs).values()
     name = f"JupyterLab {version('jupyterlab')}, Ray, 5 empty actors"
     totals = map(sum, ours), name, map(sum, bare)
     section.add("cold: all together", "s", *totals, f"≤ {SECONDS_MAX}")
@@ -109,9 +109,9 @@ def first_answer() -> list[float]:
         tempfile.TemporaryDirectory(prefix="bench-ray-", dir="/tmp") as ray_folder,
     ):
         begin = f"import os\nos.environ[{DIRECTORY!r}] = {ray_folder!r}\n"
-        write_notebook(Path(folder), f"{begin}{FIVE_EMPTY_ACTORS}\nprint({BARE_SAYS!r})", LAB)
+        write_notebook(Path(folder), f"{begin}{FIVE_EMPTY_ACTORS}\nprint({BARE_OUTPUT!r})", LAB)
         output = ".jp-OutputArea-output"
-        return _run_all(Path(folder), lambda page: page.locator(output).get_by_text(BARE_SAYS))
+        return _run_all(Path(folder), lambda page: page.locator(output).get_by_text(BARE_OUTPUT))
 
 
 def _run_all(folder: Path, shown: Callable[[Page], Locator]) -> list[float]:
@@ -150,5 +150,5 @@ def _opened(folder: Path, times: list[float]) -> Iterator[Page]:
             expect(idle).to_be_visible(timeout=LIMIT_MS)
             times.append(time.monotonic())
             yield page
-            members = family(server.pid)
+            members = process_tree(server.pid)
     psutil.wait_procs(members, timeout=20)  # so that nothing else runs in the next round

@@ -7,8 +7,8 @@ from typing import Any
 from clusterlab import Client, Node, Put, durable
 from clusterlab.protocols.client import Reply, Request
 from clusterlab.sim import Simulation
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, timed
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.results import Section
 
 SMALL, LARGE = 2, 20_000
 
@@ -52,13 +52,13 @@ def write_us(shape: str, size: int, writes: int) -> float:
     return cpu_s / writes * 1e6
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure each shape of state at both sizes, in turns."""
     section = Section("Large state: CPU time of a simulated write")
     writes = 2_000 if plan.quick else LARGE  # LARGE writes include one full save
     for shape in ("dict", "list", "nested dict"):
         runs = {str(size): partial(write_us, shape, size, writes) for size in (LARGE, SMALL)}
-        times = plan.turns(shape, 3, runs)
+        times = plan.interleave(shape, 3, runs)
         large, small = times[str(LARGE)], times[str(SMALL)]
         section.add(f"{shape}, {LARGE:,} items", "µs", large, f"{SMALL} items", small, "≤ 2x")
     section.notes.append(

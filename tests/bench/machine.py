@@ -17,25 +17,25 @@ import psutil
 
 ROOT = Path(__file__).resolve().parents[2]
 MIB = 1 << 20
-DEATH_LIMIT_S = 10.0
+EXIT_LIMIT_S = 10.0
 T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class Plan:
+class BenchPlan:
     """The settings of a benchmark run: whether it is quick, and a function that prints progress."""
 
     quick: bool
-    say: Callable[[str], None]
+    on_progress: Callable[[str], None]
 
-    def turns(
+    def interleave(
         self, part: str, rounds: int, runs: Mapping[str, Callable[[], T]]
     ) -> dict[str, list[T]]:
         """Call all of `runs` in turn, several times over; returns the results of each."""
         found: dict[str, list[T]] = {name: [] for name in runs}
         for number in range(1, rounds + 1):
             for name, run in runs.items():
-                self.say(f"{part}, round {number} of {rounds}: {name}")
+                self.on_progress(f"{part}, round {number} of {rounds}: {name}")
                 found[name].append(run())
         return found
 
@@ -66,7 +66,7 @@ def describe() -> dict[str, Any]:
     }
 
 
-def family(pid: int) -> list[psutil.Process]:
+def process_tree(pid: int) -> list[psutil.Process]:
     """A process and all its descendants."""
     try:
         process = psutil.Process(pid)
@@ -75,7 +75,7 @@ def family(pid: int) -> list[psutil.Process]:
         return []
 
 
-def processor_s(pids: Iterable[int]) -> float:
+def cpu_time_s(pids: Iterable[int]) -> float:
     """The processor time (user and system, in seconds) that these processes have used."""
     return sum(sum(psutil.Process(pid).cpu_times()[:2]) for pid in pids)
 
@@ -98,16 +98,16 @@ def pss_mib(pid: int) -> float:
     return int(kib) / 1024
 
 
-def death_of(pid: int) -> Future[float]:
+def exit_time(pid: int) -> Future[float]:
     """When this process will have died, on the monotonic clock; the system tells, nobody polls."""
     watched = os.pidfd_open(pid)
 
     def wait() -> float:
-        died, _, _ = select.select([watched], [], [], DEATH_LIMIT_S)
+        died, _, _ = select.select([watched], [], [], EXIT_LIMIT_S)
         died_s = time.monotonic()
         os.close(watched)
         if not died:
-            raise TimeoutError(f"process {pid} did not die within {DEATH_LIMIT_S:.0f} s")
+            raise TimeoutError(f"process {pid} did not die within {EXIT_LIMIT_S:.0f} s")
         return died_s
 
     return ThreadPoolExecutor(1).submit(wait)

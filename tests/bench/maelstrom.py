@@ -5,8 +5,8 @@ import time
 from pathlib import Path
 from statistics import median, quantiles
 
-from tests.bench.figures import Section
-from tests.bench.machine import Plan
+from tests.bench.machine import BenchPlan
+from tests.bench.results import Section
 from tests.maelstrom.programs import node
 
 LOADS = {
@@ -22,7 +22,7 @@ LOADS = {
 }  # fmt: skip
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Run each load once, with nodes written in Python."""
     section = Section("Maelstrom's workloads")
     seconds = 4 if plan.quick else 20
@@ -31,7 +31,7 @@ def measure(plan: Plan) -> Section:
         "sender's write to the receiver's read, and the configured latency is subtracted."
     )
     for name, settings in LOADS.items():
-        plan.say(f"maelstrom: {name}")
+        plan.on_progress(f"maelstrom: {name}")
         with tempfile.TemporaryDirectory() as folder:
             _run(section, name, {**settings, "time_limit": seconds}, Path(folder))
     return section

@@ -11,8 +11,8 @@ from pathlib import Path
 import psutil
 
 from tests.bench.bare_ray import DIRECTORY
-from tests.bench.figures import Section
-from tests.bench.machine import ROOT, Plan, family, pss_mib, version
+from tests.bench.machine import ROOT, BenchPlan, process_tree, pss_mib, version
+from tests.bench.results import Section
 
 MIB_MAX = 750
 REST_S = 2.0
@@ -22,16 +22,16 @@ PARTS = DRIVER, ACTORS, DAEMONS = "driver", "nodes or actors", "Ray's own proces
 ACTOR_SIGNS = ("ray::NodeProcess", "ray::Empty")
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure a live cluster and a bare Ray in turns."""
     section = Section("Memory: five nodes, their client's process, Ray and the driver (PSS)")
-    if section.lacks("ray"):
+    if section.skip_if_missing("ray"):
         return section
     if not Path("/proc/self/smaps_rollup").exists():
         section.skipped.append("everything: this system does not tell PSS (Linux does).")
         return section
-    kinds = {kind: partial(look, kind) for kind in ("ours", "ray")}
-    found = plan.turns("memory", 1 if plan.quick else 2, kinds)
+    kinds = {kind: partial(measure_memory, kind) for kind in ("ours", "ray")}
+    found = plan.interleave("memory", 1 if plan.quick else 2, kinds)
     mine, theirs = ([sum(parts.values()) for parts in rounds] for rounds in found.values())
     name = f"Ray {version('ray')}, 5 empty actors"
     section.add("all processes", "MiB", mine, name, theirs, f"≤ {MIB_MAX}")
@@ -44,7 +44,7 @@ def measure(plan: Plan) -> Section:
     return section
 
 
-def look(kind: str) -> dict[str, float]:
+def measure_memory(kind: str) -> dict[str, float]:
     """Start one of the two, and measure its memory: MiB by part."""
     command = [sys.executable, "-m", "tests.bench.memory_probe", kind]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
@@ -56,7 +56,7 @@ def look(kind: str) -> dict[str, float]:
         if run.stdout.readline() != b"ready\n":
             raise RuntimeError(f"the process to be measured ({kind}) did not start")
         time.sleep(REST_S)
-        members = family(run.pid)
+        members = process_tree(run.pid)
         parts = dict.fromkeys(PARTS, 0.0)
         for member in members:
             parts[_part(member, run.pid)] += pss_mib(member.pid)

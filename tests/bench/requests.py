@@ -7,9 +7,9 @@ from clusterlab.core.delays import Exponential
 from clusterlab.core.network import Network
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.sim import Simulation
-from tests.bench.figures import Section
-from tests.bench.heartbeats import Run, beside_simpy, simpy_network
-from tests.bench.machine import Plan, timed
+from tests.bench.heartbeats import RunStats, compare_with_simpy, simpy_network
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.results import Section
 
 SERVERS = 50
 SERVICE_MS = 10.0
@@ -22,17 +22,17 @@ LIMIT_S = 5.0
 """The target for the processor time of MANY requests."""
 
 
-def ours(requests: int, *, record: bool, in_history: bool = True) -> Run:
+def ours(requests: int, *, record: bool, in_history: bool = True) -> RunStats:
     """Run the requests on the simulator of clusterlab."""
     nodes = behind_balancer("two choices", servers=SERVERS, service_ms=Exponential(SERVICE_MS))
     simulation = Simulation(nodes, network=Network(delay_ms=LATENCY_MS), record=record)
     arriving = {"per_s": 1000 * PER_MS, "timeout_ms": None, "requests_max": requests}
     simulation.add_client(Users("users", to=("lb",), **arriving, in_history=in_history))
     _, cpu_s = timed(lambda: simulation.run(requests / PER_MS * 1.1 + SETTLE_MS))
-    return Run(simulation.state("users")["counts"]["ok"], cpu_s)
+    return RunStats(simulation.state("users")["counts"]["ok"], cpu_s)
 
 
-def simpy(requests: int) -> Run:
+def simpy(requests: int) -> RunStats:
     """Run the same in SimPy, with a Store for each node and a process for each message."""
     import simpy as sp
 
@@ -73,10 +73,10 @@ def simpy(requests: int) -> Run:
     for process in (arrive(), balance(), listen(), *map(serve, range(SERVERS))):
         env.process(process)
     _, cpu_s = timed(lambda: env.run(requests / PER_MS * 1.1 + SETTLE_MS))
-    return Run(len(answered), cpu_s)
+    return RunStats(len(answered), cpu_s)
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure in turns: with a trace, SimPy, with the history only, and without either."""
     section = Section(f"Load: {SERVERS} servers behind a balancer, requests per CPU second")
     requests = 5_000 if plan.quick else 20_000
@@ -86,9 +86,9 @@ def measure(plan: Plan) -> Section:
         "only the history": lambda: ours(requests, record=False),
         "no trace, only counted": lambda: ours(requests, record=False, in_history=False),
     }
-    beside_simpy(section, plan, "requests/s", requests, runs)
+    compare_with_simpy(section, plan, "requests/s", requests, runs)
     if not plan.quick:
-        plan.say(f"load, {MANY:,} requests")
+        plan.on_progress(f"load, {MANY:,} requests")
         took_s = ours(MANY, record=False, in_history=False).cpu_s
         section.add(f"{MANY:,} requests, only counted", "s", took_s, target=f"≤ {LIMIT_S:g}")
     section.notes.append(

@@ -4,22 +4,22 @@ from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.protocols.paxos import Propose, paxos_cluster
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, timed
+from tests.bench.machine import BenchPlan, timed
+from tests.bench.results import Section
 from tests.check.naive import Naive
 
-WISHES = (("p1", Propose("x")), ("p2", Propose("y")))
+PROPOSALS = (("p1", Propose("x")), ("p2", Propose("y")))
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure both in turns, and check that they count the same states and transitions."""
     section = Section("Search: two proposers and two acceptors, multiset network (CPU time)")
     rounds, learners = (1, 0) if plan.quick else (3, 1)
-    world: dict[str, Any] = {"invoke": WISHES, "timers": 0}
+    world: dict[str, Any] = {"invoke": PROPOSALS, "timers": 0}
     ours_per_s, bare_per_s, naive_per_s = [], [], []
     states = 0
     for number in range(1, rounds + 1):
-        plan.say(f"search beside a naive one, round {number} of {rounds}")
+        plan.on_progress(f"search beside a naive one, round {number} of {rounds}")
         naive, naive_s = timed(lambda: Naive(paxos_cluster(2, 2, learners), "multiset", **world))
         for rates, checked in ((ours_per_s, True), (bare_per_s, False)):
             options: dict[str, Any] = {**world, "network": "multiset", "check_determinism": checked}

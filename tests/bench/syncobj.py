@@ -99,23 +99,23 @@ class Server:
         return list(self._acks_s)
 
 
-_here: list[Server] = []
+_local_server: list[Server] = []
 """In its process: the server, which ticks only as long as the thread that has made it lives."""
 
 
 def _begin(addresses: list[str], tuned: bool) -> None:
-    _here.append(Server(addresses, tuned=tuned))
+    _local_server.append(Server(addresses, tuned=tuned))
 
 
 def _server() -> Server:
-    return _here[0]
+    return _local_server[0]
 
 
-class Processes(BaseManager):
+class ServerManager(BaseManager):
     """Starts a process, and passes calls on to the server in it."""
 
 
-Processes.register("server", _server)
+ServerManager.register("server", _server)
 
 
 class SyncObjCluster(contextlib.ExitStack):
@@ -136,7 +136,7 @@ class SyncObjCluster(contextlib.ExitStack):
     def start(self, address: str) -> None:
         """Start the server with this address, also after it was killed."""
         others = [other for other in self.servers if other != address]
-        processes = Processes(ctx=get_context("spawn"))
+        processes = ServerManager(ctx=get_context("spawn"))
         processes.start(_begin, ([address, *others], self._tuned))
         self.callback(processes.shutdown)
         self.servers[address] = processes.server()  # type: ignore[attr-defined]

@@ -14,13 +14,13 @@ from clusterlab.fuzz.scenario import play_scenario
 ALONE = ["--workers", "1"]
 
 
-def test_promises_that_hold_are_told_with_what_struck(command):
+def test_a_passing_check_reports_its_properties_and_injected_faults(command):
     told = command("check", "paxos", "--seeds", "6", *ALONE)
     said = ("HELD in all 6 seeds.", "Faults injected: ", "Operations: ok ", "Decides 6")
     assert all(words in told for words in (*said, "Ran 6 seeds"))
 
 
-def test_a_class_of_ones_own_is_caught_and_its_run_saved(tmp_path, command):
+def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, command):
     what = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
     arguments = ["check", what, "--seeds", "2", "--nodes", "3", "--save", str(tmp_path / "runs")]
     told = command(*arguments, *ALONE, code=cli.FAILED)
@@ -35,7 +35,7 @@ def test_a_class_of_ones_own_is_caught_and_its_run_saved(tmp_path, command):
 
 
 @pytest.mark.slow
-def test_the_seed_that_fails_comes_back_as_the_shortest_run(tmp_path, command):
+def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
     what = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
     arguments = ["check", what, "--seeds", "1", "--nodes", "3", "--save", str(tmp_path), "--shrink"]
     told = command(*arguments, *ALONE, code=cli.FAILED)
@@ -54,7 +54,7 @@ def test_the_seed_that_fails_comes_back_as_the_shortest_run(tmp_path, command):
     assert Trace.load(scenario.with_suffix(".jsonl")).digest() == found.trace.digest()
 
 
-def test_json_is_the_report_and_nothing_else(capsys):
+def test_json_output_contains_only_the_report(capsys):
     assert cli.main(["check", "paxos", "--seeds", "3", "--first-seed", "5", "--json", *ALONE]) == 0
     report = json.loads(capsys.readouterr().out)
     assert report["ok"] is True
@@ -79,13 +79,13 @@ def test_json_is_the_report_and_nothing_else(capsys):
         (["paxos", "--save", "README.md/runs"], "a folder that you can write to"),
     ],
 )
-def test_wrong_words_are_one_sentence_and_exit_2(arguments, sentence, command):
+def test_bad_arguments_give_one_error_message_and_exit_2(arguments, sentence, command):
     told = command("check", *arguments, code=cli.USAGE)
     assert sentence in told
     assert "Traceback" not in told
 
 
-def test_a_ray_that_does_not_answer_is_told(command):
+def test_an_unreachable_ray_cluster_is_reported(command):
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # and does not listen
         address = f"127.0.0.1:{silent.getsockname()[1]}"
@@ -93,7 +93,7 @@ def test_a_ray_that_does_not_answer_is_told(command):
     assert f"No Ray cluster responded at '{address}'" in told
 
 
-def test_an_interrupt_tells_what_is_known_and_exits_130(monkeypatch, capsys):
+def test_an_interrupt_prints_partial_results_and_exits_130(monkeypatch, capsys):
     monkeypatch.setattr("clusterlab.check.search.report.PROGRESS_INTERVAL_S", 0.0)
     monkeypatch.setattr("clusterlab.check.search.report.LOG_INTERVAL_S", 0.0)
 

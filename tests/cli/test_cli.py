@@ -14,7 +14,7 @@ from clusterlab.experiments.base import Check
 from clusterlab.experiments.raft.failover import RaftFailover
 
 
-def test_a_run_tells_its_story_and_is_saved(command, tmp_path):
+def test_a_run_prints_its_progress_and_is_saved(command, tmp_path):
     trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
     told = command(
         "run", "raft-failover", "--seed", "4", "--trace", str(trace), "--html", str(page)
@@ -26,9 +26,7 @@ def test_a_run_tells_its_story_and_is_saved(command, tmp_path):
     assert not list(tmp_path.glob("*.part"))
 
 
-def test_the_version_is_told_by_the_command_and_the_module_and_no_words_get_help(
-    capsys, monkeypatch
-):
+def test_version_is_printed_and_no_arguments_print_help(capsys, monkeypatch):
     monkeypatch.setattr("sys.argv", ["clusterlab", "--version"])
     version = f"clusterlab {clusterlab.__version__}\n"
     for run, told in (
@@ -41,7 +39,7 @@ def test_the_version_is_told_by_the_command_and_the_module_and_no_words_get_help
         assert told in capsys.readouterr().out
 
 
-def test_json_is_all_that_is_printed(capsys):
+def test_json_output_contains_only_json(capsys):
     assert cli.main(["run", "raft-failover", "--json"]) == 0
     outcome = json.loads(capsys.readouterr().out)
     assert outcome["passed"] is True
@@ -50,7 +48,7 @@ def test_json_is_all_that_is_printed(capsys):
 
 
 @pytest.mark.long
-def test_several_seeds_end_in_a_sum(command):
+def test_several_seeds_end_with_a_summary(command):
     told = command("run", "raft-failover", "--seeds", "3")
     for words in ("seed 2: passed", "Faults injected in 3 runs", "All 3 seeds passed."):
         assert words in told
@@ -59,7 +57,7 @@ def test_several_seeds_end_in_a_sum(command):
     assert "Faults injected in 2 runs: none" in told
 
 
-def test_a_broken_promise_exits_1_and_says_how_to_see_it_again(monkeypatch, command):
+def test_a_failed_check_exits_1_and_prints_how_to_reproduce_it(monkeypatch, command):
     class Broken(RaftFailover):
         def checks(self, cluster):
             return [Check("water is wet", False, "it was dry")]
@@ -81,7 +79,7 @@ def test_a_broken_promise_exits_1_and_says_how_to_see_it_again(monkeypatch, comm
         (["lab", "99"], "No lab starts with '99'"),
     ],
 )
-def test_wrong_words_are_one_sentence_and_exit_2(arguments, sentence, command):
+def test_bad_arguments_give_one_error_message_and_exit_2(arguments, sentence, command):
     told = command(*arguments, code=cli.USAGE)
     assert sentence in told
     assert "Traceback" not in told
@@ -94,7 +92,7 @@ def test_wrong_words_are_one_sentence_and_exit_2(arguments, sentence, command):
         (KeyboardInterrupt(), cli.INTERRUPTED, "Interrupted."),
     ],
 )
-def test_what_ends_a_run_is_a_sentence(monkeypatch, command, error, code, sentence):
+def test_an_error_during_a_run_gives_a_clear_message(monkeypatch, command, error, code, sentence):
     def run(self, **options):
         raise error
 
@@ -108,7 +106,7 @@ def test_experiments_are_listed_with_their_questions(command):
     assert "Does Raft lose acknowledged writes" in told
 
 
-def test_the_doctor_reports(capsys, monkeypatch):
+def test_doctor_prints_a_report(capsys, monkeypatch):
     tried = doctor.CheckResult("A live cluster", "ok", "starts")
     monkeypatch.setattr(doctor, "try_live", lambda: tried)  # on Ray it is in test_cli_live
     monkeypatch.setattr(doctor, "try_exercise", lambda: tried)  # see tests/macos
@@ -116,7 +114,7 @@ def test_the_doctor_reports(capsys, monkeypatch):
     assert "Python" in capsys.readouterr().out
 
 
-def test_all_experiments_run_and_one_run_that_does_not_end_stops_no_others(monkeypatch, command):
+def test_run_all_continues_after_an_experiment_that_times_out(monkeypatch, command):
     for name in list(CATALOGUE):
         if name != "split-brain-witness":
             monkeypatch.delitem(CATALOGUE, name)

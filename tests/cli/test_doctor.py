@@ -12,7 +12,7 @@ from rich.console import Console
 from clusterlab.cli import system_checks as doctor
 from clusterlab.cli.system_checks import CheckResult, MachineFacts, ProcessInfo
 
-SOUND = MachineFacts(
+HEALTHY = MachineFacts(
     python=(3, 12, 4),
     packages={
         "ray": "2.60.0",
@@ -33,22 +33,22 @@ SOUND = MachineFacts(
 )
 
 
-def amiss(**changes: object) -> list[CheckResult]:
+def problems(**changes: object) -> list[CheckResult]:
     """The findings that are not ok, for a healthy machine with these changes."""
-    machine = dataclasses.replace(SOUND, **changes)
+    machine = dataclasses.replace(HEALTHY, **changes)
     return [finding for finding in doctor.diagnose(machine) if finding.status != "ok"]
 
 
 def packages(**versions: str | None) -> dict[str, str | None]:
-    return {**SOUND.packages, **{name.replace("_", "-"): v for name, v in versions.items()}}
+    return {**HEALTHY.packages, **{name.replace("_", "-"): v for name, v in versions.items()}}
 
 
-def test_a_sound_machine_has_nothing_to_mend() -> None:
-    findings = doctor.diagnose(SOUND)
+def test_a_healthy_machine_needs_no_fixes() -> None:
+    findings = doctor.diagnose(HEALTHY)
     assert len(findings) == 13
     assert {finding.status for finding in findings} == {"ok"}
     assert not any(finding.fix for finding in findings)
-    assert amiss(shared_memory_free_mib=None) == [], "some systems have none"
+    assert problems(shared_memory_free_mib=None) == [], "some systems have none"
 
 
 @pytest.mark.parametrize(
@@ -75,21 +75,21 @@ def test_a_sound_machine_has_nothing_to_mend() -> None:
         ({"browser": None}, "Browser", "warn", "clusterlab lab"),
     ],
 )
-def test_each_fault_is_the_one_finding_and_has_a_mend(
+def test_each_problem_gives_exactly_one_result_with_a_fix(
     changes: dict[str, object], name: str, status: str, mend: str
 ) -> None:
-    [finding] = amiss(**changes)
+    [finding] = problems(**changes)
     assert (finding.name, finding.status) == (name, status)
     assert mend in finding.fix
     assert finding.fix.endswith(".")
 
 
-def test_a_class_is_bounded_by_memory_and_live_clusters_by_processors_too() -> None:
+def test_class_size_is_limited_by_memory_and_for_live_clusters_by_cpu() -> None:
     for memory_mib, processors, live in (
         (16_000, 2, 2 / doctor.LIVE_CPU_CORES),
         (1_600, 8, 1_600 // doctor.LIVE_LEARNER_MIB),
     ):
-        seen = dataclasses.replace(SOUND, memory_free_mib=memory_mib, cpu_cores=processors)
+        seen = dataclasses.replace(HEALTHY, memory_free_mib=memory_mib, cpu_cores=processors)
         (room,) = [one for one in doctor.diagnose(seen) if one.name == "Class capacity"]
         assert room.detail.startswith(f"{memory_mib // doctor.LEARNER_MIB} learners")
         assert f"or {live:.0f} with live" in room.detail
@@ -116,17 +116,19 @@ KERNEL = ProcessInfo(60, 50, "python", "python -m ipykernel_launcher")
     ],
     ids=["in use", "init", "sleep", "tini", "init of a user", "unknown", "driver of a container"],
 )
-def test_a_ray_is_left_over_if_nobody_uses_it(
+def test_ray_processes_without_a_driver_are_orphans(
     others: list[ProcessInfo], parent: int, is_left: bool
 ) -> None:
     raylet = ProcessInfo(70, parent, "raylet", "/x/raylet --node_ip_address=127.0.0.1")
     processes = (*others, raylet, ProcessInfo(80, 70, "python", "ray::NodeHost"))
     assert doctor.orphans(processes) == ([70, 80] if is_left else [])
-    told = [(finding.status, "kill 70 80" in finding.fix) for finding in amiss(processes=processes)]
+    told = [
+        (finding.status, "kill 70 80" in finding.fix) for finding in problems(processes=processes)
+    ]
     assert told == ([("warn", True)] if is_left else [])
 
 
-def test_this_process_is_seen() -> None:
+def test_the_process_list_includes_this_process() -> None:
     child = subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE)
     try:
         table = {process.pid: process for process in doctor.own_processes()}
@@ -139,18 +141,20 @@ def test_this_process_is_seen() -> None:
 # ---- the table -----------------------------------------------------------------------------------
 
 
-def shown(findings: list[CheckResult]) -> str:
+def rendered(findings: list[CheckResult]) -> str:
     out = io.StringIO()
     Console(file=out, width=100, color_system=None).print(doctor.render(findings))
     return out.getvalue()
 
 
-def test_the_table_says_the_state_in_words_and_the_mends_below() -> None:
-    text = shown(doctor.diagnose(dataclasses.replace(SOUND, memory_free_mib=300, browser=None)))
+def test_the_table_shows_each_status_and_lists_the_fixes_below() -> None:
+    text = rendered(
+        doctor.diagnose(dataclasses.replace(HEALTHY, memory_free_mib=300, browser=None))
+    )
     assert "warn" in text
     assert "300 MiB free" in text
     closing = text[text.index("Everything works, but there are warnings:") :].splitlines()[1:]
     assert [line.split(":")[0] for line in closing] == ["Memory", "Browser"]
-    assert shown(doctor.diagnose(SOUND)).rstrip().endswith("All checks passed.")
-    assert "Some checks failed:" in shown([*amiss(python=(3, 9, 0)), *amiss(browser=None)])
-    assert "[red]" in shown([CheckResult("Browser", "ok", "/opt/[red]/chromium")]), "it is text"
+    assert rendered(doctor.diagnose(HEALTHY)).rstrip().endswith("All checks passed.")
+    assert "Some checks failed:" in rendered([*problems(python=(3, 9, 0)), *problems(browser=None)])
+    assert "[red]" in rendered([CheckResult("Browser", "ok", "/opt/[red]/chromium")]), "it is text"

@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.ray, pytest.mark.slow]
 
 
 @pytest.mark.long
-def test_the_doctor_tries_what_a_live_cluster_needs(monkeypatch):
+def test_doctor_starts_a_live_cluster(monkeypatch):
     assert doctor.try_live().status == "ok"
     monkeypatch.setattr("clusterlab.live.LiveCluster", broken)
     found = doctor.try_live()
@@ -26,7 +26,7 @@ def broken(*_: object, **__: object) -> None:
 
 
 @pytest.mark.long
-def test_a_live_run_keeps_every_promise(capsys, tmp_path):
+def test_a_live_run_passes_all_checks(capsys, tmp_path):
     page = tmp_path / "run.html"
     arguments = ["run", "raft-honest-fsync", "--engine", "live", "--json", "--html", str(page)]
     code = cli.main(arguments)

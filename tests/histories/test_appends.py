@@ -10,7 +10,7 @@ from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.models import AppendText, Delete, TextStore
-from tests.histories.histories import explainable, legal, op
+from tests.histories.strategies import is_linearizable_by_brute_force, legal, op
 
 
 def history_of(calls, random, overlap):
@@ -37,7 +37,7 @@ def test_the_verdict_matches_a_brute_force_search(seed):
             elif random.random() < 0.3:
                 history[index] = replace(history[index], outcome="info", value=None)
         verdict = check_linearizability(history, TextStore())
-        assert ok_or_unknown(verdict) is explainable(history, TextStore())
+        assert ok_or_unknown(verdict) is is_linearizable_by_brute_force(history, TextStore())
         assert not verdict.ok or legal(verdict.order, history, TextStore())
 
 

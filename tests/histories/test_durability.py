@@ -11,7 +11,7 @@ from clusterlab.protocols.crdt.counters import GrowOnlyCounter
 from clusterlab.sim import Simulation
 
 
-class GoesOn(Simulation):
+class AdvancingSimulation(Simulation):
     """A simulation in which time passes whenever its state is read, as in a live cluster."""
 
     def state(self, node: NodeId) -> dict[str, Any]:
@@ -21,8 +21,8 @@ class GoesOn(Simulation):
         return seen
 
 
-def test_a_healthy_store_is_not_accused() -> None:
-    cluster = GoesOn(Raft.group(3))
+def test_a_healthy_store_has_no_lost_writes() -> None:
+    cluster = AdvancingSimulation(Raft.group(3))
     cluster.add_client(Client("c", servers=cluster.servers, workload=counting_writes(), every_ms=5))
     cluster.run(1_000)
     assert lost_writes(cluster) == []
@@ -30,8 +30,8 @@ def test_a_healthy_store_is_not_accused() -> None:
     assert check.ok, check.explanation
 
 
-def test_no_like_that_is_given_meanwhile_looks_lost() -> None:
-    cluster = GoesOn(GrowOnlyCounter.group(1))
+def test_a_like_written_during_the_check_is_not_reported_as_lost() -> None:
+    cluster = AdvancingSimulation(GrowOnlyCounter.group(1))
     cluster.add_client(
         Client("fans", servers=("n1",), workload=lambda _: Add(1), every_ms=20, operations=200)
     )

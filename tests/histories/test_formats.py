@@ -18,7 +18,7 @@ from clusterlab.core.spec import KeyValue
 from clusterlab.histories.checks import check_file
 from tests.effort import scaled
 from tests.histories.formats import FORMATS, Row
-from tests.histories.histories import explainable, op
+from tests.histories.strategies import is_linearizable_by_brute_force, op
 
 STATUSES = {
     "ok": ["ok", "OK", "success", 200, "204 No Content"],
@@ -80,7 +80,7 @@ def call(row):
 
 def is_linearizable(rows):
     history = [op(str(r.client), call(r), r.start, r.end, r.result, r.outcome) for r in rows]
-    return explainable(history, KeyValue())
+    return is_linearizable_by_brute_force(history, KeyValue())
 
 
 def add_surprise(rows, random):

@@ -139,7 +139,7 @@ KNOWN: dict[str, tuple[str, bool, list[Row]]] = {
 
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("name", KNOWN)
-def test_known_verdicts_in_every_form(name: str, form: Any, tmp_path: Path) -> None:
+def test_known_verdicts_hold_in_every_format(name: str, form: Any, tmp_path: Path) -> None:
     model, valid, rows = KNOWN[name]
     file = tmp_path / "history"
     file.write_text(form(rows), encoding="utf-8")
@@ -148,13 +148,13 @@ def test_known_verdicts_in_every_form(name: str, form: Any, tmp_path: Path) -> N
     assert verdict.checked > 0
 
 
-def test_every_model_has_a_valid_and_a_wrong_history() -> None:
+def test_every_model_has_a_valid_and_an_invalid_history() -> None:
     for verdict in (True, False):
         known = {model for model, valid, _ in KNOWN.values() if valid is verdict}
         assert known == {name for name, model in MODELS.items() if model.spec is not None}
 
 
-def test_keys_may_stand_beside_the_value() -> None:
+def test_the_key_may_be_a_separate_field() -> None:
     text = (
         '{:process 0 :type :invoke :f :put :key "x" :value 1}'
         '{:process 0 :type :ok :f :put :key "x"}'
@@ -172,13 +172,13 @@ def test_a_cas_may_have_key_old_and_new_in_one_vector() -> None:
         assert parse_history(text, "kv")[0].call == CompareAndSet("x", 1, 2)
 
 
-def test_no_past_explains_two_values_that_nobody_wrote(tmp_path: Path) -> None:
+def test_no_initial_value_explains_two_unwritten_values(tmp_path: Path) -> None:
     file = tmp_path / "history.edn"
     file.write_text(as_edn([*done(0, "read", None, 1), *done(0, "read", None, 2)]))
     assert check_file(file, "register", initial="unknown").violation
 
 
-def test_a_trace_of_a_run_can_be_judged(tmp_path: Path) -> None:
+def test_a_saved_trace_can_be_checked(tmp_path: Path) -> None:
     sim = Simulation(Raft.group(3), seed=2)
     sim.run_until_leader()
     sim.add_client(Client("c1", servers=("n1", "n2", "n3"), workload=mixed_workload("c1")))
@@ -229,12 +229,12 @@ def test_edn_is_read(text: str, value: Any) -> None:
         ("[" * 100_000, "it is nested too deep"),
     ],
 )
-def test_what_is_no_edn_is_told_with_its_line(text: str, why: str) -> None:
+def test_invalid_edn_is_reported_with_its_line(text: str, why: str) -> None:
     with pytest.raises(TraceError) as told:
         list(read_edn(text, "h.edn"))
     assert why in str(told.value)
 
 
-def test_a_file_that_is_not_there_is_a_sentence(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_missing_file_gives_a_clear_error(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.main(["judge", "nowhere.edn", "--model", "kv"]) == 2
     assert "cannot read nowhere.edn" in capsys.readouterr().err

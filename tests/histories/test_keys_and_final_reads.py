@@ -9,7 +9,7 @@ from clusterlab.histories.checks import check_file
 from clusterlab.histories.convergence import check_final_reads
 from clusterlab.histories.models import AddElement, ReadSet
 from tests.histories.formats import json_lines
-from tests.histories.histories import op
+from tests.histories.strategies import op
 from tests.histories.test_jepsen import as_edn, done
 
 

@@ -30,15 +30,15 @@ from clusterlab.core.spec import (
 )
 from clusterlab.histories.linearizability import MOVES_PER_TURN, check_linearizability
 from tests.effort import scaled
-from tests.histories.histories import (
+from tests.histories.strategies import (
     OBJECTS,
-    explainable,
+    corrupted,
     histories,
+    is_linearizable_by_brute_force,
     legal,
     made_stale,
     op,
     recorded,
-    spoiled,
 )
 
 LOST = op("c1", Put("x", 1), 0, None, None, "info")
@@ -99,11 +99,11 @@ KNOWN: dict[str, tuple[Spec, bool, list[Operation]]] = {
 def valid(history: Sequence[Operation], spec: Spec) -> bool:
     """The verdict of the checker, after the oracle has confirmed it."""
     verdict = check_linearizability(history, spec)
-    assert ok_or_unknown(verdict) is explainable(history, spec)
+    assert ok_or_unknown(verdict) is is_linearizable_by_brute_force(history, spec)
     if verdict.ok:
         assert legal(verdict.order, history, spec)
     else:
-        _check_misfit(verdict.order, verdict.failing_operation, history, spec)
+        _check_failing_operation(verdict.order, verdict.failing_operation, history, spec)
     return verdict.ok
 
 
@@ -129,7 +129,7 @@ def test_the_checker_agrees_with_the_oracle(name: str) -> None:
     assert min(tally[True], tally[False]) > total / 50, f"the histories are one-sided: {tally}"
 
 
-def _check_misfit(
+def _check_failing_operation(
     order: Sequence[Operation],
     misfit: Operation | None,
     history: Sequence[Operation],
@@ -149,13 +149,13 @@ def _check_misfit(
     assert legal(order, [o for o in part if o in order], spec)
 
 
-def test_reads_of_unknown_outcome_say_nothing() -> None:
+def test_reads_with_an_unknown_outcome_are_ignored() -> None:
     history = [op(f"c{i}", Get("x"), i, None, None, "info") for i in range(50)]
     verdict = check_linearizability([*history, op("d", Put("x", 1), 0, 9)], KeyValue())
     assert (ok_or_unknown(verdict), verdict.checked) == (True, 1)
 
 
-def test_what_a_trace_numbers_is_ordered_by_its_numbers() -> None:
+def test_trace_operations_are_ordered_by_sequence_number() -> None:
     def at(seq: int, returned_seq: int, call: Message, value: object = None) -> Operation:
         return Operation("c", call, 10.0, 10.0, "ok", value, seq, returned_seq)
 
@@ -165,7 +165,7 @@ def test_what_a_trace_numbers_is_ordered_by_its_numbers() -> None:
     assert check_linearizability(one_after_the_other, KeyValue()).violation
 
 
-def test_true_was_not_written_by_who_wrote_1() -> None:
+def test_true_and_1_are_different_values() -> None:
     """JSON and EDN tell them apart, and so must who judges; a compare-and-set does as well."""
     for wrote, read in ((1, True), (1, 1.0), (0, False), ((1,), (True,))):
         write = op("p", Put("x", wrote), 0, 10)
@@ -178,7 +178,7 @@ def test_true_was_not_written_by_who_wrote_1() -> None:
 # ---- what the verdict tells ----------------------------------------------------------------------
 
 
-def test_the_order_tells_which_of_unknown_outcome_happened() -> None:
+def test_the_order_shows_which_unknown_operations_took_effect() -> None:
     seen = op("c1", Put("x", 1), 0, None, None, "info")
     unseen = op("c2", Put("x", 2), 0, None, None, "info")
     read = op("c3", Get("x"), 10, 20, 1)
@@ -189,7 +189,7 @@ def test_the_order_tells_which_of_unknown_outcome_happened() -> None:
     )
 
 
-def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None:
+def test_a_violation_has_the_longest_legal_order_and_the_failing_operation() -> None:
     one, two = op("c1", Put("x", 1), 0, 10), op("c1", Put("x", 2), 20, 30)
     stale, later = op("c2", Get("x"), 40, 50, 1), op("c2", Get("x"), 60, 70, 2)
     other = op("c3", Put("y", 1), 0, 100)
@@ -212,15 +212,15 @@ def test_a_failure_shows_the_longest_legal_order_and_what_fits_nowhere() -> None
     assert alone.endswith("In the initial state, Get(key='x') should return None.")
 
 
-def test_the_sentence_about_a_long_order_is_short() -> None:
-    history = spoiled(recorded(1, operations=300, clients=3, keys=1), 0.9)
+def test_a_long_order_is_abbreviated_in_the_message() -> None:
+    history = corrupted(recorded(1, operations=300, clients=3, keys=1), 0.9)
     verdict = check_linearizability(history, KeyValue())
     assert verdict.violation
     assert f"has {len(verdict.order)} operations and ends in " in verdict.explain()
     assert len(verdict.explain()) < 600
 
 
-def test_the_misfit_does_not_depend_on_the_order_of_the_history() -> None:
+def test_the_failing_operation_does_not_depend_on_the_order_of_the_history() -> None:
     history = made_stale(recorded(5, operations=300, clients=10, keys=2), 0.5)
     misfits = {
         check_linearizability(h, KeyValue()).failing_operation
@@ -230,7 +230,7 @@ def test_the_misfit_does_not_depend_on_the_order_of_the_history() -> None:
     assert misfits != {None}
 
 
-def test_nothing_to_judge_is_told() -> None:
+def test_a_history_with_nothing_to_check_is_reported() -> None:
     nothing = check_linearizability([], KeyValue())
     assert nothing.ok
     assert nothing.explain() == (
@@ -253,7 +253,7 @@ def test_two_thousand_operations_of_fifty_clients_on_ten_keys(
     assert verdict.ok
     assert legal(verdict.order, history, KeyValue())
     for at in (0.3, 0.95):
-        wrong = spoiled(history, at) if values else made_stale(history, at)
+        wrong = corrupted(history, at) if values else made_stale(history, at)
         assert check_linearizability(wrong, KeyValue()).violation
 
 
@@ -266,7 +266,7 @@ def test_a_long_history_of_one_object_needs_no_recursion() -> None:
 
 
 def test_a_search_that_reaches_its_limit_says_so() -> None:
-    history = spoiled(recorded(0, operations=400, clients=40, keys=1), 0.9)
+    history = corrupted(recorded(0, operations=400, clients=40, keys=1), 0.9)
     verdict = check_linearizability(history, KeyValue(), states_max=5_000)
     assert verdict.inconclusive
     assert not verdict
@@ -277,8 +277,8 @@ def test_a_search_that_reaches_its_limit_says_so() -> None:
     assert "needs more than 5,000 states. Increase states_max" in str(verdict)
 
 
-def test_a_part_that_is_plainly_wrong_ends_the_search_however_hard_another_is() -> None:
-    hard = spoiled(recorded(0, operations=400, clients=40, keys=1), 0.9)
+def test_an_obvious_violation_in_one_part_ends_the_search_of_a_hard_part() -> None:
+    hard = corrupted(recorded(0, operations=400, clients=40, keys=1), 0.9)
     wrong = [
         op("z1", Put("z", 1), 0, 1),
         op("z1", Get("z"), 2, 3, 2),
@@ -289,8 +289,8 @@ def test_a_part_that_is_plainly_wrong_ends_the_search_however_hard_another_is() 
         assert verdict.states < 10_000
 
 
-def test_a_part_that_is_given_up_leaves_its_room_to_the_others() -> None:
-    wrong = spoiled(recorded(2, operations=100, clients=14, keys=1), 0.9)
+def test_an_abandoned_part_frees_its_budget_for_the_others() -> None:
+    wrong = corrupted(recorded(2, operations=100, clients=14, keys=1), 0.9)
     both = wrong + [
         dataclasses.replace(o, call=dataclasses.replace(o.call, key="z"))  # type: ignore[call-arg]
         for o in wrong
@@ -305,7 +305,7 @@ def test_a_part_that_is_given_up_leaves_its_room_to_the_others() -> None:
     assert (ok_or_unknown(for_one), for_one.part) == (False, "z")
 
 
-class Weary(KeyValue):
+class InterruptingStore(KeyValue):
     """A store that raises KeyboardInterrupt after a number of steps, as Ctrl-C does."""
 
     def __init__(self, steps: int) -> None:
@@ -319,9 +319,9 @@ class Weary(KeyValue):
 
 
 @pytest.mark.parametrize("steps", [100, 150, 200])
-def test_an_interrupt_ends_the_search_and_tells_how_far_it_came(steps: int) -> None:
+def test_an_interrupt_ends_the_search_and_reports_its_progress(steps: int) -> None:
     history = recorded(1, operations=200, clients=4, keys=2)
-    verdict = check_linearizability(history, Weary(steps))
+    verdict = check_linearizability(history, InterruptingStore(steps))
     assert (ok_or_unknown(verdict), verdict.interrupted) == (None, True)
     assert not verdict
     found = re.search(r"So far, (\d) of 2 parts have .* an order explains (\d+) of", str(verdict))
@@ -329,7 +329,7 @@ def test_an_interrupt_ends_the_search_and_tells_how_far_it_came(steps: int) -> N
     assert int(found[1]) + int(found[2]) > 0
 
 
-class Careless(Register):
+class UnpartitionedStore(Register):
     def part(self, operation: Message) -> str:
         return operation.key  # type: ignore[attr-defined, no-any-return]
 
@@ -338,14 +338,14 @@ class Careless(Register):
     ("operation", "spec", "sentence"),
     [
         (op("c1", Add(1), 0, 1), KeyValue(), r"KeyValue\(\) can't apply c1's Add\(amount=1\)"),
-        (op("c1", Write(1), 0, 1), Careless(), r"the key of Write\(value=1\)"),
+        (op("c1", Write(1), 0, 1), UnpartitionedStore(), r"the key of Write\(value=1\)"),
         (op("c1", Read(), 5, 3), Register(), "returned before it was invoked"),
         (op("c1", Read(), 5, None), Register(), "is ok but never returned"),
         (op("c1", Read(), 5, 6, None, "maybe"), Register(), "has the outcome 'maybe'"),  # type: ignore[arg-type]
         ("read", Register(), "but it contains 'read'"),
     ],
 )
-def test_a_history_that_cannot_be(operation: Operation, spec: Spec, sentence: str) -> None:
+def test_a_malformed_history_is_rejected(operation: Operation, spec: Spec, sentence: str) -> None:
     with pytest.raises(ScenarioError, match=sentence):
         check_linearizability([operation], spec)
     with pytest.raises(ScenarioError, match="states_max must be at least 1"):

@@ -12,10 +12,10 @@ from clusterlab.core.history import Operation
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Enqueue, Get, KeyValue, Put, Read, Register, Spec, Write
 from clusterlab.histories.sequential import check_sequential
-from tests.histories.histories import (
+from tests.histories.strategies import (
     OBJECTS,
-    explainable,
     histories,
+    is_linearizable_by_brute_force,
     legal,
     made_stale,
     op,
@@ -32,7 +32,7 @@ def in_program_order(first: Operation, second: Operation) -> bool:
 def valid(history: list[Operation], spec: Spec) -> bool | None:
     """The verdict of the checker, after the oracle has confirmed it."""
     verdict = check_sequential(history, spec)
-    assert ok_or_unknown(verdict) is explainable(history, spec, in_program_order)
+    assert ok_or_unknown(verdict) is is_linearizable_by_brute_force(history, spec, in_program_order)
     if verdict.ok:
         assert legal(verdict.order, history, spec, in_program_order)
     else:
@@ -42,7 +42,7 @@ def valid(history: list[Operation], spec: Spec) -> bool | None:
     return ok_or_unknown(verdict)
 
 
-def test_a_stale_read_is_sequentially_consistent_unless_it_is_one_s_own_write() -> None:
+def test_a_stale_read_is_sequentially_consistent_unless_it_misses_the_clients_own_write() -> None:
     """Attiya & Welch 1994, section 1: time between different processes does not count."""
     stale = [op("p", Write(1), 0, 10), op("q", Read(), 20, 30, None)]
     assert valid(stale, Register())
@@ -50,7 +50,7 @@ def test_a_stale_read_is_sequentially_consistent_unless_it_is_one_s_own_write() 
     assert valid([stale[0], op("p", Read(), 20, 30, None)], Register()) is False
 
 
-def test_dekker_each_key_alone_is_in_order_but_not_the_whole() -> None:
+def test_dekker_each_key_is_sequentially_consistent_but_the_whole_is_not() -> None:
     """Lamport 1979, the protocol at the beginning: both enter their critical section."""
     history = [
         op("p", Put("a", 1), 0, 10),
@@ -83,7 +83,7 @@ class TwoQueues:
         return False
 
 
-def test_herlihy_and_wing_section_3_3_it_is_not_local() -> None:
+def test_sequential_consistency_is_not_local_herlihy_and_wing_section_3_3() -> None:
     """Two queues, each sequentially consistent, and together not."""
     history = [
         op("A", Enqueue(("p", "x")), 0, 1),
@@ -115,7 +115,7 @@ def test_readers_must_agree_on_the_order_of_writes() -> None:
     assert valid(history[:-1], Register())
 
 
-def test_the_sentence_names_the_operation_and_what_it_would_return() -> None:
+def test_the_message_names_the_operation_and_its_expected_result() -> None:
     history = [op("p", Put("x", 1), 0, 10), op("p", Get("x"), 20, 30, None)]
     verdict = check_sequential(history, KeyValue())
     assert str(verdict) == (
@@ -167,7 +167,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order() -> None:
     assert weaker, "no history was sequentially consistent and not linearizable"
 
 
-def test_long_histories_are_judged() -> None:
+def test_long_histories_are_checked() -> None:
     history = recorded(1, operations=400, clients=8, keys=3)
     assert check_sequential(history, KeyValue())
     stale = made_stale(history, 0.7)

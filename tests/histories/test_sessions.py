@@ -24,7 +24,7 @@ from clusterlab.histories.sessions import (
 )
 from clusterlab.histories.versions import Versions
 from tests.effort import scaled
-from tests.histories.histories import op
+from tests.histories.strategies import op
 
 
 def run(*steps: tuple[str, Any, Any]) -> list[Operation]:
@@ -35,14 +35,14 @@ def run(*steps: tuple[str, Any, Any]) -> list[Operation]:
     ]
 
 
-def broken(history: Iterable[Operation], **options: Any) -> list[str]:
+def violated(history: Iterable[Operation], **options: Any) -> list[str]:
     return [breach.property for breach in check_sessions(history, **options).violations]
 
 
 # ---- the examples of Terry et al. 1994, section 3 ------------------------------------------------
 
 
-def test_the_password_that_is_not_there_yet() -> None:
+def test_read_your_writes_password_example() -> None:
     """Section 3.1: one changes a password and cannot log in with it: read your writes."""
     history = run(("Grapevine", Put("password", "new"), None), ("Grapevine", Get("password"), None))
     verdict = check_sessions(history)
@@ -55,19 +55,19 @@ def test_the_password_that_is_not_there_yet() -> None:
     assert check_sessions(history, others).ok
 
 
-def test_the_appointment_that_disappears() -> None:
+def test_monotonic_reads_appointment_example() -> None:
     """Section 3.2: a calendar shows a meeting, and then it does not: monotonic reads."""
     history = run(
         ("boss", Put("meeting", 9), None), ("me", Get("meeting"), 9), ("me", Get("meeting"), None)
     )
     verdict = check_sessions(history)
-    assert broken(history) == [MONOTONIC_READS]
+    assert violated(history) == [MONOTONIC_READS]
     assert verdict.explain() == (
         "monotonic reads violated: me read 9 at 'meeting', then read None there."
     )
 
 
-def test_the_reply_without_its_article() -> None:
+def test_writes_follow_reads_article_and_reply_example() -> None:
     """Section 3.3: a bulletin board shows a reply before its article: writes follow reads."""
     history = run(
         ("a", Put("article", "?"), None),
@@ -76,16 +76,16 @@ def test_the_reply_without_its_article() -> None:
         ("c", Get("reply"), "!"),
         ("c", Get("article"), None),
     )
-    assert broken(history) == [f"{MONOTONIC_READS} or {WRITES_FOLLOW_READS}"]
+    assert violated(history) == [f"{MONOTONIC_READS} or {WRITES_FOLLOW_READS}"]
     sentence = check_sessions(history).violations[0].explanation
     assert sentence == (
         "b read '?' at 'article', then wrote '!' to 'reply', then c read '!' at 'reply', "
         "then read None at 'article'."
     )
-    assert broken(history, guarantees=[WRITES_FOLLOW_READS]) == []
+    assert violated(history, guarantees=[WRITES_FOLLOW_READS]) == []
 
 
-def test_the_library_without_its_new_version() -> None:
+def test_monotonic_writes_library_example() -> None:
     """Section 3.4: the program that needs a new library is there, the library is not: writes."""
     history = run(
         ("dev", Put("library", 2), None),
@@ -93,17 +93,17 @@ def test_the_library_without_its_new_version() -> None:
         ("user", Get("program"), 2),
         ("user", Get("library"), None),
     )
-    assert broken(history) == [f"{MONOTONIC_READS} or {MONOTONIC_WRITES}"]
+    assert violated(history) == [f"{MONOTONIC_READS} or {MONOTONIC_WRITES}"]
 
 
-def test_a_write_of_unknown_outcome_is_not_missed() -> None:
+def test_a_read_may_miss_a_write_with_an_unknown_outcome() -> None:
     lost = op("a", Put("x", 1), 0, None, None, "info")
-    assert broken([lost, op("a", Get("x"), 10, 20, None)]) == []
+    assert violated([lost, op("a", Get("x"), 10, 20, None)]) == []
     seen = [lost, op("a", Get("x"), 10, 20, 1), op("a", Get("x"), 30, 40, None)]
-    assert broken(seen) == [MONOTONIC_READS]
+    assert violated(seen) == [MONOTONIC_READS]
 
 
-def test_values_out_of_thin_air_and_out_of_the_future() -> None:
+def test_reads_of_unwritten_and_future_values_are_violations() -> None:
     history = run(("a", Get("x"), 7), ("b", Get("x"), 1), ("a", Put("x", 1), None))
     verdict = check_sessions(history)
     assert [breach.explanation for breach in verdict.violations] == [
@@ -112,14 +112,14 @@ def test_values_out_of_thin_air_and_out_of_the_future() -> None:
     ]
 
 
-def test_what_was_written_twice_says_nothing() -> None:
+def test_a_read_of_a_value_that_was_written_twice_is_ignored() -> None:
     history = run(("a", Put("x", 1), None), ("b", Put("x", 1), None), ("c", Get("x"), 1))
     verdict = check_sessions(history)
     assert verdict.inconclusive
     assert "1 read of values that were written twice skipped" in str(verdict)
 
 
-def test_what_is_no_register_is_refused() -> None:
+def test_operations_on_other_objects_than_registers_are_refused() -> None:
     with pytest.raises(ScenarioError, match="neither reads nor writes a register"):
         check_sessions([op("a", Add(1), 0, 1)])
     with pytest.raises(UnknownName, match="no session guarantee 'monotonic'"):
@@ -233,7 +233,7 @@ def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     assert set(tally) >= {(READ_YOUR_WRITES,), (MONOTONIC_READS,)}
 
 
-def test_the_work_grows_with_the_history_and_not_with_its_square() -> None:
+def test_the_work_is_not_quadratic_in_the_length_of_the_history() -> None:
     def steps(count: int) -> int:
         calls = ((n, Put("x", n) if n % 2 else Get("x")) for n in range(5, count))
         found = [

@@ -145,7 +145,7 @@ SPELLINGS: dict[str, Callable[[int], str | bytes]] = {
 
 
 @pytest.mark.parametrize("name", SPELLINGS)
-def test_every_spelling_is_judged_as_the_clean_file(name: str, tmp_path: Path) -> None:
+def test_every_spelling_gets_the_verdict_of_the_clean_file(name: str, tmp_path: Path) -> None:
     for read, valid in ((2, True), (1, False)):
         written = SPELLINGS[name](read)
         file = tmp_path / "history"
@@ -159,8 +159,8 @@ def op(f: str, start: Any, end: Any, **more: Any) -> dict[str, Any]:
     return {"client": 0, "op": f, "start": start, "end": end, **more}
 
 
-ASKED = {"process": 0, "type": "invoke", "f": "write", "value": 5}
-ENDED = {**ASKED, "type": "ok"}
+INVOCATION = {"process": 0, "type": "invoke", "f": "write", "value": 5}
+COMPLETION = {**INVOCATION, "type": "ok"}
 GOOD = as_edn(KNOWN["compare and set"][2])
 
 
@@ -201,10 +201,11 @@ GOOD = as_edn(KNOWN["compare and set"][2])
         ("register", lines([op("write", 1, 2, value=5, ok=True, error="timeout")]),
          "both successful and unsuccessful"),
         ("register", lines([op("write", 7, 2, value=5)]), "returns (at 2) before it is called"),
-        ("register", lines([ASKED, {**ENDED, "value": False}]), "is a write that returned False"),
-        ("register", lines([{**ASKED, "time": 9}, {**ENDED, "time": 3}]),
+        ("register", lines([INVOCATION, {**COMPLETION, "value": False}]),
+         "is a write that returned False"),
+        ("register", lines([{**INVOCATION, "time": 9}, {**COMPLETION, "time": 3}]),
          "(0 ok write) is earlier than the previous entry of its process"),
-        ("register", lines([{"initial": 3}, ASKED]),
+        ("register", lines([{"initial": 3}, INVOCATION]),
          "gives the initial value 3: pass it with --initial"),
         ("register", "", "has no client operations"),
         ("register", "hello", "begins with 'hello', which is not a supported format"),
@@ -213,16 +214,16 @@ GOOD = as_edn(KNOWN["compare and set"][2])
         ("register", '[{"process": 0,', "line 1 of"),
         ("register", '{"process": 0, "type": "invoke"}', "has no f"),
         ("register", "{:process 0 :type :green :f :read}", "has the type 'green'"),
-        ("register", lines([ENDED]), "has not invoked one"),
-        ("register", lines([ASKED] * 2), "still open"),
-        ("register", lines([ASKED, {**ENDED, "f": "read"}]), "doesn't match the write"),
+        ("register", lines([COMPLETION]), "has not invoked one"),
+        ("register", lines([INVOCATION] * 2), "still open"),
+        ("register", lines([INVOCATION, {**COMPLETION, "f": "read"}]), "doesn't match the write"),
         ("cas-register", "{:process 0 :type :invoke :f :cas :value 1}", "which is invalid for a"),
         ("cas-register", GOOD[:-30], "cannot be read as EDN"),
         ("register", GOOD, "'cas', which the register model doesn't have (it has read, write)"),
         ("regster", GOOD, "no model 'regster'. Choose from: register, cas-register"),
     ],
 )  # fmt: skip
-def test_what_may_be_misread_is_refused_with_its_cause(
+def test_ambiguous_input_is_refused_with_its_cause(
     model: str, written: str, why: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "history"
@@ -234,13 +235,13 @@ def test_what_may_be_misread_is_refused_with_its_cause(
     assert "Traceback" not in capsys.readouterr().err
 
 
-def test_an_id_is_the_same_as_a_number_and_as_a_text(tmp_path: Path) -> None:
+def test_numeric_and_string_ids_are_equal(tmp_path: Path) -> None:
     file = tmp_path / "history"
     file.write_text(lines([op("generate", 1, 2, result=7), op("generate", 3, 4, result="7")]))
     assert check_file(file, check="ids").violation
 
 
-def test_nothing_is_kept_where_nothing_was_judged(tmp_path: Path) -> None:
+def test_a_history_with_no_checked_operations_is_not_valid(tmp_path: Path) -> None:
     file = tmp_path / "history"
     file.write_text(lines([op("write", 1, None, value=5)]))
     assert cli.main(["judge", str(file), "--model", "register"]) == 2

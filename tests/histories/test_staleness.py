@@ -11,10 +11,10 @@ from clusterlab.core.history import Operation
 from clusterlab.core.spec import Get, Put, Read, Register, Write
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.staleness import check_staleness
-from tests.histories.histories import made_stale, op, precedes, recorded
+from tests.histories.strategies import made_stale, op, precedes, recorded
 
 
-def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
+def test_a_lagging_follower_is_checked_against_the_staleness_bound() -> None:
     writes = [op("a", Put("x", i), 10 * i, 10 * i + 5) for i in range(1, 5)]
     late = op("b", Get("x"), 60, 61, 2)
     verdict = check_staleness([*writes, late], ms=25)
@@ -30,7 +30,7 @@ def test_a_follower_that_lags_is_within_its_bound_or_not() -> None:
     assert broken.violations[0].operations == (*writes[2:], late)
 
 
-def test_what_was_never_written_is_worse_than_stale() -> None:
+def test_a_read_of_an_unwritten_value_violates_every_bound() -> None:
     verdict = check_staleness([op("c", Read(), 0, 1, 9)], ms=1e9)
     assert verdict.violation
     assert "no client had started to write" in str(verdict)

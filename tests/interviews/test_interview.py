@@ -28,7 +28,7 @@ ROOT = Path(__file__).parents[2]
 # ---- the questions -------------------------------------------------------------------------------
 
 
-def test_every_question_has_its_run_in_its_lab_and_points_to_judge_by():
+def test_every_question_has_an_experiment_in_its_lab_and_answer_points():
     labs = {path.name[:2]: path.read_text("utf-8") for path in ROOT.glob("solutions/*/*.ipynb")}
     for one in questions().values():
         assert one.experiment in labs[one.lab], (
@@ -55,15 +55,15 @@ def test_every_question_has_its_run_in_its_lab_and_points_to_judge_by():
 NUMBER = re.compile(r"(?<!\w)(?:\d[\d,]*(?:\.\d+)?(?= ?%)|\d[\d,]*\.\d+|\d[\d,]*\d)")
 
 
-def figures(text):
+def numbers_in(text):
     """The numbers in a text that are figures; years are left out."""
     found = {float(one.replace(",", "")) for one in NUMBER.findall(text)}
     return {one for one in found if not 1990 <= one <= 2030}
 
 
-def test_every_figure_is_worked_out_or_has_a_source():
+def test_every_number_has_a_calculation_or_a_source():
     for one in questions().values():
-        known_figures = set(figures(one.text))
+        known_figures = set(numbers_in(one.text))
         for what, how, comes_to in one.calculations:
             (stated, *_) = re.findall(r"\d[\d,]*(?:\.\d+)?", comes_to)
             value = eval(how, {"__builtins__": {}})
@@ -71,15 +71,15 @@ def test_every_figure_is_worked_out_or_has_a_source():
                 one.name,
                 what,
             )
-            known_figures |= figures(f"{what} {how.replace('_', '')} {comes_to}")
+            known_figures |= numbers_in(f"{what} {how.replace('_', '')} {comes_to}")
         known_figures |= {100 * number for number in known_figures if number < 1}
         answered = [*one.points, *(answer for _, answer in one.follow_ups)]
-        asked = figures(" ".join(ask for ask, _ in one.follow_ups))
-        missing = figures(" ".join(answered)) - known_figures - asked
+        asked = numbers_in(" ".join(ask for ask, _ in one.follow_ups))
+        missing = numbers_in(" ".join(answered)) - known_figures - asked
         assert not missing or one.source, (one.name, missing)
 
 
-def test_there_are_enough_and_no_two_are_the_same():
+def test_there_are_enough_questions_and_no_duplicates():
     assert len(questions()) >= 100
     by_topic = Counter(one.topic for one in questions().values())
     assert min(by_topic[topic] for topic in topics()) >= 5
@@ -92,7 +92,7 @@ def test_there_are_enough_and_no_two_are_the_same():
     assert len(asked) == len(set(asked))
 
 
-def test_they_are_shown_as_text_and_never_as_html(monkeypatch):
+def test_questions_are_escaped_in_html(monkeypatch):
     one = questions()["fencing"]._replace(text="Is <b> 'fencing'?", points=("<script>", "<i>"))
     html = interview.QuestionList([one, one])._repr_mimebundle_()["text/html"]
     assert "&lt;script&gt;" in html
@@ -117,14 +117,14 @@ def answered(under_way: Interview, share: float) -> str:
     return turn.question.name
 
 
-def test_the_topics_take_turns_at_the_level_that_was_chosen():
+def test_topics_alternate_at_the_chosen_level():
     under_way = Interview(60, level="senior", random=Random(1))
     asked = [questions()[answered(under_way, 1)] for _ in topics()]
     assert {one.topic for one in asked} == {*topics()}
     assert {one.level for one in asked} == {"senior"}
 
 
-def test_what_went_badly_comes_first_the_next_time_and_what_went_well_last():
+def test_failed_questions_come_first_next_time_and_passed_ones_last():
     first = Interview(60, ["cap"])
     well = [answered(first, 1), answered(first, 1)]
     badly = answered(first, 0)
@@ -141,7 +141,7 @@ def test_what_went_badly_comes_first_the_next_time_and_what_went_well_last():
     assert due_count() == 0
 
 
-def test_only_answering_takes_time_and_the_last_answer_is_judged():
+def test_only_answering_uses_time_and_the_last_answer_is_scored():
     seconds = count(step=50)
     under_way = Interview(5, clock=lambda: next(seconds))  # each look at the clock takes 50 s
     assert under_way.left_s == 250
@@ -160,14 +160,14 @@ def test_only_answering_takes_time_and_the_last_answer_is_judged():
     assert "1 of 1" in repr(under_way.table())
 
 
-def test_what_cannot_be_asked_is_a_sentence():
+def test_invalid_interview_settings_give_a_clear_error():
     with pytest.raises(ScenarioError, match="more than 0 minutes"):
         Interview(0)
     with pytest.raises(UnknownName, match="no level 'boss'"):
         Interview(level="boss")
 
 
-def test_a_double_click_judges_no_question_that_was_not_read():
+def test_a_double_click_does_not_score_an_unread_question():
     studio = Studio()
     studio.start.click()
     studio.done.click()
@@ -182,7 +182,7 @@ def test_a_double_click_judges_no_question_that_was_not_read():
     assert "Work on these first" in studio.result.value
 
 
-def test_what_was_written_is_seen_beside_the_points_and_what_was_left_out_at_the_end():
+def test_notes_appear_beside_the_points_and_missed_points_at_the_end():
     studio = Studio()
     studio.start.click()
     of = studio.interview.turn.question
@@ -197,7 +197,7 @@ def test_what_was_written_is_seen_beside_the_points_and_what_was_left_out_at_the
     assert escape(of.points[-1]) not in told, "it was not asked"
 
 
-def test_a_broken_progress_file_stops_no_interview():
+def test_a_corrupt_progress_file_does_not_stop_an_interview():
     lines = [
         json.dumps({"did": "answered", "name": name, "value": value})
         for name, value in {"22/cap": "x", "22/fencing": [0, 0], "22/ecs": [1, 4]}.items()
@@ -207,7 +207,7 @@ def test_a_broken_progress_file_stops_no_interview():
     assert Interview(about=["systems"]).turn.question.name == "ecs"
 
 
-def test_in_a_terminal_it_is_the_same_interview(monkeypatch, typed):
+def test_the_interview_runs_in_a_terminal(monkeypatch, typed):
     monkeypatch.setattr(mock, "Random", lambda: Random(0))  # chance decides a tie
     command = "interview design --level junior"
     assert "Work on these" not in typed(command, "", "y", "", ""), "nothing was judged to its end"
@@ -226,7 +226,7 @@ def test_in_a_terminal_it_is_the_same_interview(monkeypatch, typed):
 # ---- and afterwards ------------------------------------------------------------------------------
 
 
-def test_a_question_comes_back_later_each_time_that_it_goes_well():
+def test_the_review_interval_grows_with_each_pass():
     def asked_on(*days):
         lines = [
             {
@@ -259,7 +259,7 @@ def test_no_answer_is_shown_before_it_is_asked_for():
     assert under_way.answers[0].is_strong
 
 
-def test_the_same_questions_give_the_same_deck(tmp_path):
+def test_the_deck_is_reproducible(tmp_path):
     first, second = (
         write_deck(tmp_path / name, "election", timestamp=1.8e9).read_bytes()
         for name in ("1.apkg", "2.apkg")
@@ -275,7 +275,7 @@ def test_the_same_questions_give_the_same_deck(tmp_path):
 
 
 @pytest.mark.thorough
-def test_what_is_worked_out_is_what_a_simulation_measures():
+def test_calculated_estimates_match_the_simulations():
     table = interview.estimates()
     assert {name.partition(":")[0] for name in table.rows} <= questions().keys()
     for name, row in table.rows.items():

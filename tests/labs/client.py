@@ -12,7 +12,7 @@ from nbclient import NotebookClient
 from traitlets import Type
 
 
-class Attentive(AsyncZMQSocketChannel):
+class FastPollingChannel(AsyncZMQSocketChannel):
     """A channel that looks for the kernel's answer every tenth of a second.
 
     One that arrives while nbclient sends the state of a widget wakes nobody, and nbclient would
@@ -32,7 +32,7 @@ class Attentive(AsyncZMQSocketChannel):
 
 
 class _Client(AsyncKernelClient):
-    shell_channel_class = Type(Attentive)
+    shell_channel_class = Type(FastPollingChannel)
 
 
 class _Manager(AsyncKernelManager):

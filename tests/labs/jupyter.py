@@ -106,7 +106,7 @@ def run_all(page: Page) -> None:
     choose(page, "Run", "Run All Cells")
 
 
-def see_a_leader(page: Page, url: str) -> None:
+def wait_for_leader(page: Page, url: str) -> None:
     """Open lab 00, run all cells, and wait until the picture shows a leader."""
     page.goto(url)
     page.locator(".jp-Notebook").wait_for(timeout=LEADER_LIMIT_MS)

@@ -7,14 +7,14 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.labs.jupyter import browser_page, lab_server
-from tests.labs.on_screen import open_notebook, write_lab
-from tests.views.test_accessibility import complaints
+from tests.labs.view_controls import open_notebook, write_lab
+from tests.views.test_accessibility import serious_violations
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 @pytest.mark.long
-def test_a_question_is_answered_shown_and_judged_without_a_mouse(tmp_path):
+def test_a_question_can_be_answered_and_scored_by_keyboard(tmp_path):
     folder = write_lab(tmp_path, "from clusterlab import interview\ninterview.studio()")
     saved = tmp_path / "progress.jsonl"
     settings = {"CLUSTERLAB_ENGINE": "sim", "CLUSTERLAB_PROGRESS": str(saved)}
@@ -30,7 +30,7 @@ def test_a_question_is_answered_shown_and_judged_without_a_mouse(tmp_path):
         button("Start").press("Enter")
         expect(panel.get_by_role("textbox")).to_be_focused()
         expect(panel.get_by_role("timer")).to_contain_text(re.compile(r"\d\d:\d\d"))
-        assert complaints(page, ".clusterlab-studio") == []
+        assert serious_violations(page, ".clusterlab-studio") == []
 
         page.keyboard.press("Tab")
         page.keyboard.press("Enter")
@@ -40,7 +40,7 @@ def test_a_question_is_answered_shown_and_judged_without_a_mouse(tmp_path):
         button("Show me").press("Enter")
         panel.locator(".cl-node").first.wait_for()
         expect(button("Continue")).to_be_focused()
-        assert complaints(page, ".clusterlab-studio") == []
+        assert serious_violations(page, ".clusterlab-studio") == []
 
         page.keyboard.press("Enter")
         expect(panel.get_by_role("textbox")).to_be_focused()

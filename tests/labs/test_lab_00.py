@@ -24,8 +24,8 @@ from tests.labs.jupyter import (
     wait_until_idle,
 )
 from tests.labs.notebooks import settings
-from tests.labs.on_screen import LARGE, in_large
-from tests.labs.picture_walk import walk_through_a_picture
+from tests.labs.view_controls import LARGE, large_view_control
+from tests.labs.view_walkthrough import walk_through_view
 from tests.processes import MARK, command, describe, marked_processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.browser, pytest.mark.slow]
@@ -55,7 +55,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
         yield page
 
 
-def see_the_picture(page: Page) -> None:
+def wait_for_view(page: Page) -> None:
     scroll_to(page, 0)
     page.locator(LARGE).first.scroll_into_view_if_needed()
 
@@ -73,7 +73,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     wait_until_idle(page)
 
     assert run_cell(page, "lost_writes(cluster)") == "[]"
-    see_the_picture(page)
+    wait_for_view(page)
     expect(nodes(page, health="up")).to_have_count(5)
     expect(nodes(page, role="leader")).to_have_count(1)
 
@@ -81,7 +81,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     leader = nodes(page, role="leader").get_attribute("data-node")
     assert leader is not None
     pid = int(run_cell(page, f'cluster.pid("{leader}")'))
-    see_the_picture(page)
+    wait_for_view(page)
     nodes(page, role="leader").click()
     expect(page.locator(f'[data-node="{leader}"]')).to_have_attribute("data-health", "dead")
     assert wait_for(lambda: not is_alive(pid), 60)
@@ -97,14 +97,14 @@ def run_the_lab_and_break_it(page: Page) -> None:
     expect(nodes(page, health="up")).to_have_count(5)
 
     # The network is cut with the leader among the two: the three elect their own.
-    see_the_picture(page)
+    wait_for_view(page)
     old = nodes(page, role="leader").first.get_attribute("data-node")
-    in_large(page, '[data-do="partition"][data-side="minority"]').click()
+    large_view_control(page, '[data-do="partition"][data-side="minority"]').click()
     other = page.locator(
         f'.clusterlab-view [data-node^="n"][data-role="leader"]:not([data-node="{old}"])'
     )
     expect(other).to_have_count(1)
-    in_large(page, '[data-do="heal"]').click()
+    large_view_control(page, '[data-do="heal"]').click()
     expect(nodes(page, role="leader")).to_have_count(1)
     writes = 'len([op for op in cluster.history.ok() if op.client == "writer"]) > 10'
     assert run_cell(page, writes) == "True"
@@ -128,7 +128,7 @@ def restart_kernel(page: Page) -> None:
     page.locator(".jp-Dialog button.jp-mod-accept").click()
 
 
-def guess_and_compare(page: Page) -> None:
+def predict_and_observe(page: Page) -> None:
     """Answer a question with what the run has shown, as before it and again afterwards."""
     sight = "next(one for one in Out.values() if type(one).__name__ == 'Sight')"
     option = literal_eval(run_cell(page, f"{sight}.question.options[{sight}._shown]"))
@@ -147,19 +147,19 @@ def guess_and_compare(page: Page) -> None:
     expect(seen.get_by_text("That matches your prediction.")).to_be_visible()
 
 
-def test_a_learner_kills_the_leader_and_compares_what_was_seen_with_the_guess(page):
+def test_a_learner_kills_the_leader_and_compares_the_observation_with_the_prediction(page):
     page.emulate_media(reduced_motion="reduce")  # the next test sees animations
     run_the_lab_and_break_it(page)
-    guess_and_compare(page)
+    predict_and_observe(page)
     kept = 'from clusterlab import progress; progress().rows["lab 00"]["guessed right"]'
     assert run_cell(page, kept) == "'1 of 1'"
     run_cell(page, "cluster.stop(); 1")
 
 
 @pytest.mark.thorough
-def test_a_picture_is_broken_by_hand_looked_back_at_and_saved(page, tmp_path):
+def test_a_view_supports_injecting_faults_rewinding_and_saving(page, tmp_path):
     page.emulate_media(reduced_motion="no-preference")
-    walk_through_a_picture(page, tmp_path)
+    walk_through_view(page, tmp_path)
 
 
 def test_a_kernel_restart_ends_every_process_of_the_cluster(page):

@@ -143,7 +143,7 @@ def test_a_solution_runs_from_top_to_bottom_and_its_exercises_pass(kernel, name,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", UNSOLVED)
-def test_a_lab_runs_too_and_says_where_something_is_to_be_written(kernel, name):
+def test_an_unsolved_lab_runs_and_points_to_the_missing_answers(kernel, name):
     cells = run_all(kernel, "labs", name, "sim")
     assert not errors_of(cells), "\n\n".join(errors_of(cells))
     for cell in cells:

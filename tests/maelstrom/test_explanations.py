@@ -32,7 +32,7 @@ def text_of(report):
     return " ".join(str(report).split())
 
 
-def test_a_counter_in_a_message_is_not_taken_for_an_element():
+def test_a_counter_in_a_message_is_not_mistaken_for_an_element():
     with start("broken.NeverTells") as cluster:
         text = text_of(finish(cluster, "broadcast"))
     assert re.search(r"No message to n. had \d+ in a field that seems to hold elements", text)
@@ -113,7 +113,7 @@ def test_dropped_messages_are_not_cited_for_a_problem_within_one_reply():
         ("txn-list-append", "StoredDatabase", {"type": "txn", "txn": [["append", 9, 1]]}),
     ],
 )
-def test_a_request_by_hand_is_not_held_against_the_nodes(workload, name, request_):
+def test_a_manual_request_does_not_cause_a_violation(workload, name, request_):
     with start(f"styles.{name}", 1) as cluster:
         cluster.request("n0", request_, SLOW_MS)
         report = finish(cluster, workload)
@@ -121,7 +121,7 @@ def test_a_request_by_hand_is_not_held_against_the_nodes(workload, name, request
     assert not [one for one in report.findings.problems if "no successful" not in one.kind]
 
 
-def test_a_service_ignores_a_message_that_it_does_not_know_and_the_user_is_told_once():
+def test_a_service_ignores_an_unknown_message_and_warns_once():
     warnings = []
     with ProgramCluster(node(), 1, init_timeout=SLOW_S, warn=warnings.append) as cluster:
         for _ in range(2):

@@ -116,7 +116,7 @@ def test_saving_time_keeps_the_order_of_all_starts_and_ends(retime):
     ]
 
 
-def test_bunching_overlaps_different_clients_but_never_one_client_with_itself():
+def test_concurrent_starts_overlap_different_clients_but_never_one_client_with_itself():
     pending, most = set(), 0
     steps = simplification.with_concurrent_starts(example()).steps
     for _, position, is_end in step_boundaries(steps):
@@ -185,7 +185,7 @@ def test_the_frequency_of_a_flaky_failure_is_measured(monkeypatch, tmp_path):
     assert (case.runs, len(case.failures)) in ((10, 6), (10, 7))
 
 
-def test_a_failure_that_never_recurs_gives_no_case(monkeypatch, tmp_path):
+def test_a_failure_that_never_recurs_is_not_shrunk(monkeypatch, tmp_path):
     assert search(monkeypatch, tmp_path, lambda _: False, example()) is None
 
 

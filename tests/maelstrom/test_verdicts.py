@@ -116,7 +116,7 @@ def test_an_early_counter_read_may_be_stale_but_not_impossible(check):
         (op(1, "cas", [0, [2, 3]], SAME, "fail", "temporarily-unavailable"), ("", "")),
     ],
 )
-def test_only_the_strict_check_holds_lin_kv_to_its_nulls_and_errors(check, last, kinds):
+def test_only_the_strict_check_verifies_lin_kv_nulls_and_errors(check, last, kinds):
     before = [op(0, "write", [0, 1]), op(0, "cas", [0, [1, 2]]), op(0, "read", [0, None], [0, 2])]
     assert found(check("lin-kv", *before, last)) == kinds
 

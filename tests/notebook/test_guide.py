@@ -59,7 +59,7 @@ def shell(tmp_path, monkeypatch):
     return Shell()
 
 
-def test_after_a_restart_the_cells_are_named_that_make_what_is_missing(shell):
+def test_after_a_restart_the_hint_names_the_cells_that_define_missing_names(shell):
     said = "`made` isn't defined yet. Run the cell{} first."
     assert shell.run("made.append(3)") == said.format(
         "s that begin with `from math import floor` and `made = [floor(2.5)]`"
@@ -75,7 +75,7 @@ def test_after_a_restart_the_cells_are_named_that_make_what_is_missing(shell):
     )
 
 
-def test_a_cell_that_was_left_out_is_named_if_what_it_changes_was_made_anew(shell):
+def test_a_skipped_cell_is_named_if_the_object_it_changes_was_recreated(shell):
     for source in ("from math import floor", "made = [floor(2.5)]"):
         shell.run(source)
     said = (
@@ -88,13 +88,13 @@ def test_a_cell_that_was_left_out_is_named_if_what_it_changes_was_made_anew(shel
     assert shell.run("made[1]") == said
 
 
-def test_nothing_is_said_about_a_learner_s_own_mistake(shell):
+def test_a_learners_own_mistake_gets_no_hint(shell):
     shell.run("made = [0]")
     assert shell.run("made[1]  # mine") is None
     assert shell.run("nowhere") is None
 
 
-def test_a_cluster_that_was_stopped_is_made_by_a_cell(shell):
+def test_a_stopped_cluster_gets_a_hint_about_the_cell_that_creates_it(shell):
     shell.run("from clusterlab import Cluster, Raft\n\nends = Cluster(Raft.group(1), engine='sim')")
     assert shell.run("ends.run(10)\nends.stop()") is None
     assert shell.run("ends.run(10)\nends.stop()") == (
@@ -105,7 +105,7 @@ def test_a_cluster_that_was_stopped_is_made_by_a_cell(shell):
         shell.user_ns["ends"].run(10)
 
 
-def test_the_exercise_that_is_checked_next_is_known_before(shell, tmp_path):
+def test_the_next_exercise_is_detected_in_advance(shell, tmp_path):
     task = "class Mine(Acceptor):\n    ...\n\ncheck_exercise('14/acceptor', Mine)"
     sources = ["first = 1", "second = 2", task, "third = 3"]
     written = {"cells": [{"cell_type": "code", "source": [one]} for one in sources]}

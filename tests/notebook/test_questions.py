@@ -35,7 +35,7 @@ def test_every_answer_is_one_of_its_options():
         assert len(set(question.options)) == len(question.options) > 1
 
 
-def test_a_question_stands_in_a_cell_of_its_own():
+def test_each_question_has_its_own_cell():
     """A click selects the cell of the question in some notebooks, and Shift+Enter runs that one."""
     for path in (ROOT / "solutions").glob("*/*.ipynb"):
         for cell in json.loads(path.read_text())["cells"]:
@@ -44,7 +44,7 @@ def test_a_question_stands_in_a_cell_of_its_own():
                 assert source.startswith(("predict(", "observe(")), f"{path.name}: {source}"
 
 
-def test_the_right_option_is_not_always_in_the_same_place():
+def test_the_position_of_the_correct_option_varies():
     first = [option_order(name)[0] == question.answer for name, question in questions().items()]
     assert 0.2 < sum(first) / len(first) < 0.5
     assert (
@@ -55,7 +55,7 @@ def test_the_right_option_is_not_always_in_the_same_place():
     assert option_order("task-size") != sorted(option_order("task-size"))
 
 
-def test_nothing_is_said_about_a_guess_and_the_reason_comes_with_what_was_seen():
+def test_a_prediction_gets_no_feedback_until_the_observation():
     question = questions()["14/second-proposal"]
     guess = predict("14/second-proposal")
     assert question.question in guess.asked
@@ -72,7 +72,7 @@ def test_nothing_is_said_about_a_guess_and_the_reason_comes_with_what_was_seen()
     assert progress.latest_value("saw", "14/second-proposal") == question.answer
 
 
-def test_what_was_answered_is_there_when_the_cell_is_run_again():
+def test_an_answer_is_restored_when_the_cell_is_rerun():
     predict("14/second-proposal").choose(0)
     again = predict("14/second-proposal")
     assert again.options[again.chosen] == again.question.options[0]
@@ -100,14 +100,14 @@ def test_after_a_wrong_answer_comes_a_hint_and_then_the_answer():
         progress.progress_path().unlink()
 
 
-def test_the_run_decides_and_not_what_happens_as_a_rule():
+def test_the_actual_run_determines_the_correct_answer():
     seen = observe("14/second-proposal", "green")
     seen.choose(0)
     assert "<b>Correct:</b>" in seen.said
     assert "Most runs have a different outcome" in seen.said
 
 
-def test_a_run_that_does_not_show_it_says_so_and_counts_as_nothing():
+def test_an_inconclusive_run_is_reported_and_not_counted():
     for name in questions():
         for run in (None, 7, (), Cluster(Raft.group(1), engine="sim")):
             seen = observe(name, run)
@@ -119,7 +119,7 @@ def test_a_run_that_does_not_show_it_says_so_and_counts_as_nothing():
     assert progress.latest_value("saw", "14/second-proposal") is None
 
 
-def test_a_misspelt_question_is_a_sentence():
+def test_a_misspelled_question_name_gives_a_clear_error():
     with pytest.raises(ScenarioError, match="Did you mean '00/leader-dies'"):
         predict("00/leader-dead")
 

@@ -30,7 +30,7 @@ FOLDERS = ("ETCD_DATA_DIR", "HOME", "PATRONI_POSTGRESQL_DATA_DIR", "PGDATA")
 
 
 @pytest.fixture(scope="module", autouse=True)
-def shell_of_a_user(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def user_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Set misleading variables, and check that the files in the home folder stay as they are."""
     home = tmp_path_factory.mktemp("home")
     (home / "PG_VERSION").write_text("15\n")

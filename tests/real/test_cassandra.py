@@ -115,7 +115,7 @@ def test_only_errors_without_an_effect_count_as_failures(code, level, conditiona
     assert isinstance(error, Refused) == had_no_effect
 
 
-class FakeLine:
+class FakeConnection:
     def __init__(self, reply=(), reachable=True):
         self.reply, self.reachable, self.asked = reply, reachable, []
 
@@ -136,7 +136,7 @@ def session(*lines):
 
 @pytest.mark.parametrize("operation", [Put("x", 1), Get("x"), CompareAndSet("x", 1, 2)])
 def test_a_request_that_times_out_is_not_retried(operation):
-    slow, other = FakeLine(TimeoutError()), FakeLine()
+    slow, other = FakeConnection(TimeoutError()), FakeConnection()
     client = session(slow, other)
     with pytest.raises(TimeoutError):
         client.execute(operation, 10)
@@ -146,8 +146,8 @@ def test_a_request_that_times_out_is_not_retried(operation):
 
 
 def test_an_unreachable_coordinator_is_skipped():
-    line = FakeLine([{"value": "[1]"}])
-    assert session(FakeLine(reachable=False), line).execute(Get("x"), 10) == [1]
+    line = FakeConnection([{"value": "[1]"}])
+    assert session(FakeConnection(reachable=False), line).execute(Get("x"), 10) == [1]
 
 
 @pytest.mark.parametrize(
@@ -161,14 +161,14 @@ def test_an_unreachable_coordinator_is_skipped():
     ],
 )
 def test_keys_and_values_are_sent_as_parameters_at_the_chosen_level(operation, asked):
-    line = FakeLine([{"value": None, "[applied]": True}])
+    line = FakeConnection([{"value": None, "[applied]": True}])
     session(line).execute(operation, 10)
     assert line.asked == [asked]
 
 
 @pytest.mark.parametrize("operation", [Add(), Put(1, 1), Put("x", b""), GetAt("x", "ANY")])
 def test_an_impossible_operation_is_refused_without_being_sent(operation):
-    line = FakeLine()
+    line = FakeConnection()
     with pytest.raises(Refused):
         session(line).execute(operation, 10)
     assert not line.asked

@@ -39,7 +39,7 @@ def others(cluster: EtcdCluster, *names: str) -> list[str]:
     return [name for name in cluster.servers if name not in names]
 
 
-def test_operations_are_those_of_every_store(etcd: EtcdCluster) -> None:
+def test_put_get_and_compare_and_set_work(etcd: EtcdCluster) -> None:
     assert etcd.get("new") is None
     assert etcd.compare_and_set("new", None, 1)
     assert not etcd.compare_and_set("new", 2, 3)
@@ -47,7 +47,7 @@ def test_operations_are_those_of_every_store(etcd: EtcdCluster) -> None:
     assert etcd.get("new") == ["a", {"b": None}]
 
 
-def test_a_dead_leader_is_replaced_and_comes_back_with_its_disk_or_without(
+def test_a_crashed_leader_is_replaced_and_rejoins_with_or_without_its_disk(
     etcd: EtcdCluster,
 ) -> None:
     old = etcd.run_until_leader()
@@ -65,7 +65,7 @@ def test_a_dead_leader_is_replaced_and_comes_back_with_its_disk_or_without(
     etcd.run_until(lambda: etcd.get("kept", "beside") == 1, what="its copy")
 
 
-def test_a_leader_that_is_cut_off_acknowledges_nothing(etcd: EtcdCluster) -> None:
+def test_an_isolated_leader_acknowledges_nothing(etcd: EtcdCluster) -> None:
     old = etcd.run_until_leader()
     etcd.add_client(EtcdClient("cut", at=old))
     etcd.put("x", "before", "cut")
@@ -99,7 +99,7 @@ def test_everything_listens_on_the_loopback_only(etcd: EtcdCluster) -> None:
     assert found == {"127.0.0.1"}
 
 
-def test_what_cannot_be_done_is_a_sentence(etcd: EtcdCluster) -> None:
+def test_unsupported_requests_give_clear_errors(etcd: EtcdCluster) -> None:
     with pytest.raises(BadFault, match="use TCP"):
         etcd.link("n1", "n2", loss=0.5)
     with pytest.raises(BadFault, match="can't be injected into a real server"):
@@ -108,25 +108,25 @@ def test_what_cannot_be_done_is_a_sentence(etcd: EtcdCluster) -> None:
         etcd.add_client(Raft("c9", members=("c9",)))
 
 
-def test_a_client_of_the_protocols_does_the_same_work_here(etcd: EtcdCluster) -> None:
+def test_a_protocol_client_runs_its_workload_against_etcd(etcd: EtcdCluster) -> None:
     work = (Put("mine", 1), Put("mine", 2))
     etcd.add_client(Client("plain", servers=("n1",), workload=work, every_ms=5))
     etcd.run_until(lambda: [op.client for op in etcd.history.ok()].count("plain") == 2)
     assert etcd.get("mine") == 2
 
 
-def test_whoever_has_no_password_gets_nothing(etcd: EtcdCluster) -> None:
+def test_requests_without_the_password_are_refused(etcd: EtcdCluster) -> None:
     stranger = Gateway(etcd._port["n1"], {})
     with pytest.raises(RuntimeError, match="user name is empty"):
         stranger.ask("/kv/range", {"key": encode_base64("x")})
     stranger.close()
 
 
-def test_a_path_that_there_is_not_is_told_as_an_error(etcd: EtcdCluster) -> None:
+def test_an_unknown_path_raises_an_error(etcd: EtcdCluster) -> None:
     with pytest.raises(RuntimeError, match="/v3/kv/rang: 404 Not Found"):
         etcd.ask("n1", "/kv/rang", {})
 
 
-def test_the_histories_are_judged_as_etcd_promises() -> None:
+def test_histories_match_etcds_consistency_guarantees() -> None:
     outcome = ON_REAL_SERVERS["etcd-partition"]().run()
     assert outcome.ok, outcome.failures()

@@ -45,7 +45,7 @@ def make(tmp_path: Path) -> Callable[..., Pod]:
     return pod
 
 
-def test_a_pod_is_ready_when_its_probe_says_so_and_is_started_again_when_it_dies(
+def test_a_pod_is_ready_after_its_probe_passes_and_restarts_after_a_crash(
     make: Callable[..., Pod],
 ) -> None:
     pod = make(readinessProbe=manifests.http_get("/", 1))
@@ -60,7 +60,7 @@ def test_a_pod_is_ready_when_its_probe_says_so_and_is_started_again_when_it_dies
     assert pod.process.poll() is not None
 
 
-def test_a_pod_that_ignores_sigterm_is_killed_when_its_time_is_up(
+def test_a_pod_that_ignores_sigterm_is_killed_after_its_grace_period(
     make: Callable[..., Pod], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("clusterlab.real.kubernetes.containers.MIN_GRACE_S", 0.0)
@@ -73,7 +73,7 @@ def test_a_pod_that_ignores_sigterm_is_killed_when_its_time_is_up(
     assert pod.process.returncode == -9
 
 
-def test_a_pod_says_of_a_command_that_is_not_there(make: Callable[..., Pod]) -> None:
+def test_a_pod_reports_a_missing_command(make: Callable[..., Pod]) -> None:
     pod = make(command=["no-such-program"])
     log = pod.folder / "log"  # written anew at each try
     wait_for(lambda: pod.restarts and "no-such-program" in log.read_text(), "its second try")
@@ -83,7 +83,7 @@ def test_a_pod_says_of_a_command_that_is_not_there(make: Callable[..., Pod]) -> 
     pod.join(LIMIT_S)
 
 
-def test_pods_are_told_in_few_words() -> None:
+def test_pod_names_and_phases_are_abbreviated() -> None:
     assert short_name("web-7d4b9c5f6-x2x4k") == "web-x2x4k"
     assert short_name("db-0") == "db-0"
     running = {"phase": "Running", "conditions": [{"type": "Ready", "status": "False"}]}
@@ -91,7 +91,7 @@ def test_pods_are_told_in_few_words() -> None:
     assert phase_of({"metadata": {"deletionTimestamp": "now"}, "status": running}) == "terminating"
 
 
-def test_a_grace_that_is_too_short_is_refused_before_anything_starts() -> None:
+def test_a_grace_period_that_is_too_short_is_refused_before_anything_starts() -> None:
     with pytest.raises(ScenarioError, match="grace_s must be at least 2"):
         KubernetesCluster(2, grace_s=1)
 
@@ -103,19 +103,19 @@ class FakeApi:
         self.cut = False
         self.said: list[tuple[str, Any]] = []
 
-    def _hear(self, *what: Any) -> None:
+    def _record(self, *what: Any) -> None:
         if self.cut:
             raise TimeoutError
         self.said.append(what)  # type: ignore[arg-type]
 
     def patch(self, _: str, name: str, change: Any, *__: Any, **___: Any) -> None:
-        self._hear(name, change["status"]["conditions"][0]["status"])
+        self._record(name, change["status"]["conditions"][0]["status"])
 
     def delete(self, _: str, name: str, *__: Any, **options: Any) -> None:
-        self._hear(name, options["gracePeriodSeconds"])
+        self._record(name, options["gracePeriodSeconds"])
 
 
-def test_a_machine_that_is_cut_off_runs_its_pods_on_and_reports_later(
+def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -148,7 +148,7 @@ def test_a_machine_that_is_cut_off_runs_its_pods_on_and_reports_later(
 
 @needs_servers
 @pytest.mark.slow
-def test_a_cluster_serves_survives_a_cut_and_leaves_nothing() -> None:
+def test_a_cluster_serves_requests_survives_a_partition_and_cleans_up() -> None:
     with KubernetesCluster(2, grace_s=60) as cluster:  # on a busy machine no pod shall move
 
         def web_answers() -> bool:

@@ -86,7 +86,7 @@ def server(tmp_path: Path) -> Iterator[tuple[int, str]]:
         here.shutdown()
 
 
-def test_a_connection_is_used_again_until_the_server_closes_it(server: tuple[int, str]) -> None:
+def test_a_connection_is_reused_until_the_server_closes_it(server: tuple[int, str]) -> None:
     api = Api(server[0], "secret", server[1])
     for _ in range(3):
         assert api.list("pods") == [pod("a")]
@@ -97,7 +97,7 @@ def test_a_connection_is_used_again_until_the_server_closes_it(server: tuple[int
     api.close()
 
 
-def test_what_is_refused_is_told_in_the_servers_words(server: tuple[int, str]) -> None:
+def test_a_refusal_includes_the_servers_message(server: tuple[int, str]) -> None:
     api = Api(server[0], "wrong", server[1])
     with pytest.raises(ApiError, match="who are you") as refused:
         api.list("pods")
@@ -105,7 +105,7 @@ def test_what_is_refused_is_told_in_the_servers_words(server: tuple[int, str]) -
     api.close()
 
 
-def test_after_a_handshake_that_failed_another_is_tried() -> None:
+def test_a_failed_handshake_is_retried() -> None:
     with socket.create_server((HOST, 0)) as listener:
         threading.Thread(
             target=lambda: [listener.accept()[0].close() for _ in "12"], daemon=True
@@ -116,7 +116,7 @@ def test_after_a_handshake_that_failed_another_is_tried() -> None:
                 line.open(60)
 
 
-def test_to_follow_is_to_see_all_that_there_is_after_each_change(server: tuple[int, str]) -> None:
+def test_follow_yields_all_objects_after_each_change(server: tuple[int, str]) -> None:
     api = Api(server[0], "secret", server[1])
     seen = api.follow("pods")
     assert [sorted(next(seen)) for _ in range(4)] == [["a"], ["a", "b"], ["b"], ["a"]]
@@ -126,7 +126,7 @@ def test_to_follow_is_to_see_all_that_there_is_after_each_change(server: tuple[i
     api.close()
 
 
-def test_a_pod_may_refuse_with_a_number_that_has_no_name() -> None:
+def test_a_pod_may_respond_with_a_nonstandard_status_code() -> None:
     class Pod(Server):
         def do_GET(self) -> None:
             self.send_response(599)

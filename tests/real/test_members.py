@@ -32,7 +32,7 @@ while True:  # one long sleep would miss a signal that arrives just before it
 """
 
 
-def gone(folder: Path) -> bool:
+def wait_until_removed(folder: Path) -> bool:
     """Wait until the cleanup process has removed a folder; returns whether it did."""
     end = time.monotonic() + 120
     while folder.exists() and time.monotonic() < end:
@@ -41,7 +41,7 @@ def gone(folder: Path) -> bool:
 
 
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
-def test_nothing_outlives_its_owner(how: signal.Signals) -> None:
+def test_no_process_or_folder_outlives_its_owner(how: signal.Signals) -> None:
     with subprocess.Popen(
         [sys.executable, "-c", OWNER],
         stdout=subprocess.PIPE,
@@ -54,10 +54,10 @@ def test_nothing_outlives_its_owner(how: signal.Signals) -> None:
         assert root.is_dir()
         os.killpg(owner.pid, how)  # as a terminal does, and JupyterLab when it restarts a kernel
         owner.wait()
-    assert gone(root)
+    assert wait_until_removed(root)
 
 
-def test_a_member_is_all_that_works_in_its_folder() -> None:
+def test_a_member_includes_every_process_in_its_folder() -> None:
     members = Members(["a", "b"])
     try:
         for name in members.folder:
@@ -74,7 +74,7 @@ def test_a_member_is_all_that_works_in_its_folder() -> None:
     assert not members.root.exists()
 
 
-def test_a_server_hears_nothing_of_the_shell() -> None:
+def test_a_server_does_not_inherit_the_shells_environment() -> None:
     members = Members(["a"])
     try:
         members.start("a", [sys.executable, "-c", "import os; print(sorted(os.environ))"])
@@ -85,7 +85,7 @@ def test_a_server_hears_nothing_of_the_shell() -> None:
         members.stop()
 
 
-def test_a_missing_server_is_a_sentence_that_says_what_to_install(
+def test_a_missing_server_gives_installation_instructions(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     with pytest.raises(EngineUnavailable, match="Set `programs` to the directory"):
@@ -95,7 +95,7 @@ def test_a_missing_server_is_a_sentence_that_says_what_to_install(
         RealCluster("etcd")
 
 
-def test_an_unknown_system_is_a_sentence() -> None:
+def test_an_unknown_system_gives_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match=r"no system 'riak'.* etcd"):
         RealCluster("riak")
 

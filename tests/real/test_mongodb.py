@@ -27,7 +27,7 @@ def roles(outcome: Outcome) -> list[str]:
 @pytest.mark.slow
 @pytest.mark.skipif(bool(missing("mongod")), reason="needs mongod: run 'make setup EXTRAS=real'.")
 @pytest.mark.long
-def test_the_model_does_with_a_primary_that_is_cut_off_what_the_real_one_does() -> None:
+def test_the_model_matches_the_real_server_when_the_primary_is_isolated() -> None:
     real, model = MongodbLostWrites(), MongodbRollback()
     real.timeout_ms = model.timeout_ms = ELECTION_MS
     seen, expected = real.run(), model.run()
@@ -37,7 +37,7 @@ def test_the_model_does_with_a_primary_that_is_cut_off_what_the_real_one_does() 
 
 
 @pytest.mark.parametrize("name", MODELS)
-def test_the_model_stands_on_the_map_where_the_real_one_does(name: str) -> None:
+def test_the_model_matches_the_real_server_in_the_cap_comparison(name: str) -> None:
     real = SYSTEMS[name].run(engine="sim").figures[name]  # a recorded run
     models = [MODELS[name].run(seed=seed).figures[name] for seed in range(5)]
     assert real["is"] == "real"

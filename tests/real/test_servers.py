@@ -20,7 +20,7 @@ from tests.event_types import type_errors
 
 @pytest.mark.real
 @pytest.mark.slow
-def test_a_dead_server_gets_no_requests_once_its_check_has_failed() -> None:
+def test_a_crashed_server_gets_no_requests_after_its_health_check_fails() -> None:
     redispatch = ("option redispatch 1",)
     with HaproxyCluster(3, check="inter 100ms fall 2 rise 2", options=redispatch) as cluster:
         assert {cluster.invoke("c1", Read()) for _ in range(6)} == {"w1", "w2", "w3"}
@@ -37,7 +37,7 @@ def test_a_dead_server_gets_no_requests_once_its_check_has_failed() -> None:
 @pytest.mark.real
 @pytest.mark.slow
 @pytest.mark.long
-def test_a_database_that_dies_is_replaced_and_keeps_what_it_confirmed() -> None:
+def test_postgres_failover_keeps_acknowledged_writes() -> None:
     # With this setting Patroni does not try to start a dead server again, but hands over at once.
     settings = {"primary_start_timeout": 0, "loop_wait": 1}
     with PostgresCluster(2, synchronous=True, settings=settings) as cluster:
@@ -68,7 +68,7 @@ def _capabilities(process: psutil.Process) -> int:
 
 @pytest.mark.slurm
 @pytest.mark.long
-def test_jobs_get_their_machines_all_at_once_or_are_refused() -> None:
+def test_slurm_jobs_get_all_their_machines_at_once_or_are_refused() -> None:
     with SlurmCluster(2) as cluster:
         assert cluster.invoke("ann", Batch(machines=2, for_s=0.5)) == "COMPLETED"
         assert cluster.jobs().rows["job 1"]["machines"] == "n1 n2"
@@ -87,7 +87,7 @@ def wait_for_label(cluster: ValkeyCluster, node: str, label: str) -> None:
 
 @pytest.mark.real
 @pytest.mark.slow
-def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() -> None:
+def test_a_replica_takes_over_and_the_crashed_master_rejoins_without_its_disk() -> None:
     with ValkeyCluster(3, node_timeout_ms=1000) as cluster:
         keys = {master: cluster.key_of(master) for master in cluster.masters}
         for master, key in keys.items():
@@ -108,6 +108,6 @@ def test_a_replica_takes_over_and_the_dead_master_comes_back_without_its_disk() 
 
 @pytest.mark.real
 @pytest.mark.slow
-def test_what_a_lonely_master_acknowledges_is_lost() -> None:
+def test_writes_acknowledged_by_an_isolated_master_are_lost() -> None:
     outcome = RedisLostWrites(node_timeout_ms=1000).run()
     assert outcome.ok, outcome.failures()

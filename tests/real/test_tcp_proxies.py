@@ -15,10 +15,10 @@ from clusterlab.real.tcp_proxies import TcpProxies
 
 
 @pytest.fixture
-def doors() -> Iterator[TcpProxies]:
-    doors = TcpProxies(Switch(Network(delay_ms=(0, 0))), lambda theirs, ours: "found")
-    yield doors
-    doors.close()
+def proxies() -> Iterator[TcpProxies]:
+    proxies = TcpProxies(Switch(Network(delay_ms=(0, 0))), lambda theirs, ours: "found")
+    yield proxies
+    proxies.close()
 
 
 @pytest.fixture
@@ -43,18 +43,18 @@ def echo() -> Iterator[int]:
         server.shutdown(socket.SHUT_RDWR)
 
 
-def say(line: socket.socket, text: bytes, limit_s: float) -> bytes | None:
+def round_trip(connection: socket.socket, text: bytes, limit_s: float) -> bytes | None:
     """Send a text and return the answer; None after `limit_s` seconds."""
-    line.settimeout(limit_s)
-    line.sendall(text)
+    connection.settimeout(limit_s)
+    connection.sendall(text)
     try:
-        return line.recv(1000)
+        return connection.recv(1000)
     except TimeoutError:
         return None
 
 
 @pytest.mark.parametrize(
-    "cut",
+    "fault",
     [
         Isolate("n1"),
         Partition((("n1",), ("c1",))),
@@ -63,50 +63,52 @@ def say(line: socket.socket, text: bytes, limit_s: float) -> bytes | None:
     ],
     ids=["isolate", "partition", "there", "back"],
 )
-def test_a_cut_holds_bytes_and_healing_lets_them_go(
-    doors: TcpProxies, echo: int, cut: object
+def test_a_partition_holds_bytes_until_it_heals(
+    proxies: TcpProxies, echo: int, fault: object
 ) -> None:
-    with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
-        assert say(line, b"one", 60) == b"one"
-        doors.apply(cut)  # type: ignore[arg-type]
-        assert say(line, b"two", 0.2) is None
-        doors.apply(Heal())
-        assert say(line, b"", 60) == b"two"
+    with socket.create_connection((HOST, proxies.open("n1", echo, "c1"))) as connection:
+        assert round_trip(connection, b"one", 60) == b"one"
+        proxies.apply(fault)  # type: ignore[arg-type]
+        assert round_trip(connection, b"two", 0.2) is None
+        proxies.apply(Heal())
+        assert round_trip(connection, b"", 60) == b"two"
 
 
-def test_a_new_connection_hangs_behind_a_cut_and_is_not_refused(
-    doors: TcpProxies, echo: int
+def test_a_new_connection_hangs_during_a_partition_instead_of_being_refused(
+    proxies: TcpProxies, echo: int
 ) -> None:
-    doors.apply(Isolate("n1"))
-    with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
-        assert say(line, b"one", 0.2) is None
-        doors.apply(Heal())
-        assert say(line, b"", 60) == b"one"
+    proxies.apply(Isolate("n1"))
+    with socket.create_connection((HOST, proxies.open("n1", echo, "c1"))) as connection:
+        assert round_trip(connection, b"one", 0.2) is None
+        proxies.apply(Heal())
+        assert round_trip(connection, b"", 60) == b"one"
 
 
-def test_a_slow_link_delays_one_way_and_keeps_the_order(doors: TcpProxies, echo: int) -> None:
-    doors.apply(Link("c1", "n1", delay_ms=(100, 150)))
-    with socket.create_connection((HOST, doors.open("n1", echo, "c1"))) as line:
+def test_a_slow_link_delays_one_way_and_keeps_the_order(proxies: TcpProxies, echo: int) -> None:
+    proxies.apply(Link("c1", "n1", delay_ms=(100, 150)))
+    with socket.create_connection((HOST, proxies.open("n1", echo, "c1"))) as connection:
         begun = time.monotonic()
         for piece in (b"a", b"b", b"c"):
-            line.sendall(piece)
+            connection.sendall(piece)
         heard = b""
         while len(heard) < 3:
-            heard += line.recv(10)
+            heard += connection.recv(10)
         assert heard == b"abc"
         assert time.monotonic() - begun >= 0.1
 
 
-def test_who_is_at_an_open_door_is_found_out(doors: TcpProxies, echo: int) -> None:
-    doors.apply(Isolate("found"))
-    with socket.create_connection((HOST, doors.open("n1", echo))) as line:
-        assert say(line, b"one", 0.2) is None
+def test_the_source_of_a_connection_to_a_shared_proxy_is_identified(
+    proxies: TcpProxies, echo: int
+) -> None:
+    proxies.apply(Isolate("found"))
+    with socket.create_connection((HOST, proxies.open("n1", echo))) as connection:
+        assert round_trip(connection, b"one", 0.2) is None
 
 
-def test_a_server_that_has_ended_breaks_the_connection(doors: TcpProxies) -> None:
+def test_a_server_that_has_exited_breaks_the_connection(proxies: TcpProxies) -> None:
     with socket.create_server((HOST, 0)) as server:
         port = server.getsockname()[1]
-    with socket.create_connection((HOST, doors.open("n1", port, "c1"))) as line:
-        line.settimeout(60)
+    with socket.create_connection((HOST, proxies.open("n1", port, "c1"))) as connection:
+        connection.settimeout(60)
         with contextlib.suppress(ConnectionResetError):
-            assert line.recv(10) == b""
+            assert connection.recv(10) == b""

@@ -49,7 +49,7 @@ def server(answers: Mapping[str, bytes]) -> Iterator[tuple[int, list[str]]]:
     [b":0\r\n", b"", b"-ERR WAIT cannot be used with replica instances\r\n"],
     ids=["too few", "gone", "refused"],
 )
-def test_a_write_whose_copies_nobody_counted_is_neither_done_nor_refused(answer: bytes) -> None:
+def test_a_write_with_an_unknown_replica_count_has_an_unknown_outcome(answer: bytes) -> None:
     with server({"WAIT": answer}) as (port, heard):
         session = ValkeySession({"m1": port}, {}, 1, "secret")
         with pytest.raises(OSError, match=r".+"):  # not Refused: it may have had an effect
@@ -58,7 +58,7 @@ def test_a_write_whose_copies_nobody_counted_is_neither_done_nor_refused(answer:
         assert heard == ["AUTH", "SET", "WAIT"], "on one connection: WAIT speaks of no other"
 
 
-def test_a_slot_that_moves_sends_a_client_on_for_one_question() -> None:
+def test_an_ask_redirect_applies_to_one_request() -> None:
     with server({}) as (new_port, new), contextlib.ExitStack() as stack:
         ask = f"-ASK 7 {HOST}:{new_port}\r\n".encode()
         port, old = stack.enter_context(server({"SET": ask}))

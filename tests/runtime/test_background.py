@@ -52,7 +52,7 @@ def test_a_simulation_plays_without_threads() -> None:
     assert background._running_tasks == []
 
 
-def test_an_interrupt_in_the_background_reaches_the_cell_that_rests(
+def test_an_interrupt_in_a_background_task_reaches_the_sleeping_cell(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(

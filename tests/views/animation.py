@@ -8,8 +8,8 @@ from PIL import Image, ImageDraw, ImageFont
 from clusterlab import Client, Put, Raft
 from clusterlab.views.page import page, replay_message
 from tests.browser import browser
-from tests.views.pictures import FOLDER
 from tests.views.scenes import simulate, stop_at
+from tests.views.state_screenshots import FOLDER
 
 STEP_MS, FRAME_MS, PAUSE_MS = 30, 130, 900
 CAPTION_HEIGHT = 40

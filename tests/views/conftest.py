@@ -33,7 +33,7 @@ class Alarm(Timer):
     pass
 
 
-class Still(Node):
+class IdleNode(Node):
     """A node that does nothing."""
 
 
@@ -43,14 +43,14 @@ class FakeCluster(Simulation):
     play = None  # type: ignore[assignment]
 
     def __init__(self) -> None:
-        super().__init__([Still(name) for name in FIVE])
+        super().__init__([IdleNode(name) for name in FIVE])
         self.trace = Trace(**self.trace.meta)
-        self.told: list[Fault] = []
+        self.applied: list[Fault] = []
         self.answer: bool | Exception = True
         self.time_ms = 0.0
 
     def _apply(self, fault: Fault) -> bool:
-        self.told.append(fault)
+        self.applied.append(fault)
         if isinstance(self.answer, Exception):
             raise self.answer
         return self.answer
@@ -60,8 +60,8 @@ class FakeCluster(Simulation):
         return self.time_ms
 
 
-class Story:
-    """Writes a trace event by event: `story.at(10).send("n1", "n2", Hello())`."""
+class TraceBuilder:
+    """Writes a trace event by event: `builder.at(10).send("n1", "n2", Hello())`."""
 
     def __init__(self, servers: Iterable[str] = FIVE, clients: Iterable[str] = ()) -> None:
         self.trace = Trace(servers=list(servers), clients=list(clients))
@@ -69,14 +69,14 @@ class Story:
         for name in [*servers, *clients]:
             self.add(name, "start")
 
-    def at(self, time_ms: float) -> Story:
+    def at(self, time_ms: float) -> TraceBuilder:
         self.time_ms = time_ms
         return self
 
     def add(self, node: str | None, kind: str, cause: int | None = None, **data: Any) -> int:
         return self.trace.append(self.time_ms, node, kind, data, cause)
 
-    def shows(self, node: str, role: str, epoch: int | None = None, label: str = "") -> int:
+    def set_state(self, node: str, role: str, epoch: int | None = None, label: str = "") -> int:
         return self.add(node, "state", role=role, epoch=epoch, label=label)
 
     def send(self, src: str, dst: str, msg: Any, delay_ms: float | None = 10.0) -> int:
@@ -99,8 +99,8 @@ class Story:
 
 
 @pytest.fixture
-def story() -> Story:
-    return Story()
+def builder() -> TraceBuilder:
+    return TraceBuilder()
 
 
 @pytest.fixture
@@ -125,19 +125,19 @@ def displayed(monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
     return shown
 
 
-def a_run() -> Story:
+def sample_run() -> TraceBuilder:
     """A trace with a leader, a dead node, a message on its way and a lost one."""
-    story = Story(clients=("c1",))
+    builder = TraceBuilder(clients=("c1",))
     for name in FIVE:
-        story.shows(name, "follower", 1)
-        story.add(name, "set_timer", timer=Alarm(), after_ms=200.0)
-    story.at(20).shows("n2", "leader", 3, "2 done")
-    story.at(30).add("n4", "kill", effects=None)
-    story.at(40).deliver(story.send("n2", "n1", Hello()))
-    story.at(50).send("n2", "n3", Hello(), 20.0)
-    story.drop(story.send("n2", "n5", Bye(), None), "lost")
-    story.at(60).add("n1", "note", name="half", data=None)
-    return story
+        builder.set_state(name, "follower", 1)
+        builder.add(name, "set_timer", timer=Alarm(), after_ms=200.0)
+    builder.at(20).set_state("n2", "leader", 3, "2 done")
+    builder.at(30).add("n4", "kill", effects=None)
+    builder.at(40).deliver(builder.send("n2", "n1", Hello()))
+    builder.at(50).send("n2", "n3", Hello(), 20.0)
+    builder.drop(builder.send("n2", "n5", Bye(), None), "lost")
+    builder.at(60).add("n1", "note", name="half", data=None)
+    return builder
 
 
 # ---- a browser -----------------------------------------------------------------------------------
@@ -155,13 +155,13 @@ class Screen:
     def __init__(self, page: Any) -> None:
         self.page = page
         self.requests: list[str] = []
-        self.troubles: list[str] = []
+        self.errors: list[str] = []
         page.on("request", lambda r: self.requests.append(r.url))
-        page.on("pageerror", lambda e: self.troubles.append(str(e)))
-        page.on("dialog", lambda d: (self.troubles.append(f"dialog {d.message}"), d.dismiss()))
+        page.on("pageerror", lambda e: self.errors.append(str(e)))
+        page.on("dialog", lambda d: (self.errors.append(f"dialog {d.message}"), d.dismiss()))
         page.on(
             "console",
-            lambda m: self.troubles.append(m.text) if m.type in ("error", "warning") else None,
+            lambda m: self.errors.append(m.text) if m.type in ("error", "warning") else None,
         )
 
     def wait(self, ms: int = 1000) -> None:
@@ -206,16 +206,16 @@ class Screen:
         sent = self.js("window.clusterlab.channel.sent.splice(0)")
         return [message for message in sent if message["do"] not in ("ready", "bye")]
 
-    def tell(self, message: dict[str, Any]) -> None:
+    def send_to_page(self, message: dict[str, Any]) -> None:
         """Send a message to the page as the kernel does."""
         self.js("window.clusterlab.channel.tell(given)", message)
 
-    def tell_events(self, events: Iterable[TraceEvent], now_ms: float) -> None:
+    def send_events(self, events: Iterable[TraceEvent], now_ms: float) -> None:
         """Send events to the page as the kernel does, and wait until they are shown."""
         from clusterlab.views.records import records_json
 
         message = {"type": "records", "records": records_json(events), "clients": []}
-        self.tell({**message, "now_ms": now_ms})
+        self.send_to_page({**message, "now_ms": now_ms})
         self.wait(4000)
 
 
@@ -264,5 +264,5 @@ def show_page(chromium: Any, tmp_path: Path) -> Iterator[Callable[..., Screen]]:
     yield open_page
     for screen in screens:
         screen.page.context.close()
-        assert screen.troubles == []
+        assert screen.errors == []
         assert all(url.startswith("file:") for url in screen.requests)

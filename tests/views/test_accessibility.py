@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from clusterlab.views.values import FieldHistory
-from tests.views.conftest import a_run
-from tests.views.test_browser import a_real_run
+from tests.views.conftest import sample_run
+from tests.views.test_browser import raft_run_with_faults
 from tests.views.test_browser_dock import NOTEBOOK
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 SERIOUS = ("serious", "critical")
 
 
-def complaints(page: Any, within: str | None = None, **options: Any) -> list[str]:
+def serious_violations(page: Any, within: str | None = None, **options: Any) -> list[str]:
     """The serious violations that axe finds in a page."""
     from axe_playwright_python.sync_playwright import Axe
 
@@ -33,17 +33,17 @@ def complaints(page: Any, within: str | None = None, **options: Any) -> list[str
 
 def in_both_themes(page: Any, within: str | None = None) -> list[str]:
     """The complaints in the light theme, and those about colours in the dark one."""
-    found = complaints(page, within)
+    found = serious_violations(page, within)
     page.emulate_media(color_scheme="dark")
     page.wait_for_function("document.getElementById('clusterlab').clusterView.theme.dark")
-    found += complaints(page, within, runOnly=["color-contrast"])
+    found += serious_violations(page, within, runOnly=["color-contrast"])
     page.emulate_media(color_scheme="light")
     return found
 
 
 @pytest.mark.long
 def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> None:
-    trace = a_real_run()
+    trace = raft_run_with_faults()
     values = FieldHistory(trace).saved(0)
     page = show_page(trace, values=values, paused=False, bypass_csp=True).page
     page.locator(".cl-state > summary").click()
@@ -53,11 +53,13 @@ def test_a_recorded_run_and_its_state_have_no_serious_fault(show_page: Any) -> N
     page.evaluate(
         "document.querySelector('.clusterlab-view').append(document.createElement('button'))"
     )
-    assert any(found.startswith("button-name") for found in complaints(page)), "it would be found"
+    assert any(found.startswith("button-name") for found in serious_violations(page)), (
+        "it would be found"
+    )
 
 
 def test_a_running_cluster_has_no_serious_fault(show_page: Any) -> None:
-    page = show_page(a_run().trace, live=True, paused=False, bypass_csp=True).page
+    page = show_page(sample_run().trace, live=True, paused=False, bypass_csp=True).page
     page.locator('.cl-node[data-node="n1"]').focus()
     page.keyboard.press("Space")
     assert in_both_themes(page) == []

@@ -14,7 +14,7 @@ from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import LayoutName, arrange, arrangements
 from clusterlab.views.cluster_svg import HEIGHT, WIDTH
 from clusterlab.views.layout import lay_out, voronoi
-from tests.views.conftest import FIVE, Hello, Story
+from tests.views.conftest import FIVE, Hello, TraceBuilder
 
 REGIONS = {"eu": ["n1", "n2"], "us <img>": ["n3", "n4", "n5"]}
 
@@ -25,7 +25,7 @@ def names(count: int) -> list[str]:
 
 @pytest.mark.parametrize("layout", ["ring", "line", "tree", "force"])
 @pytest.mark.parametrize("count", [1, 2, 5, 12, 50])
-def test_every_node_finds_room_in_every_layout(layout: str, count: int) -> None:
+def test_nodes_do_not_overlap_in_any_layout(layout: str, count: int) -> None:
     laid = lay_out(names(count), (), WIDTH, HEIGHT, arrange(layout, names(count)))
     places = list(laid.positions.values())
     assert len(places) == count
@@ -35,7 +35,7 @@ def test_every_node_finds_room_in_every_layout(layout: str, count: int) -> None:
         assert all(dist((x, y), other) > 2 * laid.radius for other in places[i + 1 :])
 
 
-def test_the_nodes_of_a_region_stand_within_its_box() -> None:
+def test_the_nodes_of_a_region_lie_within_its_box() -> None:
     laid = lay_out(FIVE, (), WIDTH, HEIGHT, arrange(REGIONS, FIVE))
     for box, nodes in zip(laid.boxes, REGIONS.values(), strict=True):
         for x, y in (laid.positions[name] for name in nodes):
@@ -43,14 +43,14 @@ def test_the_nodes_of_a_region_stand_within_its_box() -> None:
             assert box.y + laid.radius < y < box.y + box.height - laid.radius
 
 
-def test_a_tree_is_the_heap_of_its_nodes() -> None:
+def test_a_tree_layout_is_in_heap_order() -> None:
     laid = arrange("tree", names(7))
     assert laid is not None
     heights = [laid.positions[name][1] for name in names(7)]
     assert heights[0] < heights[1] == heights[2] < heights[3] == heights[6]
 
 
-def test_real_servers_stand_in_the_tiers_that_their_run_tells() -> None:
+def test_real_servers_use_the_tiers_in_their_trace() -> None:
     trace = Trace(servers=["a", "b", "c"], tiers=[["a"], ["b", "c"]])
     shown = arrangements("auto", ("a", "b", "c"), trace)
     assert shown["layout"] == "tiers"
@@ -75,7 +75,7 @@ def test_tiers_go_from_left_to_right_as_requests_do() -> None:
     assert arrange("auto", alike.servers, alike.trace) is None
 
 
-def test_a_client_stands_in_the_region_that_it_talks_to() -> None:
+def test_a_client_is_placed_in_the_region_that_it_talks_to() -> None:
     film = Cluster(Raft.group(5), engine="sim")
     film.add_client(Client("fans", servers=("n1", "n2")))
     film.add_client(Client("critic", servers=FIVE))
@@ -85,12 +85,12 @@ def test_a_client_stands_in_the_region_that_it_talks_to() -> None:
     assert "critic" not in laid.positions
 
 
-def test_who_talk_to_each_other_stand_near() -> None:
-    story = Story()
+def test_nodes_that_communicate_are_placed_close_together() -> None:
+    builder = TraceBuilder()
     for _ in range(20):
-        story.send("n1", "n2", Hello())
-        story.send("n4", "n5", Hello())
-    laid = arrange("force", FIVE, story.trace)
+        builder.send("n1", "n2", Hello())
+        builder.send("n4", "n5", Hello())
+    laid = arrange("force", FIVE, builder.trace)
     assert laid is not None
     at = laid.positions
     far = [dist(at[a], at[b]) for a in ("n1", "n2") for b in ("n4", "n5")]
@@ -106,12 +106,12 @@ def test_who_talk_to_each_other_stand_near() -> None:
         ({"eu": FIVE, "us": ["n1"]}, "n1 is in two regions"),
     ],
 )
-def test_what_cannot_be_laid_out_is_told(layout: LayoutName, words: str) -> None:
+def test_an_invalid_layout_gives_a_clear_error(layout: LayoutName, words: str) -> None:
     with pytest.raises((ScenarioError, UnknownName), match=words):
         arrange(layout, FIVE)
 
 
-def test_the_browser_can_choose_among_all_and_begins_with_the_one_asked_for() -> None:
+def test_the_browser_gets_all_layouts_and_starts_with_the_requested_one() -> None:
     given = arrangements(REGIONS, FIVE)
     assert given["layout"] == "regions"
     assert [one["name"] for one in given["layouts"]] == ["line", "tree", "force", "regions"]
@@ -122,7 +122,7 @@ spots = st.tuples(st.integers(20, WIDTH - 20), st.integers(20, HEIGHT - 20))
 
 
 @given(st.lists(spots, min_size=2, max_size=7, unique=True), st.data())
-def test_walls_part_the_sides_and_keep_clear_of_nodes(
+def test_partition_lines_separate_the_sides_and_avoid_nodes(
     points: list[tuple[int, int]], data: st.DataObject
 ) -> None:
     places = {f"n{i}": (float(x), float(y)) for i, (x, y) in enumerate(points)}

@@ -9,7 +9,7 @@ from clusterlab import Link, Trace
 from clusterlab.views.palette import message_style
 from clusterlab.views.records import record, records_json
 from clusterlab.views.state import State
-from tests.views.conftest import FIVE, Alarm, Hello, Screen, Story, a_run
+from tests.views.conftest import FIVE, Alarm, Hello, Screen, TraceBuilder, sample_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -20,10 +20,10 @@ HOSTILE = "<img src=x onerror=alert(1)>"
 # ---- what is drawn -------------------------------------------------------------------------------
 
 
-def test_nodes_stand_and_messages_move_and_are_named(show_page: Any) -> None:
-    story = a_run()
-    story.at(400).add("n1", "note", name="end", data=None)
-    screen = show_page(story.trace)
+def test_nodes_are_drawn_and_messages_move_with_labels(show_page: Any) -> None:
+    builder = sample_run()
+    builder.at(400).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace)
     expect(screen.page.locator(".cl-node:not(.cl-client)")).to_have_count(5)
     expect(screen.page.locator(".cl-client.cl-node")).to_have_count(1)
     expect(screen.node("n2")).to_have_attribute("data-role", "leader")
@@ -55,29 +55,29 @@ def test_nodes_stand_and_messages_move_and_are_named(show_page: Any) -> None:
 
 
 def test_roles_faults_timers_disks_and_clocks_have_their_marks(
-    show_page: Any, story: Story
+    show_page: Any, builder: TraceBuilder
 ) -> None:
     for name, role in zip(
         FIVE, ("follower", "candidate", "leader", "manager", "balancer"), strict=True
     ):
-        story.shows(name, role)
-    story.at(10).add("n1", "isolate")
-    story.add("n1", "save", values={"x": 1})
-    story.add("n2", "disk_lies", lies=True)
-    story.add("n2", "save", values={"x": 1})
-    story.add("n2", "pause")
-    story.add("n3", "skew", offset_ms=-500, rate=1.5)
-    story.add("n4", "kill", effects=None)
-    story.add("n4", "restart", disk="lose")
-    story.add("n5", "corrupt_disk", field="log", item=-1)
-    story.add("n5", "save", values={"term": 2})
-    story.add(None, "link", **Link("n3", "n4", block=True).data())
-    story.add(None, "link", **Link("n4", "n5", loss=0.5).data())
+        builder.set_state(name, role)
+    builder.at(10).add("n1", "isolate")
+    builder.add("n1", "save", values={"x": 1})
+    builder.add("n2", "disk_lies", lies=True)
+    builder.add("n2", "save", values={"x": 1})
+    builder.add("n2", "pause")
+    builder.add("n3", "skew", offset_ms=-500, rate=1.5)
+    builder.add("n4", "kill", effects=None)
+    builder.add("n4", "restart", disk="lose")
+    builder.add("n5", "corrupt_disk", field="log", item=-1)
+    builder.add("n5", "save", values={"term": 2})
+    builder.add(None, "link", **Link("n3", "n4", block=True).data())
+    builder.add(None, "link", **Link("n4", "n5", loss=0.5).data())
     for _ in range(30):
-        story.send("n1", "n2", Hello(), 10.0)
-    story.at(100).add("n1", "set_timer", timer=Alarm(), after_ms=200.0)
-    story.add("n1", "set_timer", timer=Hello("short"), after_ms=50.0)
-    screen = show_page(story.trace)
+        builder.send("n1", "n2", Hello(), 10.0)
+    builder.at(100).add("n1", "set_timer", timer=Alarm(), after_ms=200.0)
+    builder.add("n1", "set_timer", timer=Hello("short"), after_ms=50.0)
+    screen = show_page(builder.trace)
 
     expect(screen.node("n1").locator(".cl-cage")).to_be_visible()
     expect(screen.node("n2")).to_have_attribute("data-health", "paused")
@@ -109,15 +109,15 @@ def test_roles_faults_timers_disks_and_clocks_have_their_marks(
     assert len({shape for shape, _ in bodies}) == len({colour for _, colour in bodies}) == 5
 
 
-def test_a_live_picture_follows_the_clock_and_a_short_flight_leaves_a_glow(
-    show_page: Any, story: Story
+def test_a_live_view_follows_the_clock_and_a_short_delivery_leaves_a_glow(
+    show_page: Any, builder: TraceBuilder
 ) -> None:
-    screen = show_page(story.trace, live=True)
+    screen = show_page(builder.trace, live=True)
     for tick in range(40):
-        story.at(tick * 50 + 1)
-        story.deliver(story.send("n1", "n2", Hello(), 1.0))
+        builder.at(tick * 50 + 1)
+        builder.deliver(builder.send("n1", "n2", Hello(), 1.0))
         batch = {"type": "records", "clients": [], "now_ms": tick * 50 + 5}
-        screen.tell({**batch, "records": records_json(story.events[-2:])})
+        screen.send_to_page({**batch, "records": records_json(builder.events[-2:])})
         screen.wait(50)
     assert screen.js("view.clock.rate") == pytest.approx(1, rel=0.05)
     assert 0 <= screen.js("view.clock.newest - view.clock.shown") < 100
@@ -129,36 +129,38 @@ def test_a_live_picture_follows_the_clock_and_a_short_flight_leaves_a_glow(
     assert screen.js("view.clock.shown") == 1955, "when the cluster stands still, all of it is seen"
 
 
-def test_a_partition_is_a_wall_between_its_sides(show_page: Any, story: Story) -> None:
-    screen = show_page(story.trace, live=True)
-    story.at(5).send("n1", "n3", Hello(), 100.0)
-    story.at(10).add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
-    screen.tell_events(story.events[5:], 10)
+def test_a_partition_is_drawn_as_a_line_between_its_sides(
+    show_page: Any, builder: TraceBuilder
+) -> None:
+    screen = show_page(builder.trace, live=True)
+    builder.at(5).send("n1", "n3", Hello(), 100.0)
+    builder.at(10).add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
+    screen.send_events(builder.events[5:], 10)
     expect(screen.page.locator(".cl-wall")).to_have_count(1)
     screen.js(
         "(window.stops = [], "
         "view.stage.lost = (_, m) => stops.push([m.stop, view.stage.atWall(m)]))"
     )
-    story.at(100).drop(story.send("n2", "n4", Hello(), None), "partition")
-    story.at(105).drop(5, "partition")
-    screen.tell_events(story.events[7:], 110)
+    builder.at(100).drop(builder.send("n2", "n4", Hello(), None), "partition")
+    builder.at(105).drop(5, "partition")
+    screen.send_events(builder.events[7:], 110)
     stops = screen.js("window.stops")
     assert len(stops) == 2
     assert all(stop == wall for stop, wall in stops), "a message gets as far as the wall"
-    story.at(200).add(None, "heal")
-    screen.tell_events(story.events[-1:], 210)
+    builder.at(200).add(None, "heal")
+    screen.send_events(builder.events[-1:], 210)
     expect(screen.page.locator(".cl-wall")).to_have_count(0)
 
 
-def test_clients_that_came_during_a_cut_stand_with_those_that_they_talk_to(show_page: Any) -> None:
-    story = Story(clients=("east", "west"))
+def test_clients_that_join_during_a_partition_are_placed_with_their_servers(show_page: Any) -> None:
+    builder = TraceBuilder(clients=("east", "west"))
     for name in FIVE:
-        story.shows(name, "replica", 1)
-    story.deliver(story.send("n1", "n2", Hello(), 5.0))  # so that the links are known
-    story.add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
+        builder.set_state(name, "replica", 1)
+    builder.deliver(builder.send("n1", "n2", Hello(), 5.0))  # so that the links are known
+    builder.add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
     for client, server in (("east", "n1"), ("west", "n3")):
-        story.deliver(story.send(client, server, Hello(), 5.0))
-    screen = show_page(story.trace)
+        builder.deliver(builder.send(client, server, Hello(), 5.0))
+    screen = show_page(builder.trace)
     screen.wait(1000)
     across = screen.js(
         "Object.fromEntries([...view.stage.targets].map(([name, [x]]) => [name, x]))"
@@ -170,14 +172,14 @@ def test_clients_that_came_during_a_cut_stand_with_those_that_they_talk_to(show_
 
 
 def test_names_from_a_trace_are_text(show_page: Any) -> None:
-    story = Story([HOSTILE, "n2", "n3"], clients=(f"c{HOSTILE}",))
-    story.shows(HOSTILE, HOSTILE, 1, HOSTILE)
-    story.add(f"c{HOSTILE}", "invoke", operation=Hello(HOSTILE))
-    story.at(5).add(HOSTILE, "note", name=HOSTILE, data=None)
-    story.at(10).send("n2", HOSTILE, HOSTILE)
-    story.at(11).add("n2", "error", error=HOSTILE)
-    screen = show_page(story.trace, live=True)
-    screen.tell({"type": "error", "text": HOSTILE})
+    builder = TraceBuilder([HOSTILE, "n2", "n3"], clients=(f"c{HOSTILE}",))
+    builder.set_state(HOSTILE, HOSTILE, 1, HOSTILE)
+    builder.add(f"c{HOSTILE}", "invoke", operation=Hello(HOSTILE))
+    builder.at(5).add(HOSTILE, "note", name=HOSTILE, data=None)
+    builder.at(10).send("n2", HOSTILE, HOSTILE)
+    builder.at(11).add("n2", "error", error=HOSTILE)
+    screen = show_page(builder.trace, live=True)
+    screen.send_to_page({"type": "error", "text": HOSTILE})
     screen.node(HOSTILE).hover()
     screen.wait(100)
     expect(screen.page.locator(".cl-head", has_text=HOSTILE[:20])).to_have_count(1)
@@ -191,8 +193,8 @@ def test_names_from_a_trace_are_text(show_page: Any) -> None:
 # ---- how it looks to different people ------------------------------------------------------------
 
 
-def test_the_theme_is_that_of_the_system_or_of_jupyterlab(show_page: Any) -> None:
-    screen = show_page(a_run().trace, color_scheme="light")
+def test_the_theme_follows_the_system_or_jupyterlab(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, color_scheme="light")
 
     def seen() -> tuple[str, bool]:
         screen.wait(1500)
@@ -210,7 +212,7 @@ def test_the_theme_is_that_of_the_system_or_of_jupyterlab(show_page: Any) -> Non
 
 
 def test_with_reduced_motion_nothing_moves(show_page: Any) -> None:
-    screen = show_page(a_run().trace, start="play", reduced_motion="reduce")
+    screen = show_page(sample_run().trace, start="play", reduced_motion="reduce")
     assert screen.js("view.clock.playing") is False, "it does not start by itself"
     screen.js("view.seek(52 / 60)")
     screen.wait(1000)
@@ -227,7 +229,7 @@ def test_with_reduced_motion_nothing_moves(show_page: Any) -> None:
 
 
 def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
-    trace = a_real_run()
+    trace = raft_run_with_faults()
     screen = show_page(trace)
     for share in (0.21, 0.5, 0.77, 1.0):
         screen.js("view.seek(given)", share)
@@ -237,7 +239,7 @@ def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
     assert len(words) > 1000
     assert not [text for text in words if "undefined" in text or "null" in text or not text]
     assert any("is partitioned: n1 n2 | n3 n4 n5" in text for text in words)
-    go_back(screen, len(words))
+    check_rewinding(screen, len(words))
 
 
 def compare_states(screen: Screen, trace: Trace) -> None:
@@ -277,7 +279,7 @@ def compare_causes(screen: Screen, trace: Trace) -> None:
         assert [set(seen[0]), set(seen[1])] == [past, future]
 
 
-def go_back(screen: Screen, count: int) -> None:
+def check_rewinding(screen: Screen, count: int) -> None:
     """Check that each moment looks the same from both sides, although it is made from copies."""
     looks = (
         "JSON.stringify([[...view.model.nodes.values()].map(n => [{...n}, [...n.timers]]),"
@@ -290,7 +292,7 @@ def go_back(screen: Screen, count: int) -> None:
     assert len(set(there)) == len(there)
 
 
-def a_real_run() -> Trace:
+def raft_run_with_faults() -> Trace:
     """The trace of a Raft cluster with faults of many kinds."""
     from clusterlab.protocols.client import Client, counting_writes
     from clusterlab.protocols.raft import Raft

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from tests.views.conftest import FIVE, Hello, Story, a_run
+from tests.views.conftest import FIVE, Hello, TraceBuilder, sample_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -14,8 +14,8 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 # ---- what one can do -----------------------------------------------------------------------------
 
 
-def test_a_click_does_what_the_tool_or_the_button_says(show_page: Any) -> None:
-    screen = show_page(a_run().trace, live=True)
+def test_a_click_sends_the_command_of_the_tool_or_button(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, live=True)
     tools = screen.page.locator(".cl-toolbar [aria-pressed=true]")
     expect(tools).to_have_text("Kill / restart")
     screen.node("n2").click()
@@ -63,8 +63,8 @@ def test_a_click_does_what_the_tool_or_the_button_says(show_page: Any) -> None:
     assert label.endswith("into 2 and 3 nodes: the leader is on the side with 2")
 
 
-def test_everything_from_the_keyboard(show_page: Any) -> None:
-    screen = show_page(a_run().trace, live=True)
+def test_every_control_works_by_keyboard(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, live=True)
     screen.js("(window.eaten = [], addEventListener('keydown', e => eaten.push(e.key)))")
     keyboard = screen.page.keyboard
     screen.page.locator("[data-do=heal]").focus()
@@ -111,46 +111,50 @@ def test_everything_from_the_keyboard(show_page: Any) -> None:
 # ---- what comes from the kernel ------------------------------------------------------------------
 
 
-def test_batches_errors_and_a_new_past_are_shown_and_told(show_page: Any, story: Story) -> None:
-    screen = show_page(story.trace, live=True)
+def test_batches_errors_and_a_new_history_are_shown_and_announced(
+    show_page: Any, builder: TraceBuilder
+) -> None:
+    screen = show_page(builder.trace, live=True)
     past = screen.js("view.past")
     for name in FIVE:
-        story.shows(name, "follower", 1)
-    story.at(100).shows("n3", "leader", 4)
-    story.send("n1", "n2", Hello())
-    screen.tell_events(story.events[5:], 130)
+        builder.set_state(name, "follower", 1)
+    builder.at(100).set_state("n3", "leader", 4)
+    builder.send("n1", "n2", Hello())
+    screen.send_events(builder.events[5:], 130)
     expect(screen.node("n3")).to_have_attribute("data-role", "leader")
     assert screen.status == "n3 became leader, epoch 4."
-    screen.tell_events(story.events, 131)
-    screen.tell({**past, "to": screen.js("view.id")})
+    screen.send_events(builder.events, 131)
+    screen.send_to_page({**past, "to": screen.js("view.id")})
     assert screen.js("view.history.messages.length") == 1, "what comes twice counts once"
     expect(screen.page.locator(".cl-status")).to_have_attribute("aria-live", "polite")
 
-    story.at(200).add("n1", "kill", effects=None)
-    story.at(200).add("n2", "pause")
-    screen.tell_events(story.events[-2:], 210)
+    builder.at(200).add("n1", "kill", effects=None)
+    builder.at(200).add("n2", "pause")
+    screen.send_events(builder.events[-2:], 210)
     assert screen.status == "n1 was killed; n2 is paused."
-    screen.tell({"type": "error", "text": "n9 does not exist: choose another."})
-    story.at(220).add("n4", "pause")
-    screen.tell_events(story.events[-1:], 230)
+    screen.send_to_page({"type": "error", "text": "n9 does not exist: choose another."})
+    builder.at(220).add("n4", "pause")
+    screen.send_events(builder.events[-1:], 230)
     assert screen.status == "n9 does not exist: choose another.", "it stays a while"
     expect(screen.page.locator(".cl-status")).to_have_class(re.compile("cl-error"))
     screen.wait(5000)
     assert screen.status == "n4 is paused."
 
     past |= {"to": None, "records": "[]", "roles": ["leader"], "now_ms": 900, "left_out": 20_005}
-    screen.tell(past)
+    screen.send_to_page(past)
     screen.wait(100)
     assert screen.js("view.clock.shown") == 900
     assert "20,005 older ones are left out" in screen.status
 
 
-def test_the_cluster_goes_on_while_one_looks_back(show_page: Any, story: Story) -> None:
-    screen = show_page(story.trace, live=True)
+def test_the_cluster_keeps_running_while_the_user_rewinds(
+    show_page: Any, builder: TraceBuilder
+) -> None:
+    screen = show_page(builder.trace, live=True)
     expect(screen.button("live")).to_have_attribute("aria-pressed", "true")
     screen.button("play").click()
-    story.at(500).add("n1", "kill", effects=None)
-    screen.tell_events(story.events[5:], 600)
+    builder.at(500).add("n1", "kill", effects=None)
+    screen.send_events(builder.events[5:], 600)
     expect(screen.node("n1")).to_have_attribute("data-health", "up")
     expect(screen.button("live")).to_have_attribute("aria-pressed", "false")
     assert screen.js("view.timeline.records.length") == 6, "records are received all the same"
@@ -179,22 +183,22 @@ def test_the_cluster_goes_on_while_one_looks_back(show_page: Any, story: Story) 
     assert screen.js("view.clock.following") is True
 
 
-def test_of_a_silent_kernel_and_a_stopped_cluster_the_run_is_still_there(
-    show_page: Any, story: Story
+def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
+    show_page: Any, builder: TraceBuilder
 ) -> None:
-    story.at(40).add("n1", "pause")
-    screen = show_page(story.trace, live=True)
+    builder.at(40).add("n1", "pause")
+    screen = show_page(builder.trace, live=True)
     notice = screen.page.get_by_role("note")
     screen.wait(9000)
     expect(notice).to_be_hidden()
     screen.wait(2000)
     expect(notice).to_contain_text("The kernel isn't responding")
     expect(screen.button("live")).to_have_count(0)
-    screen.tell_events([], 0)
+    screen.send_events([], 0)
     expect(notice).to_be_hidden()
     expect(screen.button("live")).to_have_attribute("aria-pressed", "true")
 
-    screen.tell({"type": "stopped"})
+    screen.send_to_page({"type": "stopped"})
     screen.wait(100)
     expect(notice).to_contain_text("The cluster has stopped. You can still replay")
     for action in ("live", "undo", "heal"):
@@ -210,8 +214,8 @@ def test_of_a_silent_kernel_and_a_stopped_cluster_the_run_is_still_there(
 # ---- several pictures of a run -------------------------------------------------------------------
 
 
-def test_two_pictures_of_a_run_share_its_cursor_until_they_are_closed(show_page: Any) -> None:
-    screen = show_page(a_run().trace, run="r1")
+def test_two_views_of_a_run_share_a_cursor_until_they_are_closed(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, run="r1")
     screen.js("document.body.append(Object.assign(document.createElement('div'), {id: 'second'}))")
     place = "document.getElementById('second')"
     screen.js(f"(window.second = new view.constructor(window.clusterlab.channel, {place}), 0)")

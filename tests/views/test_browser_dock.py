@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from clusterlab.views.page import page as page_of
 from clusterlab.views.page import replay_message
-from tests.views.conftest import a_run
+from tests.views.conftest import sample_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -46,7 +46,7 @@ def notebook(show_page):
     """Return a function that opens a notebook of the given size with a live view."""
 
     def open_notebook(width=1300, height=680):
-        screen = show_page(a_run().trace, live=True, unfold=[])
+        screen = show_page(sample_run().trace, live=True, unfold=[])
         screen.page.set_viewport_size({"width": width, "height": height})
         screen.js(NOTEBOOK, [700, 700, 100])
         screen.wait(200)
@@ -106,7 +106,7 @@ def test_a_restarting_node_is_marked_as_starting(notebook):
     screen = notebook()
     message = {"type": "records", "records": "[]", "clients": [], "now_ms": 60}
     for starting, health, word in ((["n4"], "starting", "starting"), ([], "dead", "crashed")):
-        screen.tell({**message, "starting": starting})
+        screen.send_to_page({**message, "starting": starting})
         screen.wait(200)
         expect(screen.node("n4")).to_have_attribute("data-health", health)
         expect(screen.page.locator(".cl-tags").get_by_text(word)).to_be_visible()
@@ -158,7 +158,7 @@ def test_the_side_panel_shows_the_newest_cluster_that_is_running(notebook):
     assert screen.js("[view.dock.place, window.other.dock.place]") == ["cell", "side"]
     screen.js("window.other.close()")
     assert screen.js("view.dock.place") == "side"
-    screen.tell({"type": "stopped"})
+    screen.send_to_page({"type": "stopped"})
     expect(screen.page.locator(SIDE)).to_have_count(0)
     assert box(screen, CELLS)["width"] == 1300
 
@@ -171,11 +171,11 @@ TALL = f"""<div class="jp-NotebookPanel"><div id="book" style="height: 300px; ov
 
 
 @pytest.mark.parametrize("goes_on", [False, True])
-def test_the_page_comes_back_to_a_new_picture_unless_the_learner_goes_on(
+def test_the_page_scrolls_back_to_a_new_view_unless_the_learner_has_moved_on(
     chromium: Any, tmp_path: Path, goes_on: bool
 ) -> None:
     path = tmp_path / "book.html"
-    text = page_of({**replay_message(a_run().trace), "fresh": True}, "A notebook", "")
+    text = page_of({**replay_message(sample_run().trace), "fresh": True}, "A notebook", "")
     path.write_text(text.replace(PLACE, TALL), encoding="utf-8")
     context = chromium.new_context(reduced_motion="reduce", bypass_csp=True)
     tab = context.new_page()

@@ -7,7 +7,7 @@ from clusterlab.views import save_html
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.game_feed import position_message
 from clusterlab.views.page import replay_message
-from tests.views.conftest import a_run
+from tests.views.conftest import sample_run
 from tests.views.test_accessibility import in_both_themes
 from tests.views.test_browser import HOSTILE
 from tests.views.test_finding import two_leaders
@@ -25,7 +25,7 @@ def report():
 
 
 def test_a_replay_waits_at_its_first_chapter_and_advances_one_per_click(show_page):
-    trace = a_run().trace
+    trace = sample_run().trace
     trace.meta["chapters"] = [("leader", "{node} leads."), ("kill", HOSTILE), ("Bye", "Bye.")]
     screen = show_page(trace, start="chapter")
     caption = screen.page.locator(CAPTION)
@@ -96,7 +96,7 @@ def test_a_game_is_played_to_its_goal_by_mouse_and_keyboard(show_page):
     def answer():
         (move,) = screen.sent
         game.request(move["action"], move["target"])
-        screen.tell({**position_message(game), "to": None})
+        screen.send_to_page({**position_message(game), "to": None})
 
     page.locator(".cl-marker").click()
     page.get_by_role("menuitem", name="Duplicate").click()
@@ -127,7 +127,7 @@ def test_a_traitor_edits_a_message_by_keyboard_and_the_lie_stays_text(show_page)
     screen.button("send").press("Enter")
     (move,) = screen.sent
     game.request(move["action"], move["target"], move["details"])
-    screen.tell({**position_message(game), "to": None})
+    screen.send_to_page({**position_message(game), "to": None})
     assert game.state("b")["got"][0].note == lie
     expect(page.get_by_label("note")).to_have_value(lie)
     assert in_both_themes(page) == []
@@ -137,7 +137,7 @@ def test_a_traitor_edits_a_message_by_keyboard_and_the_lie_stays_text(show_page)
 
 
 def test_a_run_with_automatic_chapters_plays_from_the_first_one(show_page):
-    trace = a_run().trace
+    trace = sample_run().trace
     screen = show_page(trace, message=replay_message(trace), start="play")
     assert screen.js("view.clock.playing && view.clock.shown >= 20")
     screen.wait(5000)

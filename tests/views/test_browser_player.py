@@ -5,31 +5,31 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from tests.views.conftest import FIVE, Bye, Hello, Story, a_run
+from tests.views.conftest import FIVE, Bye, Hello, TraceBuilder, sample_run
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
-def relay() -> tuple[Story, dict[str, int]]:
+def relay() -> tuple[TraceBuilder, dict[str, int]]:
     """A trace in which a message from a to b causes one from b to c, with an unrelated one."""
-    story = Story(("a", "b", "c"))
+    builder = TraceBuilder(("a", "b", "c"))
     sent = {}
-    sent["first"] = story.at(10).send("a", "b", Hello("one"))
-    sent["beside"] = story.at(12).send("c", "a", Bye())
-    story.at(20).deliver(sent["first"])
-    sent["second"] = story.send("b", "c", Hello("two"))
-    story.at(22).deliver(sent["beside"])
-    story.at(30).deliver(sent["second"])
-    sent["third"] = story.send("c", "b", Bye())
-    story.at(40).deliver(sent["third"])
-    return story, sent
+    sent["first"] = builder.at(10).send("a", "b", Hello("one"))
+    sent["beside"] = builder.at(12).send("c", "a", Bye())
+    builder.at(20).deliver(sent["first"])
+    sent["second"] = builder.send("b", "c", Hello("two"))
+    builder.at(22).deliver(sent["beside"])
+    builder.at(30).deliver(sent["second"])
+    sent["third"] = builder.send("c", "b", Bye())
+    builder.at(40).deliver(sent["third"])
+    return builder, sent
 
 
 # ---- playing and stepping ------------------------------------------------------------------------
 
 
 def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: Any) -> None:
-    screen = show_page(a_run().trace, start="play")
+    screen = show_page(sample_run().trace, start="play")
     keyboard = screen.page.keyboard
     expect(screen.button("play")).to_have_text("Pause")
     assert screen.js("view.clock.shown") < 30
@@ -74,10 +74,10 @@ def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: A
     expect(screen.page.locator(".cl-chosenwords")).to_contain_text("follower")
 
 
-def test_all_keys_are_told_on_a_question_mark_and_the_tab_key_goes_in_reading_order(
+def test_question_mark_lists_the_shortcuts_and_tab_follows_reading_order(
     show_page: Any,
 ) -> None:
-    screen = show_page(a_run().trace)
+    screen = show_page(sample_run().trace)
     keyboard, diagram = screen.page.keyboard, screen.page.locator(".cl-tapecanvas")
     diagram.focus()
     keyboard.press("?")
@@ -115,13 +115,13 @@ def test_all_keys_are_told_on_a_question_mark_and_the_tab_key_goes_in_reading_or
     assert places == sorted(places)
 
 
-def test_in_slow_motion_silence_passes_faster(show_page: Any) -> None:
-    story = Story(("a", "b"))
-    story.add("a", "note", name="begun", data=None)
-    sent = story.send("a", "b", Hello(), 10)
-    story.at(10).deliver(sent)
-    story.at(100_000).add("b", "note", name="ended", data=None)
-    screen = show_page(story.trace, start="play")
+def test_slow_motion_skips_idle_periods_faster(show_page: Any) -> None:
+    builder = TraceBuilder(("a", "b"))
+    builder.add("a", "note", name="begun", data=None)
+    sent = builder.send("a", "b", Hello(), 10)
+    builder.at(10).deliver(sent)
+    builder.at(100_000).add("b", "note", name="ended", data=None)
+    screen = show_page(builder.trace, start="play")
     speed = screen.js("view.clock.replay")
     assert speed < 1
     assert screen.js("view.clock.pace()") == speed, "a message is watched"
@@ -132,12 +132,12 @@ def test_in_slow_motion_silence_passes_faster(show_page: Any) -> None:
     assert screen.js("view.clock.pace()") == 1, "who wants real time gets it"
 
 
-def test_a_step_shows_an_event_with_all_that_it_brought(show_page: Any) -> None:
-    story = Story(("a", "b"))
-    got = story.at(10).deliver(story.send("a", "b", Hello(), 0))
-    story.add("b", "state", cause=got, role="leader", epoch=1, label="")
-    other = story.deliver(story.send("b", "a", Hello(), 0))
-    screen = show_page(story.trace)
+def test_a_step_shows_an_event_with_all_its_effects(show_page: Any) -> None:
+    builder = TraceBuilder(("a", "b"))
+    got = builder.at(10).deliver(builder.send("a", "b", Hello(), 0))
+    builder.add("b", "state", cause=got, role="leader", epoch=1, label="")
+    other = builder.deliver(builder.send("b", "a", Hello(), 0))
+    screen = show_page(builder.trace)
     screen.js("view.goTo(given)", got)
     screen.wait(50)
     expect(screen.node("b")).to_have_attribute("data-role", "leader")
@@ -147,13 +147,13 @@ def test_a_step_shows_an_event_with_all_that_it_brought(show_page: Any) -> None:
 # ---- jumping to events ---------------------------------------------------------------------------
 
 
-def test_events_are_found_by_words_and_one_jumps_from_hit_to_hit(show_page: Any) -> None:
-    story, sent = relay()
+def test_search_finds_events_and_jumps_between_matches(show_page: Any) -> None:
+    builder, sent = relay()
     arrived = {
-        name: next(e.seq for e in story.events if e.kind == "deliver" and e.cause == seq)
+        name: next(e.seq for e in builder.events if e.kind == "deliver" and e.cause == seq)
         for name, seq in sent.items()
     }
-    screen = show_page(story.trace)
+    screen = show_page(builder.trace)
     box = screen.page.get_by_role("searchbox", name="search events")
     for query, found in {
         "kind:deliver": sorted(arrived.values()),
@@ -201,9 +201,9 @@ def test_events_are_found_by_words_and_one_jumps_from_hit_to_hit(show_page: Any)
 # ---- causes and consequences ---------------------------------------------------------------------
 
 
-def test_a_chosen_message_shows_what_led_to_it_and_what_followed(show_page: Any) -> None:
-    story, sent = relay()
-    screen = show_page(story.trace)
+def test_a_selected_message_shows_its_causes_and_effects(show_page: Any) -> None:
+    builder, sent = relay()
+    screen = show_page(builder.trace)
     diagram, mouse = screen.page.locator(".cl-tapecanvas"), screen.page.mouse
     before = diagram.screenshot()
     middle = screen.js(
@@ -240,23 +240,23 @@ def test_a_chosen_message_shows_what_led_to_it_and_what_followed(show_page: Any)
     for key in "][[{}":
         screen.page.keyboard.press(key)
         chosen.append(screen.js("view.tape.chosen.seq"))
-    last = len(story.events) - 1
+    last = len(builder.events) - 1
     arrived = last - 2  # the second message at c, with which c's second sending begins
     assert chosen == [last, sent["third"], arrived, sent["beside"], arrived], "the last two of c"
     screen.page.keyboard.press("Enter")
     assert screen.js("view.cursor.atMs") == 30, "the cursor goes to the chosen event"
 
 
-def test_a_live_run_knows_causes_too_and_drops_the_oldest_records(
-    show_page: Any, story: Story
+def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
+    show_page: Any, builder: TraceBuilder
 ) -> None:
-    screen = show_page(story.trace, live=True)
-    begin = len(story.trace)
-    first = story.at(100).send("n1", "n2", Hello())
-    story.at(110).deliver(first)
-    second = story.send("n2", "n3", Hello())
-    story.at(120).deliver(second)
-    screen.tell_events(story.events[begin:], 200)
+    screen = show_page(builder.trace, live=True)
+    begin = len(builder.trace)
+    first = builder.at(100).send("n1", "n2", Hello())
+    builder.at(110).deliver(first)
+    second = builder.send("n2", "n3", Hello())
+    builder.at(120).deliver(second)
+    screen.send_events(builder.events[begin:], 200)
     screen.js("view.choose(given)", second)
     assert screen.js("[...view.tape.chosen.before]") == [first]
 
@@ -279,12 +279,12 @@ def test_a_live_run_knows_causes_too_and_drops_the_oldest_records(
 # ---- narrow pictures -----------------------------------------------------------------------------
 
 
-def test_in_a_narrow_picture_nothing_is_cut_off_and_words_are_apart(show_page: Any) -> None:
+def test_a_narrow_view_has_no_clipped_or_overlapping_text(show_page: Any) -> None:
     """As at 200 % zoom, and then with JupyterLab's file browser open."""
-    story = Story(clients=("c1",))
+    builder = TraceBuilder(clients=("c1",))
     for name in FIVE:
-        story.shows(name, "candidate", 12, "term 12 · 128 committed")
-    screen = show_page(story.trace, live=True)
+        builder.set_state(name, "candidate", 12, "term 12 · 128 committed")
+    screen = show_page(builder.trace, live=True)
     screen.page.set_viewport_size({"width": 500, "height": 900})
     screen.page.locator(".cl-tapecanvas").focus()
     screen.page.keyboard.press("?")

@@ -2,18 +2,18 @@
 
 import pytest
 
-from tests.views.conftest import Hello, Story
+from tests.views.conftest import Hello, TraceBuilder
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 def chatter(count, delay_ms, gap_ms, start_ms=0.0):
-    story = Story()
+    builder = TraceBuilder()
     for number in range(count):
         at_ms = start_ms + number * gap_ms
-        sent = story.at(at_ms).send("n1", f"n{2 + number % 4}", Hello(str(number)), delay_ms)
-        story.at(at_ms + delay_ms).deliver(sent)
-    return story.trace
+        sent = builder.at(at_ms).send("n1", f"n{2 + number % 4}", Hello(str(number)), delay_ms)
+        builder.at(at_ms + delay_ms).deliver(sent)
+    return builder.trace
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def test_the_diagram_shows_about_as_many_instant_messages_at_any_rate(show_page)
 
 
 def test_a_busy_recording_starts_with_a_time_range_that_is_not_crowded(show_page):
-    story = Story()
+    builder = TraceBuilder()
     for number in range(2000):
-        story.at(2 * number).send("n1", "n2", Hello(), 100)
-    assert show_page(story.trace).js("view.tape.span") == pytest.approx(2 * 600)
+        builder.at(2 * number).send("n1", "n2", Hello(), 100)
+    assert show_page(builder.trace).js("view.tape.span") == pytest.approx(2 * 600)

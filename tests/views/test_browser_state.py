@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 DATA = "cells => cells.map(cell => ({...cell.dataset}))"
 
 
-class Line(NamedTuple):
+class AppendLine(NamedTuple):
     epoch: int
     text: str
 
@@ -29,15 +29,15 @@ class Write(Message):
     text: str
 
 
-class Scribe(Node):
+class LogNode(Node):
     """A node that appends the lines it receives to its log."""
 
-    lines: tuple[Line, ...] = durable(())
+    lines: tuple[AppendLine, ...] = durable(())
     name: str = durable("nobody")
     heard: int = volatile(0)
 
     def on_write(self, src: str, m: Write) -> None:
-        self.lines += (Line(m.epoch, m.text),)
+        self.lines += (AppendLine(m.epoch, m.text),)
         self.name = m.text
         self.heard += 1
 
@@ -45,7 +45,7 @@ class Scribe(Node):
         return {"lines": {"sealed": max(0, len(self.lines) - 1), "read": self.heard // 2}}
 
 
-class Teller(Node):
+class Sender(Node):
     """A node that sends lines to the scribes, one after another."""
 
     to: tuple[str, ...]
@@ -59,7 +59,7 @@ class Teller(Node):
 @pytest.fixture(scope="module")
 def run() -> Trace:
     """The trace of two scribes: a writes two lines; b writes three and dies."""
-    cluster = Simulation([Scribe("a"), Scribe("b"), Teller("t", to=("a", "b"))], seed=1)
+    cluster = Simulation([LogNode("a"), LogNode("b"), Sender("t", to=("a", "b"))], seed=1)
     cluster.run(200)
     cluster.kill("b")
     cluster.run(100)
@@ -72,7 +72,7 @@ def written(*lines: Write) -> Trace:
     trace.append(0, HOSTILE, "start", {})
     for number, line in enumerate(lines):
         trace.append(number, HOSTILE, "deliver", {"src": "t", "msg": line})
-    trace.nodes = (Scribe(HOSTILE),)
+    trace.nodes = (LogNode(HOSTILE),)
     return trace
 
 
@@ -113,7 +113,7 @@ def moment(screen: Screen, trace: Trace, number: int) -> None:
     screen.wait(300)
 
 
-def test_the_table_has_every_field_follows_the_cursor_and_tells_whole_values(
+def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     show_state: Open, run: Trace
 ) -> None:
     screen = show_state(run, values=FieldHistory(run).saved(0))
@@ -192,7 +192,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     expect(later.page.locator(".cl-log td[data-changed]")).to_have_count(0)
 
 
-def test_of_a_long_log_the_newest_entries_are_shown_and_values_stay_text(show_state: Open) -> None:
+def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Open) -> None:
     lines = [Write(number % 9, f"{HOSTILE}{number}") for number in range(300)]
     trace = written(*lines)
     screen = show_state(trace, values=FieldHistory(trace).saved(250))
@@ -214,13 +214,13 @@ def answer(screen: Screen, values: FieldHistory) -> list[dict[str, Any]]:
     """Answer the page's requests for values, as the kernel does; returns the requests."""
     asked = [one for one in screen.sent if one["do"] == "values"]
     for one in asked:
-        screen.tell(values.answer(one))
+        screen.send_to_page(values.answer(one))
     screen.wait(400)
     return asked
 
 
-def test_the_kernel_is_asked_once_the_panel_opens_and_then_on_and_on(show_state: Open) -> None:
-    cluster = Simulation([Scribe("a"), Teller("t", to=("a",))], seed=1)
+def test_values_are_requested_when_the_panel_opens_and_then_continuously(show_state: Open) -> None:
+    cluster = Simulation([LogNode("a"), Sender("t", to=("a",))], seed=1)
     values = FieldHistory(cluster.trace)
     screen = show_state(cluster.trace, live=True)
     expect(screen.page.locator(".cl-statenote")).to_have_text("Waiting for the kernel …")
@@ -230,14 +230,16 @@ def test_the_kernel_is_asked_once_the_panel_opens_and_then_on_and_on(show_state:
     assert answer(screen, values) == [], "it has them all"
     begin = len(cluster.trace)
     cluster.run(300)
-    screen.tell_events(cluster.trace.events[begin:], cluster.now_ms)
+    screen.send_events(cluster.trace.events[begin:], cluster.now_ms)
     (asked,) = answer(screen, values)
     assert asked["onwards"]
     expect(cell(screen, "a", "name")).to_contain_text("'a:2'")
     assert entries(screen, "a") == ["1", "2"]
 
 
-def test_a_run_without_its_nodes_says_how_to_see_more(show_state: Open, run: Trace) -> None:
+def test_a_trace_without_node_classes_explains_how_to_see_more(
+    show_state: Open, run: Trace
+) -> None:
     bare = Trace(**run.meta)
     bare.events = run.events
     screen = show_state(bare, values=FieldHistory(bare).saved(0))

@@ -5,7 +5,7 @@ import pytest
 from clusterlab import Cluster, Raft, Trace, TraceError, show
 from clusterlab.views.chapters import AUTOMATIC_MAX, automatic_chapters, find_chapters
 from clusterlab.views.page import replay_message
-from tests.views.conftest import Hello, Story
+from tests.views.conftest import Hello, TraceBuilder
 
 FAILOVER = [
     ("ElectionTimeout", "{node} times out and starts an election."),
@@ -37,18 +37,18 @@ def test_the_same_chapters_fit_any_seed(seed):
     assert chapters[4].text == f"{events[4].node} takes over."
 
 
-def test_a_role_matches_only_when_a_node_takes_it(story):
-    story.shows("n1", "leader", 1)
-    story.shows("n1", "leader", 1, "2 committed")
-    second = story.shows("n2", "leader", 2)
-    assert find_chapters(story.trace, [("leader", "a"), ("leader", "b")])[1].seq == second
+def test_a_role_matches_only_when_a_node_takes_it(builder):
+    builder.set_state("n1", "leader", 1)
+    builder.set_state("n1", "leader", 1, "2 committed")
+    second = builder.set_state("n2", "leader", 2)
+    assert find_chapters(builder.trace, [("leader", "a"), ("leader", "b")])[1].seq == second
 
 
-def test_an_anchor_can_be_endpoints_a_class_a_function_or_the_end(story):
-    first, second = story.send("n1", "n2", Hello()), story.send("n1", "n3", Hello())
-    arrival, last = story.deliver(first), story.deliver(second)
+def test_an_anchor_can_be_endpoints_a_class_a_function_or_the_end(builder):
+    first, second = builder.send("n1", "n2", Hello()), builder.send("n1", "n3", Hello())
+    arrival, last = builder.deliver(first), builder.deliver(second)
     script = [(Hello, "{a}"), ("to:n3", ""), (lambda e: e.kind == "deliver", ""), ("end", "")]
-    chapters = find_chapters(story.trace, script)
+    chapters = find_chapters(builder.trace, script)
     assert [chapter.seq for chapter in chapters] == [first, second, arrival, last]
     assert chapters[0].text == "{a}"
 
@@ -80,7 +80,7 @@ def test_chapters_are_saved_with_a_trace_and_listed_in_the_static_fallback(tmp_p
 def test_faults_and_elections_become_chapters_unless_there_are_too_many():
     texts = [chapter.text.split(" ", 1)[1] for chapter in automatic_chapters(failover())]
     assert texts[1:] == ["becomes leader.", "crashes.", "becomes leader."]
-    busy = Story()
+    busy = TraceBuilder()
     for _ in range(AUTOMATIC_MAX + 1):
         busy.add("n1", "pause")
     assert automatic_chapters(busy.trace) == ()

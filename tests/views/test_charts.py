@@ -19,11 +19,11 @@ def written(*events: tuple[float, str | None, str, dict[str, object]]) -> Trace:
     return trace
 
 
-def asked(at_ms: float, client: str = "c") -> tuple[float, str, str, dict[str, object]]:
+def invoke(at_ms: float, client: str = "c") -> tuple[float, str, str, dict[str, object]]:
     return (at_ms, client, "invoke", {"operation": Get("x")})
 
 
-def told(
+def complete(
     at_ms: float, outcome: str = "ok", client: str = "c"
 ) -> tuple[float, str, str, dict[str, object]]:
     return (at_ms, client, "return", {"outcome": outcome, "value": None})
@@ -41,24 +41,37 @@ def trace() -> Trace:
     ("events", "gaps"),
     [
         (
-            (asked(10), told(30), asked(100), told(150, "fail"), asked(160), told(400)),
+            (
+                invoke(10),
+                complete(30),
+                invoke(100),
+                complete(150, "fail"),
+                invoke(160),
+                complete(400),
+            ),
             [(100, 400), (10, 30)],
         ),
         (
-            (asked(0), told(10), asked(1000), told(1010), (2000, "n", "fire", {})),
+            (invoke(0), complete(10), invoke(1000), complete(1010), (2000, "n", "fire", {})),
             [(0, 10), (1000, 1010)],
         ),
         (
-            (asked(0, "a"), asked(5, "b"), told(10, client="a"), told(90, client="b")),
+            (invoke(0, "a"), invoke(5, "b"), complete(10, client="a"), complete(90, client="b")),
             [(10, 90), (0, 10)],
         ),
-        ((asked(0), (500, "n", "fire", {})), [(0, 500)]),
-        ((asked(0), (20, "c", "kill", {}), (500, "n", "fire", {})), [(0, 20)]),
+        ((invoke(0), (500, "n", "fire", {})), [(0, 500)]),
+        ((invoke(0), (20, "c", "kill", {}), (500, "n", "fire", {})), [(0, 20)]),
         (
-            (asked(0, "a"), (5, "a", "kill", {}), asked(40), told(70), (500, "n", "fire", {})),
+            (
+                invoke(0, "a"),
+                (5, "a", "kill", {}),
+                invoke(40),
+                complete(70),
+                (500, "n", "fire", {}),
+            ),
             [(40, 70), (0, 5)],
         ),
-        ((asked(0), asked(40), told(70), (500, "n", "fire", {})), [(0, 70)]),
+        ((invoke(0), invoke(40), complete(70), (500, "n", "fire", {})), [(0, 70)]),
     ],
     ids=[
         "until a success",
@@ -70,7 +83,7 @@ def trace() -> Trace:
         "one that was broken off",
     ],
 )
-def test_a_gap_lasts_from_a_wish_to_the_next_success(events, gaps) -> None:
+def test_a_gap_lasts_from_a_request_to_the_next_success(events, gaps) -> None:
     run = written(*events)
     assert charts.gaps(run) == [charts.Gap(*one) for one in gaps]
     assert charts.gaps(run, at_least_ms=50) == [
@@ -101,7 +114,7 @@ def test_a_fault_is_a_band_for_as_long_as_it_lasts() -> None:
 # --- charts ---
 
 
-def test_every_operation_that_ended_is_a_point(trace: Trace) -> None:
+def test_every_completed_operation_is_a_point(trace: Trace) -> None:
     figure = charts.operations(trace)
     points = sorted((x, y) for line in figure.data for x, y in zip(line.x, line.y, strict=True))
     ended = [op for op in History.of(trace) if op.returned_ms is not None]
@@ -109,25 +122,27 @@ def test_every_operation_that_ended_is_a_point(trace: Trace) -> None:
     assert points == wanted
     assert len(figure.layout.shapes) == len(charts.bands(trace)) > 1
     assert figure.layout.title.subtitle.text.startswith(f"{len(History.of(trace)):,} operations")
-    run = written(asked(0), told(10), asked(20), told(30, "fail"), asked(40), told(50, "info"))
+    run = written(
+        invoke(0), complete(10), invoke(20), complete(30, "fail"), invoke(40), complete(50, "info")
+    )
     lines = charts.operations(run).data
     assert len({line.marker.symbol for line in lines}) == len({line.name for line in lines}) == 3
 
 
-EVIL = "<img src=x onerror=alert(1)>"
+MARKUP = "<img src=x onerror=alert(1)>"
 
 
 def test_values_are_shown_as_text_not_as_html() -> None:
-    call = {"operation": Put(EVIL, "<b>")}
-    mail = {"src": EVIL, "msg": EVIL}
+    call = {"operation": Put(MARKUP, "<b>")}
+    mail = {"src": MARKUP, "msg": MARKUP}
     run = written(
         (0, "c", "invoke", call),
-        told(5),
-        (6, EVIL, "state", {"role": EVIL, "epoch": EVIL}),
-        (7, EVIL, "send", {"dst": EVIL, "msg": EVIL, "delay_ms": 1.0}),
-        (8, EVIL, "deliver", mail),
-        (9, EVIL, "kill", {}),
-        (10, EVIL, "restart", {}),
+        complete(5),
+        (6, MARKUP, "state", {"role": MARKUP, "epoch": MARKUP}),
+        (7, MARKUP, "send", {"dst": MARKUP, "msg": MARKUP, "delay_ms": 1.0}),
+        (8, MARKUP, "deliver", mail),
+        (9, MARKUP, "kill", {}),
+        (10, MARKUP, "restart", {}),
     )
     for chart in (
         *(charts.operations, charts.availability, charts.outages),
@@ -140,7 +155,7 @@ def test_values_are_shown_as_text_not_as_html() -> None:
     assert "&lt;img" in line.text[0]
 
 
-def test_a_notebook_gets_data_and_a_sentence_and_nothing_from_a_network(trace: Trace) -> None:
+def test_a_notebook_gets_data_and_a_summary_without_network_access(trace: Trace) -> None:
     from IPython.core.formatters import DisplayFormatter
 
     chart = charts.operations(trace)
@@ -172,14 +187,15 @@ def test_an_outage_is_a_gap_between_one_mark_per_acknowledged_operation(trace: T
     longest = charts.gaps(trace)[0]
     assert f"{longest.ms:,.0f} ms" in figure.summary
     assert longest.ms > 150, "the leader's death is the outage"
-    calm = charts.availability(written(asked(0), told(5)))
+    calm = charts.availability(written(invoke(0), complete(5)))
     assert "no outage longer than 150 ms" in calm.layout.title.subtitle.text
 
 
-def test_a_chart_shows_the_faults_and_not_how_long_somebody_read() -> None:
+def test_a_chart_zooms_to_the_faults_and_omits_idle_time() -> None:
     """A death at 300 s and a restart at 301 s, in ten minutes: 2 s before and after are enough."""
-    run = written(asked(10), told(30), (300_000, "n1", "kill", {}), (301_000, "n1", "restart", {}),
-                  asked(600_000), told(600_020))  # fmt: skip
+    run = written(invoke(10), complete(30), (300_000, "n1", "kill", {}),
+                  (301_000, "n1", "restart", {}),
+                  invoke(600_000), complete(600_020))  # fmt: skip
     assert charts.availability(run).layout.xaxis.range == (298, 303)
     assert charts.availability(run, since_ms=5, until_ms=99_000).layout.xaxis.range == (0.005, 99)
     assert charts.availability(run, since_ms=5, until_ms=99_000).data[0].x == (0.03,)
@@ -194,7 +210,7 @@ class Growing(Trace):
 
 
 @pytest.mark.parametrize("draw", [charts.availability, charts.messages])
-def test_a_run_that_goes_on_meanwhile_is_drawn_as_it_was(trace: Trace, draw) -> None:
+def test_a_growing_trace_is_drawn_from_a_snapshot(trace: Trace, draw) -> None:
     grows = Growing(**trace.meta)
     grows.events = trace.events.copy()
     assert draw(grows).data == draw(trace).data
@@ -211,22 +227,22 @@ def test_an_outage_is_a_bar_as_long_as_it_lasted(trace: Trace) -> None:
 
 def put(at_ms: float, value: object) -> list[tuple[float, str, str, dict[str, object]]]:
     call = {"operation": Put("x", value)}
-    return [(at_ms, "c", "invoke", call), told(at_ms + 5)]
+    return [(at_ms, "c", "invoke", call), complete(at_ms + 5)]
 
 
 def test_an_acknowledged_write_that_the_last_read_misses_is_lost() -> None:
     read = {"outcome": "ok", "value": 1}
-    run = written(*put(0, 1), *put(10, 2), *put(20, 3), asked(30), (35, "c", "return", read))
+    run = written(*put(0, 1), *put(10, 2), *put(20, 3), invoke(30), (35, "c", "return", read))
     chart = charts.outages(run)
     assert list(chart.data[1].x) == [0.015, 0.025]
     assert "writes lost: 2" in chart.summary
-    later = written(*put(0, 1), asked(10), (15, "c", "return", read), *put(20, 2))
+    later = written(*put(0, 1), invoke(10), (15, "c", "return", read), *put(20, 2))
     assert "writes lost: 0 (1 more" in charts.outages(later).summary
     known = charts.outages(later, lost=History.of(later).ok()[:1])
     assert list(known.data[1].x) == [0.005], "an experiment may know it better"
 
 
-def test_a_queue_grows_with_each_send_and_shrinks_with_each_arrival() -> None:
+def test_a_queue_grows_with_each_send_and_shrinks_with_each_delivery() -> None:
     run = Trace(servers=["a", "b"])
     sent = [run.append(at, "a", "send", {"dst": "b", "msg": "m"}) for at in (10, 20, 150)]
     run.append(160, "b", "deliver", {"src": "a", "msg": "m"}, sent[0])
@@ -242,7 +258,7 @@ def test_a_queue_grows_with_each_send_and_shrinks_with_each_arrival() -> None:
     assert "3 in flight to b" in chart.summary
 
 
-def test_messages_are_counted_by_type_and_the_lost_apart(trace: Trace) -> None:
+def test_messages_are_counted_by_type_and_drops_separately(trace: Trace) -> None:
     figure = charts.messages(trace)
     arrived = Counter(
         type(event.data["msg"]).__name__
@@ -253,7 +269,7 @@ def test_messages_are_counted_by_type_and_the_lost_apart(trace: Trace) -> None:
     assert {bar.name: sum(bar.y) for bar in figure.data} == {**arrived, "lost": lost}
 
 
-def test_roles_follow_each_other_without_holes(trace: Trace) -> None:
+def test_role_periods_are_contiguous(trace: Trace) -> None:
     figure = charts.roles(trace)
     rows: dict[str, list[tuple[float, float, str]]] = {}
     for bar in figure.data:
@@ -272,7 +288,7 @@ def test_roles_follow_each_other_without_holes(trace: Trace) -> None:
     assert figure.summary.endswith("; 1 leader change.")
 
 
-def test_an_alarm_has_a_row_and_in_it_the_time_for_which_it_rang() -> None:
+def test_each_alert_has_a_row_with_its_firing_periods() -> None:
     def noted(at_ms: float, node: str, name: str, data: object) -> tuple[float, str, str, dict]:
         return (at_ms, node, "note", {"name": name, "data": data})
 
@@ -291,7 +307,7 @@ def test_an_alarm_has_a_row_and_in_it_the_time_for_which_it_rang() -> None:
     assert figure.summary == "Alerts: soon fired twice, never never fired."
 
 
-def test_of_a_crowd_roles_are_counted() -> None:
+def test_roles_are_counted_in_a_large_cluster() -> None:
     names = [f"n{number}" for number in range(30)]
     told = [(0, name, "state", {"role": "calm"}) for name in names]
     told += [(100 * at, name, "state", {"role": "alarmed"}) for at, name in enumerate(names, 1)]
@@ -316,6 +332,6 @@ def test_a_trace_that_has_nothing_to_show_says_so() -> None:
 
 
 def test_availability_can_have_a_row_for_each_client():
-    run = written(asked(0), told(5), asked(10, "d"), told(15, client="d"))
+    run = written(invoke(0), complete(5), invoke(10, "d"), complete(15, client="d"))
     assert charts.availability(run, by_client=True).data[0].y == ("c", "d")
     assert charts.availability(run).data[0].y == ("Get", "Get")

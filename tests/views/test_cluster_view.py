@@ -10,7 +10,7 @@ from clusterlab.interviews.studio import Stopwatch
 from clusterlab.notebook.questions import QuestionWidget
 from clusterlab.sim import Simulation
 from clusterlab.views.cluster_view import ClusterView
-from tests.views.conftest import FakeCluster, Hello, Story
+from tests.views.conftest import FakeCluster, Hello, TraceBuilder
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
 
@@ -33,30 +33,30 @@ def opened() -> Iterator[Opened]:
         assert not view.running
 
 
-def test_a_view_has_a_sentence_beside_the_widget_and_can_be_saved(
-    story: Story, opened: Opened, tmp_path: Path
+def test_a_view_has_a_text_summary_and_can_be_saved(
+    builder: TraceBuilder, opened: Opened, tmp_path: Path
 ) -> None:
-    story.shows("n2", "leader", 3)
-    view = opened(show(story.trace))
+    builder.set_state("n2", "leader", 3)
+    view = opened(show(builder.trace))
     bundle = view._repr_mimebundle_()
     assert bundle is not None
     assert set(bundle[0]) == {WIDGET, "text/plain"}
     assert (
         bundle[0]["text/plain"] == "Five nodes at 0 ms: n2 is the leader in epoch 3." == repr(view)
     )
-    story.add("n2", "kill", effects=None)
+    builder.add("n2", "kill", effects=None)
     assert "n2 is down" in view.summary(), "the picture is of now, not of when it was made"
-    story.send("n1", "n2", Hello())
+    builder.send("n1", "n2", Hello())
     assert "n1 to n2: Hello" in view.svg()
     assert view.save_html(tmp_path / "x.html").stat().st_size > 10_000
 
 
-def test_a_recorded_run_is_sent_when_a_picture_opens(
-    story: Story, opened: Opened, monkeypatch: pytest.MonkeyPatch
+def test_a_recorded_run_is_sent_when_a_view_opens(
+    builder: TraceBuilder, opened: Opened, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     heard: list[dict[str, Any]] = []
     monkeypatch.setattr(ClusterView, "send", lambda _, content, buffers=None: heard.append(content))
-    view = opened(show(story.trace))
+    view = opened(show(builder.trace))
     for name in ("v1", "v2"):
         view._handle_custom_msg({"do": "ready", "view": name}, [])
     view._handle_custom_msg({"do": "kill", "node": "n1"}, [])
@@ -66,12 +66,12 @@ def test_a_recorded_run_is_sent_when_a_picture_opens(
     ]
 
 
-def test_a_click_reaches_the_cluster_and_the_feed_runs_while_a_picture_is_shown(
+def test_a_click_reaches_the_cluster_and_the_feed_runs_while_a_view_is_open(
     fake: FakeCluster, opened: Opened
 ) -> None:
     view = opened(watch(fake))
     view._handle_custom_msg({"do": "kill", "node": "n3"}, [])
-    assert [fault.kind for fault in fake.told] == ["kill"]
+    assert [fault.kind for fault in fake.applied] == ["kill"]
     assert not view.running
     view._handle_custom_msg({"do": "ready", "view": "v"}, [])
     assert view.running
@@ -91,7 +91,7 @@ class Metronome(Node):
         self.set_timer(Tick(), 10)
 
 
-def test_watching_a_simulation_lets_its_time_pass_and_ends_with_it(opened: Opened) -> None:
+def test_watching_a_simulation_runs_it_until_the_view_closes(opened: Opened) -> None:
     with Simulation([Metronome("a")]) as sim:
         view = opened(watch(sim, speed=50))
         view._handle_custom_msg({"do": "ready", "view": "v"}, [])
@@ -106,7 +106,7 @@ def test_watching_a_simulation_lets_its_time_pass_and_ends_with_it(opened: Opene
     assert not view.running
 
 
-def test_a_still_of_the_picture_stays_in_the_notebook_as_it_looked_last(
+def test_the_static_fallback_shows_the_last_state(
     opened: Opened, displayed: list[dict[str, Any]]
 ) -> None:
     sim = Simulation([Metronome("a")])
@@ -122,7 +122,7 @@ def test_a_still_of_the_picture_stays_in_the_notebook_as_it_looked_last(
     assert "One node at 500 ms: a is down." in last["text/html"]
 
 
-def test_what_stays_in_the_file_is_drawn_without_asking_the_cluster_for_more(
+def test_the_static_fallback_is_drawn_without_querying_the_cluster(
     opened: Opened, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A live cluster may have much to read, and this is drawn after every cell."""
@@ -134,8 +134,8 @@ def test_what_stays_in_the_file_is_drawn_without_asking_the_cluster_for_more(
     monkeypatch.undo()
 
 
-def test_a_script_knows_its_widget_from_the_beginning(
-    story: Story, opened: Opened, monkeypatch: pytest.MonkeyPatch
+def test_the_initial_state_includes_the_widget_id(
+    builder: TraceBuilder, opened: Opened, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """On a slow computer the page asks for the widget before any later update arrives."""
     created: list[dict[str, Any]] = []
@@ -146,7 +146,7 @@ def test_a_script_knows_its_widget_from_the_beginning(
         return create(**given)
 
     monkeypatch.setattr(comm, "create_comm", remember)
-    opened(show(story.trace))
+    opened(show(builder.trace))
     for other in (QuestionWidget("00/try-three-dead"), Stopwatch()):
         other.close()
     begun = [one for one in created if "_widget" in one["data"]["state"]]

@@ -49,7 +49,7 @@ def network(sim: Simulation) -> dict[tuple[str, str], Any]:
         ({"do": "drop", "message": 7}, (DropMessage(7),)),
     ],
 )
-def test_a_command_is_a_few_faults(command: dict[str, Any], faults: tuple[Fault, ...]) -> None:
+def test_a_command_translates_to_faults(command: dict[str, Any], faults: tuple[Fault, ...]) -> None:
     assert COMMANDS[command["do"]](command) == faults
 
 
@@ -63,7 +63,7 @@ def test_a_command_is_a_few_faults(command: dict[str, Any], faults: tuple[Fault,
     ],
 )
 @pytest.mark.parametrize("cut_before", [False, True])
-def test_undo_makes_the_network_what_it_was(
+def test_undo_restores_the_network(
     sim: Simulation, command: dict[str, Any], cut_before: bool
 ) -> None:
     if cut_before:
@@ -78,7 +78,7 @@ def test_undo_makes_the_network_what_it_was(
     assert network(sim) == before
 
 
-def test_undo_takes_back_one_after_the_other(sim: Simulation) -> None:
+def test_undo_reverts_commands_in_reverse_order(sim: Simulation) -> None:
     deeds = UndoStack(sim)
     for command in (
         {"do": "kill", "node": "a"},
@@ -97,7 +97,7 @@ def test_undo_takes_back_one_after_the_other(sim: Simulation) -> None:
     assert [event.data["offset_ms"] for event in sim.trace.of("skew")] == [50, 70, 50, 0]
 
 
-def test_a_message_that_was_held_by_hand_is_released_and_a_lost_one_stays_lost(
+def test_undo_releases_a_held_message_but_not_a_dropped_one(
     sim: Simulation,
 ) -> None:
     deeds, seq = UndoStack(sim), sim.trace.of("send")[0].seq

@@ -13,7 +13,7 @@ from clusterlab.views.feed import Feed
 from tests.views.conftest import FIVE, FakeCluster
 
 
-class Ear:
+class MessageRecorder:
     """Records the messages to pictures, and can wait for them."""
 
     def __init__(self) -> None:
@@ -41,13 +41,13 @@ class Ear:
 
 
 @pytest.fixture
-def ear() -> Ear:
-    return Ear()
+def recorder() -> MessageRecorder:
+    return MessageRecorder()
 
 
 @pytest.fixture
-def feed(fake: FakeCluster, ear: Ear) -> Iterator[Feed]:
-    feed = Feed(fake, ear, 0.05)
+def feed(fake: FakeCluster, recorder: MessageRecorder) -> Iterator[Feed]:
+    feed = Feed(fake, recorder, 0.05)
     yield feed
     feed.stop()
     assert not feed.running
@@ -58,36 +58,38 @@ def note(fake: FakeCluster, count: int = 1) -> None:
         fake.trace.append(fake.time_ms, "n1", "note", {"name": "x", "data": None})
 
 
-def test_each_picture_gets_the_past_once_and_then_the_rest(
-    fake: FakeCluster, feed: Feed, ear: Ear
+def test_each_view_gets_the_history_once_and_then_new_events(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder
 ) -> None:
     note(fake, 3)
     assert not feed.running
-    assert ear.heard == []
+    assert recorder.heard == []
     for _ in range(2):  # who knocks twice is answered once
         feed.open("v1")
-    (past,) = ear.of("past")
+    (past,) = recorder.of("past")
     assert (past["to"], past["live"], past["servers"]) == ("v1", True, list(FIVE))
     assert len(json.loads(past["records"])) == 3
     note(fake, 2)
     fake.time_ms = 5.0
-    ear.wait("records")
-    assert ear.seqs() == [3, 4]
-    assert ear.of("records")[0]["now_ms"] == 5.0
+    recorder.wait("records")
+    assert recorder.seqs() == [3, 4]
+    assert recorder.of("records")[0]["now_ms"] == 5.0
     feed.open("v2")
-    assert [m["to"] for m in ear.of("past")] == ["v1", "v2"]
-    assert len(json.loads(ear.of("past")[1]["records"])) == 5
+    assert [m["to"] for m in recorder.of("past")] == ["v1", "v2"]
+    assert len(json.loads(recorder.of("past")[1]["records"])) == 5
 
 
-def test_the_time_is_told_when_nothing_happens(fake: FakeCluster, feed: Feed, ear: Ear) -> None:
+def test_the_time_is_sent_when_there_are_no_events(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder
+) -> None:
     feed.open("v1")
     fake.time_ms = 10.0
-    (told, *_) = ear.wait("records")
+    (told, *_) = recorder.wait("records")
     assert (told["records"], told["now_ms"]) == ("[]", 10.0)
 
 
-def test_the_feed_ends_with_the_last_picture_also_with_one_that_is_silent_and_begins_again(
-    fake: FakeCluster, feed: Feed, ear: Ear, monkeypatch: pytest.MonkeyPatch
+def test_the_feed_stops_when_the_last_view_closes_or_times_out_and_can_restart(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(feed_module, "VIEW_TIMEOUT_S", -1.0)
     feed.open("v1")
@@ -98,7 +100,7 @@ def test_the_feed_ends_with_the_last_picture_also_with_one_that_is_silent_and_be
     monkeypatch.undo()
     note(fake)
     feed.open("v1")
-    assert [past["to"] for past in ear.of("past")] == ["v1", None]
+    assert [past["to"] for past in recorder.of("past")] == ["v1", None]
     assert feed.running
     feed.leave("v1")
     assert feed._background is not None
@@ -107,35 +109,35 @@ def test_the_feed_ends_with_the_last_picture_also_with_one_that_is_silent_and_be
 
 
 def test_the_feed_ends_when_the_cluster_has_stopped(
-    fake: FakeCluster, feed: Feed, ear: Ear
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder
 ) -> None:
     feed.open("v1")
     note(fake)
     fake.stopped = True  # type: ignore[attr-defined]
-    assert ear.wait("stopped")
-    assert ear.seqs() == [0], "what happened before is shown"
+    assert recorder.wait("stopped")
+    assert recorder.seqs() == [0], "what happened before is shown"
     assert feed._background is not None
     feed._background.join(20)
     assert not feed.running
 
 
-def test_a_flood_is_cut_to_its_newest_part(
-    fake: FakeCluster, feed: Feed, ear: Ear, monkeypatch: pytest.MonkeyPatch
+def test_a_flood_of_events_is_truncated_to_the_newest(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(feed, "_past_limit", 10)
     feed.open("v1")
     with feed._lock:
         note(fake, 50)
-    past = ear.wait("past", 2)[1]
+    past = recorder.wait("past", 2)[1]
     assert (past["to"], past["left_out"], len(json.loads(past["records"]))) == (None, 40, 10)
 
 
-def test_an_exception_in_the_feed_is_said(
-    fake: FakeCluster, feed: Feed, ear: Ear, monkeypatch: pytest.MonkeyPatch
+def test_an_exception_in_the_feed_is_reported(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     feed.open("v1")
     monkeypatch.setattr(fake, "trace", None)
-    (error,) = ear.wait("error")
+    (error,) = recorder.wait("error")
     assert error["text"].startswith("The view stopped updating: TypeError")
     assert error["text"].endswith("Run the cell again.")
 
@@ -150,31 +152,31 @@ def test_an_exception_in_the_feed_is_said(
         ({"do": "speed", "speed": 1}, "speed can only be set"),
     ],
 )
-def test_what_cannot_be_done_is_said(
-    feed: Feed, ear: Ear, command: dict[str, Any], words: str
+def test_an_impossible_command_is_reported(
+    feed: Feed, recorder: MessageRecorder, command: dict[str, Any], words: str
 ) -> None:
     feed.command(command)
-    (error,) = ear.of("error")
+    (error,) = recorder.of("error")
     assert words in error["text"]
 
 
-def test_what_the_engine_says_of_a_command_is_passed_on(
-    fake: FakeCluster, feed: Feed, ear: Ear
+def test_an_engine_error_is_forwarded_to_the_view(
+    fake: FakeCluster, feed: Feed, recorder: MessageRecorder
 ) -> None:
     feed.command({"do": "heal"})
-    assert ear.heard == [], "the picture shows it"
+    assert recorder.heard == [], "the picture shows it"
     fake.answer = BadFault("this cannot be: do that.")
     feed.command({"do": "heal"})
     fake.answer = OSError("no such process")
     feed.command({"do": "kill", "node": "n1"})
-    assert [m["text"] for m in ear.of("error")] == [
+    assert [m["text"] for m in recorder.of("error")] == [
         "this cannot be: do that.",
         "The command 'kill n1' failed: OSError: no such process.",
     ]
     fake.answer = False
     feed.command({"do": "kill", "node": "n1"})
-    assert ear.of("said")[0]["text"] == "kill n1: nothing changed"
-    assert [fault.kind for fault in fake.told] == ["heal", "heal", "kill", "kill"]
+    assert recorder.of("said")[0]["text"] == "kill n1: nothing changed"
+    assert [fault.kind for fault in fake.applied] == ["heal", "heal", "kill", "kill"]
 
 
 class SlowToRestart(FakeCluster):
@@ -203,47 +205,49 @@ def wait_until(condition: Callable[[], object]) -> None:
 
 
 @pytest.mark.parametrize("by", ["click", "cell"])
-def test_a_restart_is_shown_at_once_and_delays_only_its_own_node(ear: Ear, by: str) -> None:
+def test_a_restart_is_shown_at_once_and_delays_only_its_own_node(
+    recorder: MessageRecorder, by: str
+) -> None:
     cluster = SlowToRestart()
     cluster.dead = {"n1"}
-    feed = Feed(cluster, ear, 1.0)
+    feed = Feed(cluster, recorder, 1.0)
     feed.open("v1")
     if by == "click":
         assert feed.command({"do": "restart", "node": "n1"})
     else:
         threading.Thread(target=cluster.restart, args=("n1",)).start()
-    wait_until(lambda: any(m["starting"] == ["n1"] for m in ear.of("records")))
+    wait_until(lambda: any(m["starting"] == ["n1"] for m in recorder.of("records")))
     assert not feed.command({"do": "restart", "node": "n1"})
     feed.command({"do": "pause", "node": "n1"})
-    assert [m["text"] for m in ear.of("said")][-2:] == [
+    assert [m["text"] for m in recorder.of("said")][-2:] == [
         "n1 is already starting",
         "n1 is starting, and 'pause n1' will follow",
     ]
     feed.command({"do": "kill", "node": "n2"})
-    wait_until(lambda: cluster.told == [Kill("n2")])
+    wait_until(lambda: cluster.applied == [Kill("n2")])
     cluster.go_on.set()
-    wait_until(lambda: cluster.told == [Kill("n2"), Restart("n1"), Pause("n1")])
-    wait_until(lambda: ear.of("records")[-1]["starting"] == [])
+    wait_until(lambda: cluster.applied == [Kill("n2"), Restart("n1"), Pause("n1")])
+    wait_until(lambda: recorder.of("records")[-1]["starting"] == [])
     feed.stop()
 
 
-def test_undo_during_a_restart_undoes_that_restart(ear: Ear) -> None:
+def test_undo_during_a_restart_undoes_that_restart(recorder: MessageRecorder) -> None:
     cluster = SlowToRestart()
-    feed = Feed(cluster, ear, 1.0)
+    feed = Feed(cluster, recorder, 1.0)
     for action in ("kill", "restart", "undo"):
         feed.command({"do": action, "node": "n1"})
     cluster.go_on.set()
-    wait_until(lambda: any(m["text"] == "restart n1 was undone" for m in ear.of("said")))
-    assert cluster.told == [Kill("n1"), Restart("n1"), Kill("n1")]
+    wait_until(lambda: any(m["text"] == "restart n1 was undone" for m in recorder.of("said")))
+    assert cluster.applied == [Kill("n1"), Restart("n1"), Kill("n1")]
 
 
-def test_recover_marks_all_crashed_nodes_as_starting(ear: Ear) -> None:
+def test_recover_marks_all_crashed_nodes_as_starting(recorder: MessageRecorder) -> None:
     cluster = SlowToRestart()
     cluster.dead = {"n1", "n4"}
-    feed = Feed(cluster, ear, 1.0)
+    feed = Feed(cluster, recorder, 1.0)
     feed.open("v1")
     threading.Thread(target=cluster.recover).start()
-    wait_until(lambda: any(m["starting"] == ["n1", "n4"] for m in ear.of("records")))
+    wait_until(lambda: any(m["starting"] == ["n1", "n4"] for m in recorder.of("records")))
     cluster.go_on.set()
     wait_until(lambda: not cluster.dead)
     feed.stop()

@@ -10,7 +10,7 @@ from clusterlab.check.search.report import Report
 from clusterlab.core.errors import TraceError
 from clusterlab.views.finding import HasViolation, ViolationDisplay
 from tests.replay.test_story import TWO_LEADERS, ForgetsItsVote, play_scenario
-from tests.views.conftest import Story
+from tests.views.conftest import TraceBuilder
 
 
 def two_leaders() -> Report:
@@ -23,7 +23,7 @@ def two_leaders() -> Report:
     )
 
 
-def test_a_report_is_opened_at_its_end_and_names_who_contradicts_whom() -> None:
+def test_a_report_opens_at_its_violation_and_names_the_nodes_involved() -> None:
     report = two_leaders()
     assert isinstance(report, HasViolation)
     finding = ViolationDisplay.of(report)
@@ -36,7 +36,7 @@ def test_a_report_is_opened_at_its_end_and_names_who_contradicts_whom() -> None:
     ]
 
 
-def test_a_trace_that_was_saved_with_its_violation_has_it_still(tmp_path: Path) -> None:
+def test_a_saved_trace_keeps_its_violation(tmp_path: Path) -> None:
     report = two_leaders()
     assert report.trace is not None
     trace = Trace.load(report.trace.save(tmp_path / "found.jsonl"))
@@ -48,15 +48,15 @@ def test_a_trace_that_was_saved_with_its_violation_has_it_still(tmp_path: Path) 
     assert finding.story.sentences
 
 
-def test_where_no_node_is_named_it_is_that_of_the_last_event(story: Story) -> None:
-    story.at(5).shows("n4", "leader", 1)
-    story.trace.meta |= {"property": "P", "explanation": "n20 is not so"}
-    finding = ViolationDisplay.of(story.trace)
+def test_the_last_events_node_is_highlighted_if_none_is_named(builder: TraceBuilder) -> None:
+    builder.at(5).set_state("n4", "leader", 1)
+    builder.trace.meta |= {"property": "P", "explanation": "n20 is not so"}
+    finding = ViolationDisplay.of(builder.trace)
     assert finding is not None
     assert finding.nodes == ("n4",)
 
 
-def test_where_nothing_was_found_there_is_nothing_to_show() -> None:
+def test_a_report_without_a_violation_has_nothing_to_show() -> None:
     report = explore(ForgetsItsVote.group(1), properties=[raft.ELECTION_SAFETY], timers=0)
     with pytest.raises(TraceError, match="nothing was violated"):
         show(report)

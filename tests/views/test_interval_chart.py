@@ -14,7 +14,7 @@ from clusterlab.histories.sessions import check_sessions
 from clusterlab.histories.sets_and_counters import check_ids
 from clusterlab.histories.verdict import Verdict
 from clusterlab.views.intervals import chart_of
-from tests.histories.histories import made_stale, op, recorded
+from tests.histories.strategies import made_stale, op, recorded
 
 SVG = "{http://www.w3.org/2000/svg}"
 HOSTILE = "<img src=x onerror=alert(1)>\"'&]]>\x00\ud800"
@@ -63,7 +63,7 @@ def texts(svg: ET.Element) -> list[str]:
     return [text.text or "" for text in svg.iter(f"{SVG}text")]
 
 
-def test_what_fits_nowhere_is_marked_and_the_order_is_numbered(history: History) -> None:
+def test_the_failing_operation_is_marked_and_the_order_is_numbered(history: History) -> None:
     verdict = check_linearizability(history, KeyValue())
     svg = drawn(verdict)
     assert bars(svg) == {"placed": 6, "later": 2, "failing": 1, "failed": 1}
@@ -83,7 +83,7 @@ def test_what_fits_nowhere_is_marked_and_the_order_is_numbered(history: History)
     ]  # fmt: skip
 
 
-def test_each_number_stands_inside_its_bar_and_they_follow_in_time(history: History) -> None:
+def test_numbers_are_inside_their_bars_and_in_time_order(history: History) -> None:
     chart = chart_of(check_linearizability(History(history.operations[:7]), KeyValue()))
     assert chart is not None
     placed = sorted((b for b in chart.bars if b.number is not None), key=lambda b: b.number or 0)
@@ -94,7 +94,7 @@ def test_each_number_stands_inside_its_bar_and_they_follow_in_time(history: Hist
         assert bar.operation.invoked_ms <= (bar.moment_ms or 0.0) <= bar.end_ms(chart.last_ms)
 
 
-def test_what_nobody_knows_the_end_of_runs_off_to_the_right_in_a_lane_of_its_own() -> None:
+def test_an_operation_with_an_unknown_outcome_extends_to_the_right_in_its_own_lane() -> None:
     lost, later = op("c", Put("x", 1), 0, None, None, "info"), op("c", Get("x"), 10, 20, 1)
     chart = chart_of(check_linearizability([lost, later], KeyValue()))
     assert chart is not None
@@ -117,7 +117,7 @@ def test_a_session_guarantee_shows_the_operations_that_break_it() -> None:
     assert "violation" in texts(svg)
 
 
-def test_an_order_that_time_does_not_allow_is_drawn_all_the_same() -> None:
+def test_an_order_that_contradicts_real_time_is_still_drawn() -> None:
     stale = [op("p", Put("x", 1), 0, 10), op("q", Get("x"), 20, 30, None)]
     verdict = check_sequential(stale, KeyValue())
     chart = chart_of(verdict)
@@ -126,7 +126,7 @@ def test_an_order_that_time_does_not_allow_is_drawn_all_the_same() -> None:
     assert bars(drawn(verdict)) == {"placed": 2}
 
 
-def test_of_a_long_history_what_is_near_the_misfit_is_shown() -> None:
+def test_a_long_history_shows_the_operations_near_the_failing_one() -> None:
     verdict = check_linearizability(made_stale(recorded(7, unknown=0.05), 0.7), KeyValue())
     chart = chart_of(verdict)
     assert chart is not None
@@ -160,19 +160,17 @@ def test_text_from_a_history_is_never_markup() -> None:
     ],
     ids=["no time", "never returned", "a moment long ago"],
 )
-def test_odd_times_are_drawn(operations: list[Operation]) -> None:
+def test_extreme_times_are_drawn(operations: list[Operation]) -> None:
     assert bars(drawn(check_linearizability(operations, KeyValue())))
 
 
-def test_without_a_history_there_is_the_sentence() -> None:
+def test_a_verdict_without_a_history_shows_only_its_message() -> None:
     words = texts(drawn(check_ids([])))
     assert words == ["unknown: no operation has returned an id."]
     assert show(check_ids([])).text() == "unknown: no operation has returned an id."
 
 
-def test_a_picture_is_shown_in_a_notebook_saved_and_told_in_letters(
-    history: History, tmp_path: Path
-) -> None:
+def test_a_chart_is_displayed_saved_and_rendered_as_text(history: History, tmp_path: Path) -> None:
     verdict = check_linearizability(history, KeyValue())
     bundle = verdict._repr_mimebundle_()
     assert bundle["text/plain"] == str(verdict)

@@ -54,7 +54,7 @@ def test_goodput_gives_each_run_its_own_panel_on_the_same_scale(runs: dict[str, 
     assert [title.text for title in chart.layout.annotations] == [f"<b>{run}</b>" for run in runs]
 
 
-def test_a_run_without_answers_is_said_in_words(runs: dict[str, Trace]) -> None:
+def test_a_run_without_responses_is_described_in_the_summary(runs: dict[str, Trace]) -> None:
     with Simulation([FailsFast("s")]) as sim:
         sim.add_client(Users("users", to=("s",), per_s=90))
         sim.run(500)
@@ -66,7 +66,7 @@ def test_a_run_without_answers_is_said_in_words(runs: dict[str, Trace]) -> None:
         assert line.line.color == colours[f"{line.name}: p99"]
 
 
-def test_shares_and_queues_are_told_by_server(runs: dict[str, Trace]) -> None:
+def test_shares_and_queues_are_reported_by_server(runs: dict[str, Trace]) -> None:
     shares = charts.shares(runs)
     assert list(shares.data[0].x) == ["n1", "n2", "n3"]
     assert shares.data[1].y[0] < 0.6 * shares.data[1].y[1]
@@ -79,7 +79,7 @@ def test_shares_and_queues_are_told_by_server(runs: dict[str, Trace]) -> None:
     assert [line.name for line in beside.data] == list(runs)
 
 
-def test_a_picture_shows_how_many_wait(runs: dict[str, Trace]) -> None:
+def test_a_view_shows_the_queue_length(runs: dict[str, Trace]) -> None:
     trace = runs["round robin"]
     last = [e for e in trace.of("state", node="n1") if e.data["waiting"]][-1]
     shown = record(last)
@@ -90,7 +90,7 @@ def test_a_picture_shows_how_many_wait(runs: dict[str, Trace]) -> None:
     json.dumps(shown)
 
 
-def test_without_operations_or_a_full_trace_there_is_a_sentence() -> None:
+def test_a_trace_without_operations_or_events_gives_a_clear_error() -> None:
     with pytest.raises(ScenarioError, match="no operations"):
         charts.goodput(Trace())
     with pytest.raises(ScenarioError, match="no run to plot"):
@@ -99,7 +99,7 @@ def test_without_operations_or_a_full_trace_there_is_a_sentence() -> None:
         charts.backlog(Trace())
 
 
-def test_a_death_after_minutes_of_reading_is_no_speck() -> None:
+def test_a_crash_after_a_long_idle_period_is_still_visible() -> None:
     with Simulation(behind_balancer(servers=2, service_ms=5)) as sim:
         sim.add_client(Users("users", to=("lb",), per_s=20))
         sim.run(120_000)

@@ -11,7 +11,7 @@ from clusterlab.views import save_html
 from clusterlab.views.page import page, replay_message, script, style
 from clusterlab.views.state import State, describe_state
 from tests.views import bundle
-from tests.views.conftest import FIVE, Alarm, Hello, Story
+from tests.views.conftest import FIVE, Alarm, Hello, TraceBuilder
 
 FOLDER = Path(clusterlab.views.__file__).parent
 
@@ -24,38 +24,38 @@ def data_of(text: str) -> dict[str, object]:
     return read
 
 
-def test_the_page_is_one_file_that_holds_the_run_and_fetches_nothing(
-    story: Story, tmp_path: Path
-) -> None:
-    story.at(7).send("n1", "n2", Hello("</script><b>"))
-    text = save_html(story.trace, tmp_path / "run.html").read_text(encoding="utf-8")
+def test_the_page_is_self_contained(builder: TraceBuilder, tmp_path: Path) -> None:
+    builder.at(7).send("n1", "n2", Hello("</script><b>"))
+    text = save_html(builder.trace, tmp_path / "run.html").read_text(encoding="utf-8")
     assert "default-src 'none'" in text
     addresses = set(re.findall(r"https?://[^\s\"'`)]+", text))
     assert addresses == {"http://www.w3.org/2000/svg"}, "the name of SVG is no address to fetch"
     assert not re.search(r"<link|@import|\bimport\s*\(|src\s*=\s*[\"']|url\((?!#)", text)
     data = data_of(text)
     assert (data["live"], data["servers"]) == (False, list(FIVE))
-    assert len(json.loads(str(data["records"]))) == len(story.events)
+    assert len(json.loads(str(data["records"]))) == len(builder.events)
     assert "</script><b>" not in text
-    assert describe_state(State.of(story.trace)) in text
-    assert "<title>&lt;b&gt;</title>" in page(replay_message(story.trace), "<b>", "")
+    assert describe_state(State.of(builder.trace)) in text
+    assert "<title>&lt;b&gt;</title>" in page(replay_message(builder.trace), "<b>", "")
 
 
-def test_of_a_long_run_the_page_holds_the_newest_part_and_the_state_before(story: Story) -> None:
-    story.shows("n1", "leader", 1)
-    story.add("n1", "set_timer", timer=Alarm(), after_ms=1000.0)
-    story.add("n5", "kill", effects=None)
+def test_the_page_of_a_long_run_has_the_newest_events_and_the_earlier_state(
+    builder: TraceBuilder,
+) -> None:
+    builder.set_state("n1", "leader", 1)
+    builder.add("n1", "set_timer", timer=Alarm(), after_ms=1000.0)
+    builder.add("n5", "kill", effects=None)
     for time in range(100):
-        story.deliver(story.at(time).send("n1", "n2", Hello()))
-    data = replay_message(story.trace, limit=20)
-    assert data["left_out"] == len(story.events) - 20
+        builder.deliver(builder.at(time).send("n1", "n2", Hello()))
+    data = replay_message(builder.trace, limit=20)
+    assert data["left_out"] == len(builder.events) - 20
     assert len(json.loads(data["records"])) == 20
     kinds = [r["kind"] for r in json.loads(data["base"])]
     assert sorted(kinds) == ["kill", "set_timer", "start", "start", "start", "start", "state"]
     assert (data["roles"], data["types"]) == (["leader"], ["Hello"])
 
 
-def test_a_trace_by_hand_needs_no_list_of_servers() -> None:
+def test_a_handwritten_trace_needs_no_list_of_servers() -> None:
     trace = Trace()
     first = trace.append(0, "a", "send", {"dst": "b", "msg": "hello", "delay_ms": 3})
     trace.append(3, "b", "deliver", {"src": "a", "msg": "hello"}, cause=first)
@@ -63,9 +63,9 @@ def test_a_trace_by_hand_needs_no_list_of_servers() -> None:
     assert data["servers"] == ["a", "b"]
 
 
-def test_a_page_that_cannot_be_written_says_why(story: Story, tmp_path: Path) -> None:
+def test_a_page_that_cannot_be_written_says_why(builder: TraceBuilder, tmp_path: Path) -> None:
     with pytest.raises(TraceError, match="a file in a folder"):
-        save_html(story.trace, tmp_path / "missing" / "run.html")
+        save_html(builder.trace, tmp_path / "missing" / "run.html")
 
 
 def test_the_view_knows_no_protocol() -> None:

@@ -13,7 +13,7 @@ from clusterlab.check.search.state_graph import GraphEdge, GraphState, StateGrap
 from clusterlab.core.errors import ScenarioError
 from clusterlab.views.state_space import LINES_MAX, _as_networkx, layers, state_space
 
-EVIL = "<img src=x onerror=alert(1)>"
+MARKUP = "<img src=x onerror=alert(1)>"
 
 
 class Turn(Message):
@@ -41,7 +41,7 @@ def grid(*edges: tuple[int, int], depths: tuple[int, ...]) -> StateGraph:
     return StateGraph(states, tuple(GraphEdge(a, b, ("go",)) for a, b in edges))
 
 
-def test_a_column_is_a_depth_and_no_two_states_share_a_place() -> None:
+def test_each_depth_is_a_column_and_states_do_not_overlap() -> None:
     report = lamps("red", "green")
     assert report.graph is not None
     places = layers(report.graph)
@@ -49,7 +49,7 @@ def test_a_column_is_a_depth_and_no_two_states_share_a_place() -> None:
     assert len(set(places)) == len(places) == report.states
 
 
-def test_states_stand_near_those_they_come_from() -> None:
+def test_states_are_placed_near_their_predecessors() -> None:
     crossed = grid((0, 1), (0, 2), (1, 4), (2, 3), depths=(0, 1, 1, 2, 2))
     places = layers(crossed)
     assert (places[1][1] < places[2][1]) is (places[4][1] < places[3][1])
@@ -68,7 +68,7 @@ def test_all_states_are_drawn_and_the_path_ends_at_the_violation() -> None:
     assert "no such colour is violated after 1 step" in chart.summary
 
 
-def test_a_state_is_told_by_what_is_not_as_in_the_beginning() -> None:
+def test_a_tooltip_shows_the_changes_from_the_initial_state() -> None:
     chart = state_space(lamps("red"))
     texts = [text for line in chart.data if line.name == "state" for text in line.text]
     assert "state 1, depth 1<br>a: colour=red" in texts
@@ -80,13 +80,13 @@ def test_a_state_is_told_by_what_is_not_as_in_the_beginning() -> None:
     }
 
 
-def test_text_from_the_world_stays_text() -> None:
-    drawn = json.loads(state_space(lamps(EVIL)).to_json())
+def test_text_from_a_state_stays_text() -> None:
+    drawn = json.loads(state_space(lamps(MARKUP)).to_json())
     assert "<img" not in json.dumps(drawn)
     assert "&lt;img" in json.dumps(drawn)
 
 
-def test_a_long_state_is_cut() -> None:
+def test_a_long_tooltip_is_truncated() -> None:
     state = GraphState(0, {}, (), tuple(f"m{n}" for n in range(40)))
     report = Report("holds", graph=StateGraph((state,), ()))
     (line,) = [line for line in state_space(report).data if line.name == "initial state"]
@@ -99,7 +99,7 @@ def test_a_search_without_its_graph_says_how_to_keep_it() -> None:
         state_space(Report("holds"))
 
 
-def test_the_states_are_a_graph_for_networkx_too() -> None:
+def test_the_networkx_graph_has_the_same_states_and_depths() -> None:
     found = lamps("red", "green", forbidden="green")
     kept = found.graph
     assert kept is not None

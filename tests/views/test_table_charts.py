@@ -14,7 +14,7 @@ TABLE = Table(
 )
 
 
-def test_the_bars_are_as_long_as_the_figures_and_say_so_in_each_panel():
+def test_bar_lengths_match_the_values_and_each_panel_has_a_summary():
     chart = charts.bars(TABLE, ("reads, ms", "writes, ms"), ("lost",), title="Two stores")
     assert {bar.name: list(bar.x) for bar in chart.data} == {
         "reads": [12, 3],
@@ -31,14 +31,14 @@ def test_the_bars_are_as_long_as_the_figures_and_say_so_in_each_panel():
     assert [bar.name for bar in charts.bars(TABLE).data] == ["reads, ms", "writes, ms", "lost"]
 
 
-def test_bars_of_a_panel_differ_by_more_than_colour_and_texts_are_no_html():
+def test_bars_differ_by_more_than_color_and_text_is_escaped():
     chart = charts.bars(TABLE, ("reads, ms", "writes, ms", "lost"))
     assert len({bar.marker.pattern.shape for bar in chart.data}) == 3
     drawn = json.loads(chart.to_json())
     assert "<b>" not in json.dumps(drawn["data"][0]["y"])
 
 
-def test_a_table_without_numbers_or_a_wrong_column_is_a_sentence():
+def test_a_table_without_numbers_or_an_unknown_column_gives_a_clear_error():
     with pytest.raises(ScenarioError, match="Run the experiment first"):
         charts.bars(Table({}))
     with pytest.raises(ScenarioError, match="no column 'reads'"):
@@ -55,7 +55,7 @@ STORES = Table(
 )
 
 
-def test_rows_stand_where_their_figures_say_and_neighbours_share_a_label():
+def test_points_are_at_their_values_and_neighbors_share_a_label():
     chart = charts.scatter(STORES, "write, ms", "served, %", "is")
     points = {
         name: (x, y)
@@ -67,7 +67,7 @@ def test_rows_stand_where_their_figures_say_and_neighbours_share_a_label():
     assert "crdt at (10, 100)" in chart.summary
 
 
-def test_one_that_is_far_away_does_not_push_the_others_together():
+def test_an_outlier_does_not_crowd_the_other_points():
     rows = {name: {"x": x, "y": 90} for name, x in (("a", 10), ("b", 20), ("far", 900))}
     chart = charts.scatter(Table(rows), "x", "y")
     assert chart.layout.xaxis.type == "log"
@@ -77,6 +77,6 @@ def test_one_that_is_far_away_does_not_push_the_others_together():
     assert end > 2.954
 
 
-def test_a_map_of_nothing_is_a_sentence():
+def test_an_empty_scatter_plot_gives_a_clear_error():
     with pytest.raises(ScenarioError, match="numeric columns"):
         charts.scatter(Table({"a": {"x": None, "y": 1}}), "x", "y")

@@ -31,7 +31,7 @@ def run(
     return cluster.trace
 
 
-def test_every_piece_of_an_answer_is_there_once() -> None:
+def test_every_task_of_a_result_appears_once() -> None:
     done = tasks_of(run())
     assert [task.outcome for task in done] == [USED] * 9
     assert charts.tasks(run()).summary.startswith(
@@ -40,7 +40,7 @@ def test_every_piece_of_an_answer_is_there_once() -> None:
     assert "1 task completed by 1 worker;" in charts.tasks(run(pieces=1)).summary
 
 
-def test_a_death_leaves_what_was_finished_for_nothing_and_what_was_begun() -> None:
+def test_a_crash_leaves_unused_and_interrupted_tasks() -> None:
     trace = run("n2")
     became = Counter((task.worker == "n2", task.outcome) for task in tasks_of(trace))
     assert became == {(True, UNUSED): 2, (True, INTERRUPTED): 1, (False, USED): 9}
@@ -49,7 +49,7 @@ def test_a_death_leaves_what_was_finished_for_nothing_and_what_was_begun() -> No
     assert "3 executions were wasted" in chart.summary
 
 
-def test_what_nobody_has_fetched_yet_is_not_taken_for_lost() -> None:
+def test_an_unfetched_result_is_not_shown_as_lost() -> None:
     trace = run(repeat=True, ms=650)
     became = Counter(task.outcome for task in tasks_of(trace))
     assert set(became) == {USED, OPEN}
@@ -57,7 +57,7 @@ def test_what_nobody_has_fetched_yet_is_not_taken_for_lost() -> None:
     assert "nothing" not in charts.tasks(trace).summary
 
 
-def test_of_many_jobs_the_one_with_a_death_can_be_shown_alone() -> None:
+def test_the_job_with_a_crash_can_be_shown_alone() -> None:
     trace = run("n2", repeat=True, before_ms=1_150, ms=9_000)
     assert len(trace.of("return")) > 5
     chart = charts.tasks(trace, with_crash=True)
@@ -73,7 +73,7 @@ def test_a_run_without_an_answer_says_so() -> None:
     assert not nothing.layout.xaxis.visible
 
 
-def test_what_several_do_together_is_one_piece() -> None:
+def test_a_task_shared_by_several_workers_counts_once() -> None:
     cluster = Simulation(batch_cluster(4))
     cluster.add_client(Submitter("users", jobs=((0, Job(1, 4, 200)), (0, Job(2, 3, 300)))))
     cluster.run(1_000)
@@ -83,7 +83,7 @@ def test_what_several_do_together_is_one_piece() -> None:
     )
 
 
-def test_work_grows_while_nobody_says_anything(
+def test_a_running_task_grows_without_new_events(
     monkeypatch: pytest.MonkeyPatch, displayed: list[dict[str, Any]]
 ) -> None:
     monkeypatch.setattr("IPython.get_ipython", object)
@@ -101,7 +101,7 @@ def test_work_grows_while_nobody_says_anything(
     assert after[MIME]["data"][0]["x"] == [0.7]
 
 
-def test_where_no_client_waits_the_time_around_a_death_is_shown() -> None:
+def test_without_a_waiting_client_the_time_around_a_crash_is_shown() -> None:
     cluster = Simulation(Ring.group(3, rounds=None, compute_ms=100))
     cluster.run(20_000)
     cluster.kill("n2")

@@ -21,27 +21,27 @@ class Write(Message):
     items: tuple[Any, ...] = ()
 
 
-class Book(Node):
+class LogNode(Node):
     """A node that stores the pages it receives."""
 
     pages: tuple[Any, ...] = durable(())
-    told: int = volatile(0)
+    written: int = volatile(0)
 
     def on_write(self, src: str, m: Write) -> None:
         self.pages = m.items
-        self.told += 1
+        self.written += 1
 
     def marks(self) -> dict[str, dict[str, int]]:
-        return {"pages": {"read": self.told}}
+        return {"pages": {"read": self.written}}
 
 
-def book(*contents: tuple[Any, ...]) -> Trace:
+def log_trace(*contents: tuple[Any, ...]) -> Trace:
     """The trace of a node that receives these pages one after another."""
     trace = Trace()
     trace.append(0, "b", "start", {})
     for items in contents:
         trace.append(0, "b", "deliver", {"src": "w", "msg": Write(items)})
-    trace.nodes = (Book("b"),)
+    trace.nodes = (LogNode("b"),)
     return trace
 
 
@@ -70,7 +70,7 @@ def run() -> Trace:
 # ---- what a value looks like ---------------------------------------------------------------------
 
 
-def test_a_log_is_known_by_its_shape() -> None:
+def test_a_log_is_recognized_by_its_shape() -> None:
     assert as_log((Item(1), Item(2))) is not None
     assert as_log(((1, "x"),)) is not None
     assert as_log({1: (Item(3), "x"), 2: (4, "y")}) is not None, "a ballot begins with its round"
@@ -80,7 +80,7 @@ def test_a_log_is_known_by_its_shape() -> None:
     assert [as_log(other) for other in others] == [None] * len(others)
 
 
-def test_a_long_value_is_shown_short_and_whole() -> None:
+def test_a_long_value_has_a_short_and_a_full_form() -> None:
     assert format_value(7) == "7"
     short, whole = format_value("word " * 20)
     assert short.endswith("…")
@@ -88,8 +88,8 @@ def test_a_long_value_is_shown_short_and_whole() -> None:
     assert len(format_value(list(range(10_000)))[1]) <= 600
 
 
-def test_a_log_that_grows_is_told_by_what_is_new() -> None:
-    trace = book((Item(1),), (Item(1), Item(2)), (Item(1), Item(3), Item(3)))
+def test_a_growing_log_sends_only_new_cells() -> None:
+    trace = log_trace((Item(1),), (Item(1), Item(2)), (Item(1), Item(3), Item(3)))
     trace.append(0, "b", "note", {"name": "of what stays the same", "data": None})
     changes = FieldHistory(trace).window(0, 99)["changes"]
     told = [change.fields["pages"] for change in changes[1:]]
@@ -101,7 +101,7 @@ def test_a_log_that_grows_is_told_by_what_is_new() -> None:
 # ---- windows -------------------------------------------------------------------------------------
 
 
-def test_any_window_comes_to_the_same_values(run: Trace) -> None:
+def test_every_window_gives_the_same_values(run: Trace) -> None:
     end = len(run)
     whole = FieldHistory(run).window(0, end, None)
     for start in range(0, end, end // 7):
@@ -111,7 +111,7 @@ def test_any_window_comes_to_the_same_values(run: Trace) -> None:
         assert folded(before, end) == folded(whole, start)
 
 
-def test_the_dead_have_no_memory(run: Trace) -> None:
+def test_a_crashed_node_shows_only_its_disk(run: Trace) -> None:
     (death,) = run.of("kill")
     (change,) = [
         c for c in FieldHistory(run).window(0, len(run), None)["changes"] if c.state == "dead"
@@ -126,13 +126,13 @@ def test_the_dead_have_no_memory(run: Trace) -> None:
 
 def test_a_long_log_begins_with_its_newest_cells() -> None:
     pages = tuple(Item(i) for i in range(CELLS_MAX + 50))
-    (change,) = FieldHistory(book(pages)).window(2, 3)["base"]
+    (change,) = FieldHistory(log_trace(pages)).window(2, 3)["base"]
     log = change.fields["pages"]
     assert (log["hidden"], len(log["cells"])) == (50, CELLS_MAX)
     assert log["cells"][-1][0] == CELLS_MAX + 49
 
 
-def test_a_long_run_is_followed_in_several_answers(
+def test_a_long_run_is_processed_over_several_requests(
     run: Trace, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("clusterlab.views.values.CHUNK", 20)

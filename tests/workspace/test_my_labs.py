@@ -44,7 +44,7 @@ def test_all_labs_are_copied_at_once(project, capsys):
     assert "unchanged: 01_how" in " ".join(capsys.readouterr().out.split())
 
 
-def test_labs_are_copied_into_a_folder_that_is_named(project, capsys):
+def test_labs_are_copied_into_a_given_folder(project, capsys):
     for folder in ("ada", "ada/my-labs"):  # both mean the same folder
         assert main(["copy", "00", "9", "--to", folder]) == 0
         assert "Your 2 labs are in" in capsys.readouterr().out
@@ -53,7 +53,7 @@ def test_labs_are_copied_into_a_folder_that_is_named(project, capsys):
     assert not (project / "my-labs").exists()
 
 
-def test_fresh_keeps_every_old_copy_beside_the_new_even_within_a_second(project):
+def test_fresh_backs_up_every_old_copy_even_within_one_second(project):
     copy = my_labs.copy_lab("00")
     for work in ("one", "two", "three"):
         copy.write_text(work)
@@ -62,7 +62,7 @@ def test_fresh_keeps_every_old_copy_beside_the_new_even_within_a_second(project)
     assert texts == ["00_start_here", "one", "three", "two"]
 
 
-def test_labs_of_somebody_else_and_copies_beside_ours_are_left_alone(project, monkeypatch):
+def test_other_labs_and_stray_copies_are_left_alone(project, monkeypatch):
     course = project / "course" / "labs" / "week1"
     course.mkdir(parents=True)
     (course / "week1.ipynb").write_text("theirs")
@@ -76,7 +76,7 @@ def test_labs_of_somebody_else_and_copies_beside_ours_are_left_alone(project, mo
     assert my_labs.copy_lab("9").stem == "09_split"
 
 
-def test_a_copy_of_another_version_is_told(project, monkeypatch, capsys):
+def test_an_outdated_copy_is_reported(project, monkeypatch, capsys):
     monkeypatch.setattr(os, "execve", lambda *_: None)  # do not replace this process by JupyterLab
 
     def told(*options):
@@ -97,7 +97,7 @@ def test_a_copy_of_another_version_is_told(project, monkeypatch, capsys):
 
 
 @pytest.mark.parametrize("fresh", [False, True])
-def test_a_full_disk_leaves_no_half_of_a_lab_and_loses_nothing(project, monkeypatch, fresh):
+def test_a_full_disk_leaves_no_partial_copy_and_loses_nothing(project, monkeypatch, fresh):
     copy = my_labs.copy_lab("00")
     copy.write_text("my own work" if fresh else "")  # older versions left empty files
 
@@ -121,12 +121,12 @@ def test_a_full_disk_leaves_no_half_of_a_lab_and_loses_nothing(project, monkeypa
         ("", "Several labs start with ''"),
     ],
 )
-def test_a_name_that_fits_no_lab_or_several_is_a_sentence(project, name, sentence):
+def test_an_unknown_or_ambiguous_lab_name_gives_a_clear_error(project, name, sentence):
     with pytest.raises(ScenarioError, match=sentence):
         my_labs.copy_lab(name)
 
 
-def test_a_port_that_is_taken_or_cannot_be_is_a_sentence(project):
+def test_a_busy_or_invalid_port_gives_a_clear_error(project):
     copy = my_labs.copy_lab("00")
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
@@ -136,7 +136,7 @@ def test_a_port_that_is_taken_or_cannot_be_is_a_sentence(project):
         my_labs.jupyter_command(copy, port=70000)
 
 
-def test_two_labs_that_are_opened_at_the_same_moment_are_both_there(project):
+def test_two_labs_can_be_opened_concurrently(project):
     opened = {}
     for lab in ("00", "09"):
         copy = my_labs.copy_lab(lab)
@@ -151,7 +151,7 @@ def test_two_labs_that_are_opened_at_the_same_moment_are_both_there(project):
     assert all(stem in begun[name] for name, stem in opened.items())
 
 
-def test_jupyterlab_asks_for_no_news_and_keeps_its_other_configuration(monkeypatch):
+def test_jupyterlab_fetches_no_news_and_keeps_its_other_configuration(monkeypatch):
     monkeypatch.setenv("JUPYTER_CONFIG_PATH", "elsewhere")
     first, *others = my_labs.jupyter_environment(Path())["JUPYTER_CONFIG_PATH"].split(os.pathsep)
     config = json.loads((Path(first) / "labconfig" / "page_config.json").read_text())
@@ -159,7 +159,7 @@ def test_jupyterlab_asks_for_no_news_and_keeps_its_other_configuration(monkeypat
     assert others == ["elsewhere"]
 
 
-def test_a_missing_jupyterlab_and_missing_labs_are_a_sentence(project, monkeypatch):
+def test_missing_jupyterlab_or_labs_give_a_clear_error(project, monkeypatch):
     monkeypatch.setattr(my_labs, "find_spec", lambda name: None)
     with pytest.raises(ScenarioError, match="JupyterLab is not installed"):
         my_labs.jupyter_command(my_labs.copy_lab("00"))
@@ -168,7 +168,7 @@ def test_a_missing_jupyterlab_and_missing_labs_are_a_sentence(project, monkeypat
         my_labs.copy_lab("00")
 
 
-def test_settings_of_another_jupyter_do_not_hide_the_lab(project, monkeypatch):
+def test_other_jupyter_settings_do_not_hide_the_lab(project, monkeypatch):
     monkeypatch.setenv("JUPYTERLAB_DIR", "elsewhere")
     monkeypatch.setenv("HOME", "/dev/null/home")
     copy = my_labs.copy_lab("00")
@@ -197,7 +197,7 @@ def test_only_wsl_passes_the_http_url_to_the_browser(
     assert ("--ServerApp.use_redirect_file=False" in command) == is_wsl
 
 
-def test_a_kit_that_one_may_not_write_to_gives_copies_in_the_home_folder(
+def test_a_read_only_installation_puts_copies_in_the_home_folder(
     project, monkeypatch, tmp_path_factory
 ):
     home = tmp_path_factory.mktemp("home")
@@ -209,7 +209,7 @@ def test_a_kit_that_one_may_not_write_to_gives_copies_in_the_home_folder(
     assert my_labs.copy_lab("00") == home / "my-labs" / "00_start_here" / "00_start_here.ipynb"
 
 
-def test_an_installed_kit_gives_copies_in_the_current_folder(project, monkeypatch):
+def test_an_installed_package_puts_copies_in_the_current_folder(project, monkeypatch):
     (project / "labs").rename(project / "clusterlab" / "labs")
     mine = project / "mine"
     mine.mkdir()

@@ -20,7 +20,7 @@ def file(tmp_path, monkeypatch):
     return tmp_path / "my-labs" / "progress.jsonl"
 
 
-def test_what_was_done_stands_beside_the_learner_s_labs_and_is_counted(file):
+def test_progress_is_stored_beside_the_learners_labs_and_counted(file):
     progress.add_record("guessed", "14/second-proposal", 0)
     progress.add_record("guessed", "14/second-proposal", 1)
     progress.add_record("saw", "14/second-proposal", 1)
@@ -32,7 +32,7 @@ def test_what_was_done_stands_beside_the_learner_s_labs_and_is_counted(file):
     assert row["exercises passed"] == f"1 of {len(exercises('14'))}"
 
 
-def test_a_terminal_beside_the_labs_knows_what_was_done_in_them(file, monkeypatch, tmp_path):
+def test_a_terminal_near_the_labs_finds_their_progress(file, monkeypatch, tmp_path):
     """Without labs it is in the home folder, and still counts when there are some."""
     monkeypatch.setattr(my_labs, "_workspace_locations", lambda _: iter([Path.cwd() / "my-labs"]))
     (tmp_path / "before").mkdir()
@@ -44,14 +44,14 @@ def test_a_terminal_beside_the_labs_knows_what_was_done_in_them(file, monkeypatc
     assert progress.latest_values("passed") == {"14/acceptor": None}
 
 
-def test_a_line_that_was_cut_short_spoils_nothing(file):
+def test_a_truncated_line_is_skipped(file):
     progress.add_record("passed", "14/acceptor")
     file.write_text('{"did": "gue\nnull\n' + file.read_text())
     progress.add_record("passed", "14/slots")
     assert clusterlab.progress().rows["lab 14"]["exercises passed"].startswith("2 of ")
 
 
-def test_where_nothing_can_be_written_it_is_kept_for_the_session(file, monkeypatch):
+def test_progress_is_kept_in_memory_if_nothing_is_writable(file, monkeypatch):
     monkeypatch.setenv(progress.VARIABLE, "/dev/null/progress.jsonl")
     progress.add_record("guessed", "14/duel", 2)
     assert progress.latest_value("guessed", "14/duel") == 2
@@ -119,7 +119,7 @@ def test_a_write_that_the_browser_drops_is_reported(drive, capsys):
     assert "could not be saved" in capsys.readouterr().err
 
 
-def test_copies_from_another_machine_count_and_the_newest_note_wins(file):
+def test_records_from_another_machine_count_and_the_newest_wins(file):
     progress.add_record("guessed", "14/duel", 0)
     both = file.read_text()
     progress.add_record("guessed", "14/duel", 1)
@@ -132,7 +132,7 @@ def test_copies_from_another_machine_count_and_the_newest_note_wins(file):
     assert len(progress.records_of("guessed")) == 5
 
 
-def test_a_clock_that_was_wrong_moves_no_note_out_of_sight(file):
+def test_a_wrong_clock_does_not_hide_any_record(file):
     """Else a question would not come back before the year that the clock once showed."""
     written = ["1970-01-01", "2126-12-24", "2026-01-05T10:00:00+00:00", "9999-12-31", "0001-01-01"]
     notes = [{"at": at, "did": "answered", "name": "x", "value": at} for at in written]

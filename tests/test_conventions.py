@@ -66,7 +66,7 @@ def test_no_function_is_too_long() -> None:
 # ---- places --------------------------------------------------------------------------------------
 
 
-def test_each_function_of_a_protocol_says_what_it_does() -> None:
+def test_every_protocol_function_has_a_docstring() -> None:
     for_pictures = {
         "status",
         "gauges",
@@ -87,14 +87,14 @@ def test_each_function_of_a_protocol_says_what_it_does() -> None:
     assert silent == [], "give each a docstring that says what it does"
 
 
-def test_the_top_level_holds_what_the_design_names() -> None:
+def test_the_top_level_has_only_the_expected_entries() -> None:
     entries = {path.parts[0] for path in tracked()}
     assert "pyproject.toml" in entries, "nothing was looked at"
     extra = {name for name in entries - TOP_LEVEL if not name.startswith(".")}
     assert not extra, f"They have no place at the top level: {sorted(extra)}"
 
 
-def test_no_path_of_one_machine_is_in_a_file() -> None:
+def test_no_file_contains_a_machine_specific_path() -> None:
     ones = ("cd /" + "root/project", "'/" + "home/ann/x'", "C:" + "\\Users\\ann")
     assert all(MACHINE_PATH.search(one) for one in ones)
     assert not any(map(MACHINE_PATH.search, ("/home/jovyan/labs", "example.org/home/page")))
@@ -110,7 +110,7 @@ def test_no_path_of_one_machine_is_in_a_file() -> None:
 
 # ---- words ---------------------------------------------------------------------------------------
 
-RIDDLE = re.compile(r"(?:^|(?<=[.!?] ))[Ww]ho(?:ever)? [^.!?]+(?=[.!]|$)")
+VAGUE_SENTENCE = re.compile(r"(?:^|(?<=[.!?] ))[Ww]ho(?:ever)? [^.!?]+(?=[.!]|$)")
 """A sentence whose subject is "who", and which is no question."""
 
 
@@ -134,12 +134,14 @@ def test_sentences_for_learners_name_their_subject() -> None:
     ]
     told += [(path, path.read_text("utf-8")) for path in (ROOT / "solutions").glob("*/*.ipynb")]
     found = [
-        (str(path), *RIDDLE.findall(one)) for path, text in told for one in texts_of(path, text)
+        (str(path), *VAGUE_SENTENCE.findall(one))
+        for path, text in told
+        for one in texts_of(path, text)
     ]
     assert [one for one in found if len(one) > 1] == []
 
 
-def test_outcomes_have_what_notebooks_ask_them_for() -> None:
+def test_outcomes_have_the_attributes_that_notebooks_use() -> None:
     """Nothing else may use it, so that it looks as if nobody did."""
     offered = {*dir(Outcome), *(one.name for one in fields(Outcome))}
     missing = []

@@ -11,8 +11,8 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from tests.labs.jupyter import add_cell, run_cell
-from tests.labs.on_screen import Picture, choose_theme
-from tests.views.test_accessibility import complaints
+from tests.labs.view_controls import ViewControls, choose_theme
+from tests.views.test_accessibility import serious_violations
 
 START = """
 from clusterlab import Client, Cluster, Network, Raft, counting_writes, watch
@@ -35,29 +35,29 @@ growing.append(700, "p1", "note", {"name": "task counts", "data": (1, "p1")})
 show(growing)
 """
 # What a server received, and what made it write something down: seen in the window, and hit there.
-TELLING_EVENT = """view.tape.view?.records
+EVENT_WITH_CAUSE = """view.tape.view?.records
   .filter(r => r.kind === "save" && r.cause !== null).map(r => view.timeline.find(r.cause))
   .findLast(r => r?.kind === "deliver"
     && view.tape.at(...view.tape.placeOf(view.tape.view, r))?.seq === r.seq)?.seq"""
 WRITTEN = "view.timeline.records.filter(r => r.kind === 'return' && r.data.outcome === 'ok')"
 
 
-def walk_through_a_picture(page: Page, folder: Path) -> None:
+def walk_through_view(page: Page, folder: Path) -> None:
     """Show a new cluster at the end of the notebook, and do with its picture what learners do."""
-    picture = Picture.of(page, START)
+    picture = ViewControls.of(page, START)
     picture.wait_for("view.theme && !view.theme.dark")
     watch_a_commit(picture)
     kill_the_leader(picture)
     sides = partition_by_a_line(picture)
-    look_back_and_at_a_cause(picture)
+    rewind_and_open_event(picture)
     # With a wall, a dead node's history and a chosen event, all colours are in sight.
-    assert complaints(page, ".clusterlab-view") == []
+    assert serious_violations(page, ".clusterlab-view") == []
     choose_theme(page, "dark")
     picture.wait_for("view.theme.dark")
-    assert complaints(page, ".clusterlab-view") == []
+    assert serious_violations(page, ".clusterlab-view") == []
     resume_and_heal(picture)
     move_the_cursor_in_a_chart(picture)
-    see_a_chart_grow(page)
+    watch_chart_grow(page)
 
     saved = folder / "run.html"
     run_cell(page, f"view.save_html({str(saved)!r})")
@@ -70,15 +70,15 @@ def walk_through_a_picture(page: Page, folder: Path) -> None:
     play_without_a_network(browser, saved)
 
 
-def watch_a_commit(picture: Picture) -> None:
+def watch_a_commit(picture: ViewControls) -> None:
     picture.wait_for(LEADER)
     expect(picture[".cl-tag.cl-client"]).to_contain_text("✓ Put(")
 
 
-def kill_the_leader(picture: Picture) -> None:
+def kill_the_leader(picture: ViewControls) -> None:
     asked = "{node: cluster.pid(node) for node in cluster.servers}"
     pids = literal_eval(run_cell(picture.page, asked))
-    picture.look()
+    picture.scroll_into_view()
     leader = picture.wait_for(LEADER)
     process = psutil.Process(pids[leader])
     picture.node(leader).click()
@@ -89,11 +89,11 @@ def kill_the_leader(picture: Picture) -> None:
     expect(picture.servers(health="up")).to_have_count(5)
 
 
-def partition_by_a_line(picture: Picture) -> list[list[str]]:
+def partition_by_a_line(picture: ViewControls) -> list[list[str]]:
     servers = picture.ring()
     old = servers.index(picture.wait_for(LEADER))
     few = [servers[old], servers[(old + 1) % len(servers)]]
-    picture.cut_off(few)
+    picture.isolate_by_line(few)
     picture.wait_for("view.model.groups.length === 2")
     groups = picture.js("view.model.groups.map(g => g.filter(n => view.model.servers.includes(n)))")
     sides = sorted(map(sorted, groups))
@@ -103,7 +103,7 @@ def partition_by_a_line(picture: Picture) -> list[list[str]]:
     return sorted(map(sorted, picture.js("view.model.groups")))
 
 
-def look_back_and_at_a_cause(picture: Picture) -> None:
+def rewind_and_open_event(picture: ViewControls) -> None:
     """Move the cursor into the past, and open an event there."""
     share = f"({WRITTEN}[0].at_ms - view.clock.from) / (view.clock.to - view.clock.from)"
     picture[".cl-slider"].fill(str(1000 * picture.js(share)))
@@ -112,7 +112,7 @@ def look_back_and_at_a_cause(picture: Picture) -> None:
     picture.wait_for("view.timeline.records.length > given + 50", heard)
     assert picture.js("view.cursor.atMs") == there < picture.js("view.clock.to")
 
-    seq = picture.wait_for(TELLING_EVENT)
+    seq = picture.wait_for(EVENT_WITH_CAUSE)
     picture.click_event(seq)
     picture.wait_for("view.tape.chosen?.seq === given", seq)
     assert picture.js("view.tape.chosen.before.size") > 0
@@ -120,7 +120,7 @@ def look_back_and_at_a_cause(picture: Picture) -> None:
     expect(picture[".cl-changes dt"]).not_to_have_count(0)
 
 
-def resume_and_heal(picture: Picture) -> None:
+def resume_and_heal(picture: ViewControls) -> None:
     """Return to the present and heal the network; writes are acknowledged again."""
     picture.press("live")
     expect(picture["[data-do=live]"]).to_have_attribute("aria-pressed", "true")
@@ -132,12 +132,12 @@ def resume_and_heal(picture: Picture) -> None:
     picture.wait_for(f"{written} > given", picture.js(written))
 
 
-def see_a_chart_grow(page: Page) -> None:
+def watch_chart_grow(page: Page) -> None:
     chart = add_cell(page, GROWS).locator(".js-plotly-plot")
     expect(chart).to_contain_text("1 task completed by 1 worker")
 
 
-def move_the_cursor_in_a_chart(picture: Picture) -> None:
+def move_the_cursor_in_a_chart(picture: ViewControls) -> None:
     chart = add_cell(picture.page, "charts.availability(cluster.trace)")
     plot = chart.locator(".jp-RenderedPlotly .nsewdrag")
     plot.click(position={"x": 100, "y": 100})
@@ -159,7 +159,7 @@ def play_without_a_network(browser: Browser, saved: Path) -> None:
     page.on("pageerror", lambda error: troubles.append(str(error)))
     page.on("console", lambda said: troubles.append(said.text) if said.type == "error" else None)
     page.goto(saved.as_uri())
-    picture = Picture(page)
+    picture = ViewControls(page)
     expect(picture.servers()).to_have_count(5)
     picture.wait_for("view.clock.playing && view.cursor.atMs > view.clock.from")
     picture.press("play")
@@ -167,10 +167,10 @@ def play_without_a_network(browser: Browser, saved: Path) -> None:
     picture[".cl-slider"].fill("500")
     middle = picture.js("view.cursor.atMs")
     expect(picture.node("n1")).to_be_visible()
-    assert complaints(page) == []
+    assert serious_violations(page) == []
     page.emulate_media(color_scheme="dark")
     picture.wait_for("view.theme.dark")
-    assert complaints(page) == []
+    assert serious_violations(page) == []
     picture.press("play")
     picture.wait_for("view.cursor.atMs > given", middle)
     context.close()

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from tests.bench.figures import Section
-from tests.bench.machine import Plan, death_of
+from tests.bench.machine import BenchPlan, exit_time
 from tests.bench.notebook import write_notebook
+from tests.bench.results import Section
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page
@@ -27,29 +27,29 @@ LENGTHS = (10_000, 100_000)
 Frames = Sequence[tuple[float, int]]
 
 
-def measure(plan: Plan) -> Section:
+def measure(plan: BenchPlan) -> Section:
     """Measure running clusters, recorded runs and kills by click, all in one JupyterLab."""
     section = Section("The picture: JupyterLab in headless Chromium")
-    if section.lacks("jupyterlab", "playwright"):
+    if section.skip_if_missing("jupyterlab", "playwright"):
         return section
     from tests.labs.jupyter import browser_page, lab_server
-    from tests.labs.on_screen import open_notebook
+    from tests.labs.view_controls import open_notebook
 
     with tempfile.TemporaryDirectory() as name, browser_page() as page:
         folder = Path(name)
-        write_notebook(folder, "import clusterlab\nfrom tests.bench import chatter")
+        write_notebook(folder, "import clusterlab\nfrom tests.bench import event_generator")
         with lab_server(folder) as (url, _):
             open_notebook(page, url)
             page.evaluate(SCRIPT.read_text(encoding="utf-8"))
             for nodes, rate in itertools.product((5, 50), RATES):
-                plan.say(f"pictures: {rate} events/s, {nodes} nodes")
-                _running(section, page, folder, nodes, rate, 4 if plan.quick else 10)
+                plan.on_progress(f"pictures: {rate} events/s, {nodes} nodes")
+                _measure_live(section, page, folder, nodes, rate, 4 if plan.quick else 10)
             for events in LENGTHS:
-                plan.say(f"pictures: a recorded run of {events:,} events")
-                _recorded(section, page, folder, events, 2 if plan.quick else 5)
-            if not section.lacks("ray", what="clicks"):
-                plan.say("pictures: clicks that kill")
-                took_ms = _killing(page, 2 if plan.quick else 5)
+                plan.on_progress(f"pictures: a recorded run of {events:,} events")
+                _measure_replay(section, page, folder, events, 2 if plan.quick else 5)
+            if not section.skip_if_missing("ray", what="clicks"):
+                plan.on_progress("pictures: clicks that kill")
+                took_ms = _measure_kills(page, 2 if plan.quick else 5)
                 what = "click on a node to the end of its process"
                 section.add(what, "ms", took_ms, target=f"≤ {CLICK_MS}")
     section.notes.append(
@@ -70,13 +70,13 @@ def _show(page: Page, code: str) -> None:
     page.wait_for_function("bench.ready()", timeout=LIMIT_MS)
 
 
-def _running(
+def _measure_live(
     section: Section, page: Page, folder: Path, nodes: int, rate: int, seconds: float
 ) -> None:
     """Measure the frame rate and the latency for a cluster with this rate of events."""
     from tests.labs.jupyter import run_cell
 
-    _show(page, f"watched = chatter.Watched({nodes}, {rate}); watched.view")
+    _show(page, f"watched = event_generator.WatchedCluster({nodes}, {rate}); watched.view")
     page.wait_for_timeout(3000)  # until the frame rate is steady and the links are full
     frames = page.evaluate(f"bench.watch({seconds})")
     flying = page.evaluate("bench.flying()")
@@ -118,14 +118,16 @@ def _per_second(frames: Frames) -> float:
     return (len(frames) - 1) / took_s
 
 
-def _recorded(section: Section, page: Page, folder: Path, events: int, seconds: float) -> None:
+def _measure_replay(
+    section: Section, page: Page, folder: Path, events: int, seconds: float
+) -> None:
     """Measure the time until a recorded run is shown, and the frame rate while scrubbing."""
     from tests.labs.jupyter import run_cell
 
     asked = folder / "asked.txt"
-    made = run_cell(page, f"trace = chatter.trace_of({events}); len(trace)")
+    made = run_cell(page, f"trace = event_generator.trace_of({events}); len(trace)")
     page.evaluate("bench.opening()")
-    _show(page, f"view = chatter.opened(trace, {str(asked)!r}); view")
+    _show(page, f"view = event_generator.show_timed(trace, {str(asked)!r}); view")
     shown_ms: float = page.evaluate("bench.opened")
     took_s = (shown_ms - float(asked.read_text())) / 1000
     page.wait_for_timeout(500)
@@ -137,7 +139,7 @@ def _recorded(section: Section, page: Page, folder: Path, events: int, seconds: 
     section.add("  frames while scrubbing", "1/s", _per_second(scrubbed), target=smooth)
 
 
-def _killing(page: Page, kills: int) -> list[float]:
+def _measure_kills(page: Page, kills: int) -> list[float]:
     """The times (ms) from a click on a node to the end of its process."""
     from playwright.sync_api import expect
 
@@ -151,7 +153,7 @@ def _killing(page: Page, kills: int) -> list[float]:
         name = f"n{number % 5 + 1}"
         node = page.locator(f'.clusterlab-view [data-node="{name}"]').last
         expect(node).to_have_attribute("data-health", "up", timeout=LIMIT_MS)
-        death = death_of(int(run_cell(page, f"live.pid('{name}')")))
+        death = exit_time(int(run_cell(page, f"live.pid('{name}')")))
         node.scroll_into_view_if_needed()
         page.wait_for_timeout(1000)
         wall_ms = (time.time() - time.monotonic()) * 1000

@@ -79,7 +79,7 @@ class Section:
         name = peer_name if theirs else ""
         self.lines.append(Comparison(what, unit, values, name, theirs, target))
 
-    def lacks(self, *modules: str, what: str = "everything") -> bool:
+    def skip_if_missing(self, *modules: str, what: str = "everything") -> bool:
         """Whether one of these modules is missing; the report then says that `what` is left out."""
         missing = next((one for one in modules if not is_installed(one)), None)
         if missing is not None:
@@ -114,7 +114,7 @@ def table(section: Section) -> Table:
             *(("", "", "") if again else (line.what, line.unit, _range(line.ours))),
             line.peer_name,
             _range(line.peer),
-            "" if line.ratio is None else f"{digits(line.ratio)}x",
+            "" if line.ratio is None else f"{format_number(line.ratio)}x",
             _verdict(line),
         )
     return shown
@@ -123,8 +123,11 @@ def table(section: Section) -> Table:
 def _range(values: Sequence[float]) -> str:
     """The median of the rounds, with the least and the greatest value."""
     if len(values) < 2:
-        return "".join(map(digits, values))
-    return f"{digits(median(values))} ({digits(min(values))}-{digits(max(values))})"
+        return "".join(map(format_number, values))
+    return (
+        f"{format_number(median(values))} "
+        f"({format_number(min(values))}-{format_number(max(values))})"
+    )
 
 
 def _verdict(line: Comparison) -> Text:
@@ -135,10 +138,10 @@ def _verdict(line: Comparison) -> Text:
     return Text(f"{line.target} {word}", style=style)
 
 
-def digits(value: float) -> str:
+def format_number(value: float) -> str:
     """A number with three significant digits.
 
-    >>> digits(173449.2), digits(8.3041), digits(0.0213), digits(20)
+    >>> format_number(173449.2), format_number(8.3041), format_number(0.0213), format_number(20)
     ('173,000', '8.3', '0.0213', '20')
     """
     if not value or not math.isfinite(value):

@@ -3,13 +3,13 @@
 import nbformat
 import pytest
 
+from tests.labs.cell_order import Learner, execute, kernel
 from tests.labs.client import client_of
-from tests.labs.stray import Learner, execute, kernel
 
 pytestmark = pytest.mark.slow
 
 
-def test_after_a_restart_a_cell_says_what_to_run_first(tmp_path):
+def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):
     """Nothing of ours is imported then; the kernel has loaded the guide as it started."""
     client = client_of(allow_errors=True)
     learner = Learner("00", client, tmp_path)
@@ -42,11 +42,11 @@ def test_a_cluster_ends_when_the_cell_that_shows_it_runs_again(tmp_path):
     assert output.data["text/plain"] == "1"
 
 
-def test_cells_can_be_left_out_and_run_twice(tmp_path):
+def test_cells_can_be_skipped_or_run_twice(tmp_path):
     with kernel("sim", tmp_path) as client:
         learner = Learner("00", client, tmp_path)
         learner.begin("a cell left out, and twice")
         for place in range(10):
             learner.run(place + 1)
             learner.run_with_help(place)
-    assert not learner.troubles, "\n".join(learner.troubles)
+    assert not learner.problems, "\n".join(learner.problems)

@@ -10,7 +10,7 @@ from clusterlab.core.errors import TraceError
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories.checks import check_file
 
-WRITTEN: dict[str, tuple[str, bool, str]] = {
+SAMPLES: dict[str, tuple[str, bool, str]] = {
     "MIT 6.5840, two puts at one version": ("kv", False, """
 [{"Input":{"Op":1,"Key":"k","Value":"a","Version":0},"Output":{"Value":"","Version":0,"Err":"OK"},"Call":1,"Return":2,"ClientId":0},
  {"Input":{"Op":1,"Key":"k","Value":"b","Version":0},"Output":{"Value":"","Version":0,"Err":"OK"},"Call":3,"Return":4,"ClientId":1}]"""),
@@ -143,16 +143,16 @@ WRITTEN: dict[str, tuple[str, bool, str]] = {
 }  # fmt: skip
 
 
-def judged(text: str, model: str, folder: Path) -> bool | None:
+def verdict_of(text: str, model: str, folder: Path) -> bool | None:
     file = folder / "h"
     file.write_text(text.strip(), encoding="utf-8")
     return ok_or_unknown(check_file(file, model))
 
 
-@pytest.mark.parametrize("name", WRITTEN)
-def test_what_other_tools_write_is_judged_rightly(name: str, tmp_path: Path) -> None:
-    model, valid, text = WRITTEN[name]
-    assert judged(text, model, tmp_path) is valid
+@pytest.mark.parametrize("name", SAMPLES)
+def test_histories_from_other_tools_get_the_correct_verdict(name: str, tmp_path: Path) -> None:
+    model, valid, text = SAMPLES[name]
+    assert verdict_of(text, model, tmp_path) is valid
 
 
 @pytest.mark.parametrize(
@@ -166,8 +166,8 @@ def test_what_other_tools_write_is_judged_rightly(name: str, tmp_path: Path) -> 
          "give each the attributes `key` and `value`"),
     ],
 )  # fmt: skip
-def test_what_nobody_can_judge_is_refused_with_the_mend(
+def test_an_uninterpretable_history_is_refused_with_a_fix(
     text: str, mend: str, tmp_path: Path
 ) -> None:
     with pytest.raises(TraceError, match=mend):
-        judged(text, "register", tmp_path)
+        verdict_of(text, "register", tmp_path)

@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 
 from clusterlab import Put
 from clusterlab.core.values import Splice
-from tests.views.conftest import Bye, Hello, Story, a_run
-from tests.views.test_browser import HOSTILE, a_real_run
+from tests.views.conftest import Bye, Hello, TraceBuilder, sample_run
+from tests.views.test_browser import HOSTILE, raft_run_with_faults
 from tests.views.test_browser_player import relay
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -29,26 +29,26 @@ def where(screen: Any, seq: int) -> tuple[float, float]:
     return x, y
 
 
-def a_vote() -> tuple[Story, int]:
+def a_vote() -> tuple[TraceBuilder, int]:
     """A trace with a message that changes the receiver's saved fields and its status."""
-    story = Story(("a", "b"))
-    story.add("b", "save", values={"n": 1, "log": (1, 2)})
-    story.shows("b", "idle", 1)
-    story.at(5).send("b", "a", Bye())
-    sent = story.send("a", "b", Hello(), 5)
-    got = story.at(10).deliver(sent)
-    story.add("b", "save", cause=got, values={"n": 2, "log": Splice(2, (3,))})
-    story.add("b", "state", cause=got, role="busy", epoch=2, label="")
-    story.at(20).add("a", "note", name="end", data=None)
-    return story, got
+    builder = TraceBuilder(("a", "b"))
+    builder.add("b", "save", values={"n": 1, "log": (1, 2)})
+    builder.set_state("b", "idle", 1)
+    builder.at(5).send("b", "a", Bye())
+    sent = builder.send("a", "b", Hello(), 5)
+    got = builder.at(10).deliver(sent)
+    builder.add("b", "save", cause=got, values={"n": 2, "log": Splice(2, (3,))})
+    builder.add("b", "state", cause=got, role="busy", epoch=2, label="")
+    builder.at(20).add("a", "note", name="end", data=None)
+    return builder, got
 
 
 # ---- events --------------------------------------------------------------------------------------
 
 
-def test_a_click_on_any_event_tells_what_it_changed(show_page: Any) -> None:
-    story, got = a_vote()
-    screen = show_page(story.trace)
+def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
+    builder, got = a_vote()
+    screen = show_page(builder.trace)
     screen.page.mouse.click(*where(screen, got))
     screen.wait(50)
     assert screen.js("view.tape.chosen.seq") == got
@@ -61,7 +61,7 @@ def test_a_click_on_any_event_tells_what_it_changed(show_page: Any) -> None:
     expect(changes.locator("dd")).to_have_text(
         ["1 → 2", "2 items → [3…] 3", "idle → busy", "1 → 2"]
     )
-    note = story.events[-1].seq
+    note = builder.events[-1].seq
     screen.page.mouse.click(*where(screen, note))
     screen.wait(50)
     assert screen.js("view.tape.chosen.seq") == note, "an event that is no message, too"
@@ -73,29 +73,29 @@ def test_a_click_on_any_event_tells_what_it_changed(show_page: Any) -> None:
         screen.js("view.choose(given)", seq)
         expect(screen.page.locator(".cl-changes dt")).to_have_count(4)
 
-    later = show_page(story.trace, limit=len(story.events) - 4)
+    later = show_page(builder.trace, limit=len(builder.events) - 4)
     later.js("view.choose(given)", got)
     expect(later.page.locator(".cl-changes dd")).to_have_text(
         ["unknown → 2", "2 items → [3…] 3", "idle → busy", "1 → 2"]
     )
 
 
-def test_a_client_waits_for_what_it_may_still_hear_of(show_page: Any) -> None:
+def test_a_pending_operation_lasts_while_a_reply_is_still_possible(show_page: Any) -> None:
     """A client hears nothing more of what was broken off, but of each of several at once."""
-    story = Story(clients=("c1", "c2"))
+    builder = TraceBuilder(clients=("c1", "c2"))
     one, other = Put("x", 1), Put("x", 2)
     for client, answer in (("c1", {}), ("c2", {"operation": other})):
-        story.at(10).add(client, "invoke", operation=one)
-        story.at(500).add(client, "invoke", operation=other)
-        story.at(520).add(client, "return", outcome="ok", value=None, **answer)
-    story.at(9000).add("n1", "note", name="end", data=None)
-    screen = show_page(story.trace)
+        builder.at(10).add(client, "invoke", operation=one)
+        builder.at(500).add(client, "invoke", operation=other)
+        builder.at(520).add(client, "return", outcome="ok", value=None, **answer)
+    builder.at(9000).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace)
     assert screen.js("view.model.longestWait()") == ["c2", 8990]
-    story.add("c2", "return", outcome="ok", value=None, operation=one)
-    story.add("c2", "invoke", operation=one)
-    story.at(9010).add("c2", "kill", effects=None)
-    story.at(20000).add("n1", "note", name="end", data=None)
-    screen = show_page(story.trace)
+    builder.add("c2", "return", outcome="ok", value=None, operation=one)
+    builder.add("c2", "invoke", operation=one)
+    builder.at(9010).add("c2", "kill", effects=None)
+    builder.at(20000).add("n1", "note", name="end", data=None)
+    screen = show_page(builder.trace)
     assert screen.js("view.model.longestWait()") is None
     lanes = "given.map(name => view.history.lanes.get(name).operations.map(o => [o.t1, o.outcome]))"
     assert screen.js(lanes, ["c1", "c2"]) == [
@@ -104,20 +104,20 @@ def test_a_client_waits_for_what_it_may_still_hear_of(show_page: Any) -> None:
     ]
 
 
-def test_lost_late_and_second_copies_are_told_apart(show_page: Any) -> None:
-    story = Story(("a", "b"))
+def test_lost_late_and_duplicate_messages_look_different(show_page: Any) -> None:
+    builder = TraceBuilder(("a", "b"))
     for time in range(0, 400, 20):
-        sent = story.at(time).send("a", "b", Hello(), 10)
-        story.at(time + 10).deliver(sent)
-    first = story.at(400).send("a", "b", Hello(), 10)
-    copy = story.add("a", "duplicate", cause=first, dst="b", msg=Hello(), delay_ms=12)
-    late = story.send("a", "b", Hello(), 200)
-    story.at(410).deliver(first)
-    story.at(412).deliver(copy)
-    lost = story.send("b", "a", Hello(), None)
-    story.drop(lost, "lost")
-    story.at(600).deliver(late)
-    screen = show_page(story.trace)
+        sent = builder.at(time).send("a", "b", Hello(), 10)
+        builder.at(time + 10).deliver(sent)
+    first = builder.at(400).send("a", "b", Hello(), 10)
+    copy = builder.add("a", "duplicate", cause=first, dst="b", msg=Hello(), delay_ms=12)
+    late = builder.send("a", "b", Hello(), 200)
+    builder.at(410).deliver(first)
+    builder.at(412).deliver(copy)
+    lost = builder.send("b", "a", Hello(), None)
+    builder.drop(lost, "lost")
+    builder.at(600).deliver(late)
+    screen = show_page(builder.trace)
     kinds = screen.js(
         "given.map(seq => (m => [m.copy, m.late, m.end])"
         "(view.history.messages.find(m => m.seq === seq)))",
@@ -131,11 +131,11 @@ def test_lost_late_and_second_copies_are_told_apart(show_page: Any) -> None:
     assert {"1.5 4", "8 4"} <= set(dashes)
 
 
-def test_lanes_know_roles_epochs_and_times_without_a_node(show_page: Any) -> None:
-    story = a_run()
-    story.at(70).add("n4", "restart", disk="keep")
-    story.at(80).shows("n1", "follower", 3)
-    screen = show_page(story.trace)
+def test_lanes_show_roles_epochs_and_downtime(show_page: Any) -> None:
+    builder = sample_run()
+    builder.at(70).add("n4", "restart", disk="keep")
+    builder.at(80).set_state("n1", "follower", 3)
+    screen = show_page(builder.trace)
     lane = "(l => [l.spans.map(s => [s.t, s.health, s.role]), l.epochs.map(e => [e.t, e.epoch])])"
     assert screen.js(f"{lane}(view.history.lanes.get('n4'))") == [
         [[0, "up", None], [0, "up", "follower"], [30, "dead", None], [70, "up", None]],
@@ -147,15 +147,15 @@ def test_lanes_know_roles_epochs_and_times_without_a_node(show_page: Any) -> Non
 # ---- its window ----------------------------------------------------------------------------------
 
 
-def test_the_words_of_the_last_event_stand_before_it_and_over_no_others(show_page: Any) -> None:
-    story = Story(("a", "b"))
-    story.at(2).add("a", "note", name="begun", data=None)
-    story.at(5).add(None, "partition", groups=(("a",), ("b",)))
-    story.add(None, "link", src="a", dst="b", block=True)
-    story.at(18).add("a", "note", name="nearly", data="there, and at length")
-    story.at(19).add("a", "note", name="ended", data="a word or two")
-    story.at(20).add("b", "note", name="over", data=None)
-    drawn = ET.fromstring(show_page(story.trace).js("view.svgOf('diagram')"))
+def test_the_last_events_label_is_on_its_left_and_overlaps_no_others(show_page: Any) -> None:
+    builder = TraceBuilder(("a", "b"))
+    builder.at(2).add("a", "note", name="begun", data=None)
+    builder.at(5).add(None, "partition", groups=(("a",), ("b",)))
+    builder.add(None, "link", src="a", dst="b", block=True)
+    builder.at(18).add("a", "note", name="nearly", data="there, and at length")
+    builder.at(19).add("a", "note", name="ended", data="a word or two")
+    builder.at(20).add("b", "note", name="over", data=None)
+    drawn = ET.fromstring(show_page(builder.trace).js("view.svgOf('diagram')"))
     words = {text.text: text.get("text-anchor") for text in drawn.iter(f"{SVG}text")}
     assert (words["begun"], words["ended a word or two"]) == ("start", "end")
     assert "a | b" in words
@@ -163,7 +163,7 @@ def test_the_words_of_the_last_event_stand_before_it_and_over_no_others(show_pag
 
 
 def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
-    screen = show_page(a_real_run())
+    screen = show_page(raft_run_with_faults())
     span = screen.js("view.tape.span")
     box = screen.page.locator(".cl-tapecanvas").bounding_box()
     y = box["y"] + box["height"] - 8
@@ -204,10 +204,10 @@ def test_the_window_is_brushed_clicked_and_zoomed(show_page: Any) -> None:
 # ---- files ---------------------------------------------------------------------------------------
 
 
-def test_what_is_seen_is_saved_as_svg(show_page: Any) -> None:
-    story = a_run()
-    story.at(61).add("n1", "note", name=HOSTILE, data=None)
-    screen = show_page(story.trace)
+def test_the_visible_window_is_saved_as_svg(show_page: Any) -> None:
+    builder = sample_run()
+    builder.at(61).add("n1", "note", name=HOSTILE, data=None)
+    screen = show_page(builder.trace)
     for action, name in (("svg", "diagram"), ("svg-stage", "cluster")):
         with screen.page.expect_download() as waiting:
             screen.button(action).click()
@@ -221,9 +221,9 @@ def test_what_is_seen_is_saved_as_svg(show_page: Any) -> None:
         assert (HOSTILE in words) is (action == "svg")
 
 
-def test_a_message_is_a_line_from_its_sending_to_its_arrival_also_on_paper(show_page: Any) -> None:
-    story, sent = relay()
-    screen = show_page(story.trace)
+def test_a_message_is_a_line_from_send_to_delivery_in_print_too(show_page: Any) -> None:
+    builder, sent = relay()
+    screen = show_page(builder.trace)
     lines = screen.js(
         "Object.values(given).map(seq => (l => [l.x1, l.y1, l.x2, l.y2])(view.tape.tiles.lineOf("
         "view.tape.view, view.history.messages.find(m => m.seq === seq))))",

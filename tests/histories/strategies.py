@@ -76,7 +76,7 @@ def legal(
     return True
 
 
-def explainable(
+def is_linearizable_by_brute_force(
     history: Sequence[Operation],
     spec: Spec,
     precedes: Callable[[Operation, Operation], bool] = precedes,
@@ -150,7 +150,7 @@ def recorded(
     ]
 
 
-def spoiled(history: Sequence[Operation], at: float) -> list[Operation]:
+def corrupted(history: Sequence[Operation], at: float) -> list[Operation]:
     """The same history, but a read at about the share `at` returns a value never written."""
     reads = [i for i, o in enumerate(history) if isinstance(o.call, Get)]
     index = reads[int(at * len(reads))]
@@ -198,7 +198,7 @@ OBJECTS: dict[str, tuple[Spec, list[Message], list[Any]]] = {
 }
 
 
-class Draft(NamedTuple):
+class OperationDraft(NamedTuple):
     """An operation without its result; its times are relative to when it takes effect."""
 
     call: Message
@@ -237,16 +237,16 @@ def histories(name: str, clients: Sequence[str] = ("",)) -> st.SearchStrategy[li
     return st.builds(partial(_answered, spec), drafts, st.sampled_from((0, 0, 1, 2, 8)))
 
 
-def _draft(parts: list[Sequence[Any]], number: int) -> Draft:
+def _draft(parts: list[Sequence[Any]], number: int) -> OperationDraft:
     """Choose an option of each part by the digits of a number."""
     chosen = []
     for options in parts:
         number, digit = divmod(number, len(options))
         chosen.append(options[digit])
-    return Draft(*chosen)
+    return OperationDraft(*chosen)
 
 
-def _answered(spec: Spec, drafts: list[Draft], guesses: int) -> list[Operation]:
+def _answered(spec: Spec, drafts: list[OperationDraft], guesses: int) -> list[Operation]:
     state, moment, history = spec.initial(), 0, []
     for number, draft in enumerate(drafts):
         moment += draft.after_ms

@@ -20,7 +20,7 @@ from clusterlab.views.page import replay_message
 pytestmark = pytest.mark.browser
 
 WIDTHS = (450, 700, 968, 1400)
-COVERED = (Path(__file__).parent / "covered.js").read_text(encoding="utf-8")
+OVERLAPS_SCRIPT = (Path(__file__).parent / "overlaps.js").read_text(encoding="utf-8")
 REGIONS = {"west": ["n1", "n2"], "east": ["n3", "n4"]}
 SITES = {"east": ["n1", "n2"], "west": ["n3", "n4"], "north": ["n5"]}
 
@@ -42,7 +42,7 @@ def office(name: str, *servers: str) -> Node:
     return Client(name, servers=servers, every_ms=60, retry_ms=150)
 
 
-def pictures() -> Iterator[tuple[str, Any, LayoutName]]:
+def views() -> Iterator[tuple[str, Any, LayoutName]]:
     """The name, the trace and the layout of each picture, one after the other."""
     five = ("n1", "n2", "n3", "n4", "n5")
     yield "a ring", run(Raft.group(5), office("writer", *five)), "auto"
@@ -62,13 +62,13 @@ def pictures() -> Iterator[tuple[str, Any, LayoutName]]:
     yield "two regions", run(GrowOnlyCounter.group(4), *fans, cut=("n1", "n2")), REGIONS
 
 
-def test_nothing_covers_a_word(show_page: Any) -> None:
+def test_nothing_overlaps_a_label(show_page: Any) -> None:
     screen = None
     found = {}
-    for name, trace, layout in pictures():
+    for name, trace, layout in views():
         screen = screen or show_page(trace)
-        screen.page.evaluate(COVERED)
-        screen.tell({**replay_message(trace, layout=layout), "start": "end", "to": None})
+        screen.page.evaluate(OVERLAPS_SCRIPT)
+        screen.send_to_page({**replay_message(trace, layout=layout), "start": "end", "to": None})
         for width in WIDTHS:
             screen.page.set_viewport_size({"width": width, "height": 900})
             screen.wait(60)

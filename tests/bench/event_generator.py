@@ -11,22 +11,22 @@ from clusterlab.views.cluster_view import ClusterView
 
 PACES = {100: (200, 1), 500: (40, 1), 2000: (20, 3)}
 """For five nodes, by events a second: ms between the messages of a node, and messages at once."""
-CROWD = {100: (2000, 1), 500: (400, 1), 2000: (100, 1)}
+LARGE_CLUSTER_PACE = {100: (2000, 1), 500: (400, 1), 2000: (100, 1)}
 """The same for fifty nodes, whose messages take two seconds."""
 SAMPLE_S = 0.004
 
 
-class Word(Message):
+class Ping(Message):
     """A message without a purpose."""
 
     number: int
 
 
-class Due(Timer):
+class SendDue(Timer):
     """The timer for the next messages."""
 
 
-class Chatter(Node):
+class ChattyNode(Node):
     """A node that sends messages to randomly chosen peers at a steady rate."""
 
     peers: tuple[NodeId, ...]
@@ -35,14 +35,14 @@ class Chatter(Node):
     heard: int = volatile(0)
 
     def on_start(self) -> None:
-        self.set_timer(Due(), (1, self.every_ms))
+        self.set_timer(SendDue(), (1, self.every_ms))
 
-    def on_due(self, t: Due) -> None:
-        self.set_timer(Due(), self.every_ms)
+    def on_due(self, t: SendDue) -> None:
+        self.set_timer(SendDue(), self.every_ms)
         for number in range(self.words):
-            self.send(self.choose(self.peers), Word(number))
+            self.send(self.choose(self.peers), Ping(number))
 
-    def on_word(self, src: NodeId, m: Word) -> None:
+    def on_word(self, src: NodeId, m: Ping) -> None:
         """Messages are not answered."""
         self.heard += 1
 
@@ -53,23 +53,23 @@ class Chatter(Node):
         return [draw.Log(entries, committed=self.heard - 1, start=start)]
 
 
-def talkers(nodes: int, every_ms: int, words: int) -> BaseCluster:
+def chatty_cluster(nodes: int, every_ms: int, words: int) -> BaseCluster:
     """A simulated cluster that makes nodes * 1000 / every_ms * (2 + 2 * words) events a second."""
     names = tuple(f"n{i}" for i in range(1, nodes + 1))
     delay = (2000, 2000) if nodes > 5 else (20, 40)
     pace = {"every_ms": every_ms, "words": words}
     nodes = [
-        Chatter(one, peers=tuple(peer for peer in names if peer != one), **pace) for one in names
+        ChattyNode(one, peers=tuple(peer for peer in names if peer != one), **pace) for one in names
     ]
     return Cluster(nodes, engine="sim", network=Network(delay_ms=delay))
 
 
-class Watched:
+class WatchedCluster:
     """A cluster with its picture, which records how many events there were at which time."""
 
     def __init__(self, nodes: int, events_per_s: int) -> None:
-        pace = (PACES if nodes == 5 else CROWD)[events_per_s]
-        self.cluster = talkers(nodes, *pace)
+        pace = (PACES if nodes == 5 else LARGE_CLUSTER_PACE)[events_per_s]
+        self.cluster = chatty_cluster(nodes, *pace)
         self.view = watch(self.cluster, 1.0)
         self._samples: list[tuple[float, int]] = []
         self._over = threading.Event()
@@ -91,12 +91,12 @@ class Watched:
 
 def trace_of(events: int) -> Trace:
     """A recorded run of five nodes with about `events` events."""
-    with talkers(5, *PACES[2000]) as cluster:
+    with chatty_cluster(5, *PACES[2000]) as cluster:
         cluster.run(events / 2)
         return cluster.trace
 
 
-def opened(trace: Trace, path: str) -> ClusterView:
+def show_timed(trace: Trace, path: str) -> ClusterView:
     """Show a trace, and write the time at which that was asked for (ms) to `path`."""
     Path(path).write_text(f"{time.time() * 1000:.1f}")
     return show(trace)

@@ -14,7 +14,7 @@ from clusterlab.core.result import ok_or_unknown
 from clusterlab.core.spec import Add, Counter, Put, Read
 from clusterlab.histories.models import AddElement, GenerateId, ReadSet, RemoveElement, Set
 from clusterlab.histories.sets_and_counters import check_counter, check_ids, check_set
-from tests.histories.histories import op, precedes
+from tests.histories.strategies import op, precedes
 
 
 def history(*events: tuple[Any, ...]) -> list[Operation]:
@@ -64,7 +64,7 @@ R, FOUND, MISSED = (1, ReadSet()), (1, "ok", frozenset({0})), (1, "ok", frozense
         ),
     ],
 )
-def test_one_element(
+def test_outcomes_of_a_single_set_element(
     events: Any, valid: bool | None, stable: int, lost: Any, never_read: Any
 ) -> None:
     verdict = check_set(history(*events))
@@ -80,7 +80,7 @@ def read(*elements: int) -> tuple[int, str, frozenset[int]]:
     return 2, "ok", frozenset(elements)
 
 
-def test_written_present_and_missing() -> None:
+def test_jepsen_example_with_present_and_missing_elements() -> None:
     """We write 0 and 1 concurrently, read 1 before its add returns, then both, 0, nothing."""
     r2 = (2, ReadSet())
     verdict = check_set(
@@ -95,7 +95,7 @@ def test_written_present_and_missing() -> None:
     assert "0 was added by 0 at 4.0 ms, last seen by 2 at 8.0 ms, and is missing" in str(verdict)
 
 
-def test_written_flickering_one_stable_one_lost() -> None:
+def test_jepsen_example_with_one_stable_and_one_lost_element() -> None:
     """1 is missed at 6 and is back at 7, 0 is missed from 7 on."""
     events = [
         *((0, AddElement(0)), (0, "ok", None), (1, AddElement(1)), (2, ReadSet()), read(1)),
@@ -109,7 +109,7 @@ def test_written_flickering_one_stable_one_lost() -> None:
     assert whats == ["lost elements", "stale elements"]
 
 
-def test_elements_that_nobody_added_or_that_were_removed() -> None:
+def test_unexpected_and_removed_elements_are_violations() -> None:
     verdict = check_set(history(R, FOUND))
     assert str(verdict) == "unexpected elements: 1 read 0, which was never added."
     removed = history(A, A_OK, (0, RemoveElement(0)), (0, "ok", None), R, MISSED)
@@ -136,7 +136,7 @@ def set_histories(draw: st.DrawFn) -> list[Operation]:
 
 
 @given(set_histories())
-def test_lost_and_stale_by_their_definition(operations: list[Operation]) -> None:
+def test_lost_and_stale_elements_match_their_definitions(operations: list[Operation]) -> None:
     """Every moment is tried: from which one on do all reads that begin later see the element?"""
     verdict = check_set(operations, stale_allowed=False)
     reads = [o for o in operations if isinstance(o.call, ReadSet)]
@@ -163,7 +163,7 @@ def test_lost_and_stale_by_their_definition(operations: list[Operation]) -> None
 # ---- ids: unique-ids in jepsen.checker -----------------------------------------------------------
 
 
-def test_ids_that_are_given_twice_are_named() -> None:
+def test_duplicate_ids_are_reported() -> None:
     ids = [op(f"c{i}", GenerateId(), i, i + 5, value) for i, value in enumerate((1, 2, 1, 3, 1))]
     verdict = check_ids([*ids, op("d", GenerateId(), 0, None, None, "info")])
     assert verdict.metrics == {"attempts": 6, "acknowledged": 5, "duplicates": 1}
@@ -178,7 +178,7 @@ def test_ids_that_are_given_twice_are_named() -> None:
 # ---- counters: counter-test in jepsen/test/jepsen/checker_test.clj -------------------------------
 
 
-def test_the_examples_of_jepsen() -> None:
+def test_jepsen_counter_examples() -> None:
     assert check_counter([]).inconclusive
     assert check_counter(history((0, Read()), (0, "ok", 0)))
     failed = history((0, Add(1)), (0, "fail", None), (0, Read()), (0, "ok", 0))
@@ -218,7 +218,7 @@ def counter_histories(draw: st.DrawFn) -> list[Operation]:
 
 
 @given(counter_histories())
-def test_bounds_are_what_some_choice_of_adds_comes_to(operations: list[Operation]) -> None:
+def test_counter_bounds_match_a_brute_force_search(operations: list[Operation]) -> None:
     verdict = check_counter(operations)
     wrong = []
     adds = [o for o in operations if isinstance(o.call, Add) and o.outcome != "fail"]
@@ -243,6 +243,6 @@ def test_bounds_are_what_some_choice_of_adds_comes_to(operations: list[Operation
         assert not verdict.violations
 
 
-def test_what_is_no_counter_is_refused() -> None:
+def test_operations_on_other_objects_than_counters_are_refused() -> None:
     with pytest.raises(ScenarioError, match="not an operation on a counter"):
         check_counter([op("c", Put("x", 1), 0, 1)])

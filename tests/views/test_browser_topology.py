@@ -11,7 +11,7 @@ from clusterlab.core.faults import Link
 from clusterlab.views import page, records
 from clusterlab.views.arrangements import arrange, arrangements
 from clusterlab.views.layout import lay_out
-from tests.views.conftest import FIVE, Hello, Screen, Story, a_run
+from tests.views.conftest import FIVE, Hello, Screen, TraceBuilder, sample_run
 from tests.views.test_browser import HOSTILE
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -29,8 +29,8 @@ def items(screen: Screen) -> list[str]:
     return list(screen.page.get_by_role("menuitem").all_inner_texts())
 
 
-def test_the_menu_of_a_node_does_all_that_can_be_done_to_it(show_page: Any) -> None:
-    screen = show_page(a_run().trace, live=True)
+def test_the_node_menu_offers_every_node_fault(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, live=True)
     menu, item = screen.page.get_by_role("menu"), screen.page.get_by_role("menuitem")
     screen.node("n1").click(button="right")
     expect(screen.page.get_by_role("menu", name="n1")).to_be_visible()
@@ -70,10 +70,10 @@ def test_the_menu_of_a_node_does_all_that_can_be_done_to_it(show_page: Any) -> N
     assert screen.sent == [{"do": "link", "src": "n3", "dst": "n1", "block": True}]
 
 
-def test_links_and_messages_are_taken_hold_of_with_the_mouse(show_page: Any) -> None:
-    story = a_run()
-    story.add(None, "link", **Link("n1", "n3", delay_ms=(200, 400)).data())
-    screen = show_page(story.trace, live=True)
+def test_links_and_messages_can_be_selected_with_the_mouse(show_page: Any) -> None:
+    builder = sample_run()
+    builder.add(None, "link", **Link("n1", "n3", delay_ms=(200, 400)).data())
+    screen = show_page(builder.trace, live=True)
     words = screen.page.locator('.cl-link[data-src="n1"] .cl-linkwords')
     expect(words).to_have_text("takes 200 to 400 ms")
     way = screen.js("view.stage.wayOf('n1', 'n3')")
@@ -83,14 +83,14 @@ def test_links_and_messages_are_taken_hold_of_with_the_mouse(show_page: Any) -> 
     screen.page.get_by_role("menuitem", name="Heal this link").click()
     assert screen.sent == [{"do": "link", "src": "n1", "dst": "n3", "both": True}]
 
-    sent = next(e.seq for e in story.trace.of("send") if e.data["dst"] == "n3")
+    sent = next(e.seq for e in builder.trace.of("send") if e.data["dst"] == "n3")
     screen.page.mouse.click(*screen.in_page(*screen.flight(sent)))
     assert screen.sent == [{"do": "hold", "message": sent}]
-    story.at(61).add(None, "hold_message", message=sent)
-    screen.tell_events(story.events[-1:], 61)
+    builder.at(61).add(None, "hold_message", message=sent)
+    screen.send_events(builder.events[-1:], 61)
     before = screen.flight(sent)
-    story.at(90).add("n1", "note", name="later", data=None)
-    screen.tell_events(story.events[-1:], 90)
+    builder.at(90).add("n1", "note", name="later", data=None)
+    screen.send_events(builder.events[-1:], 90)
     assert screen.flight(sent) == before, "what is held stands still"
     screen.page.mouse.click(*screen.in_page(*before), button="right")
     assert items(screen) == ["Release", "Drop", "Duplicate"]
@@ -99,14 +99,14 @@ def test_links_and_messages_are_taken_hold_of_with_the_mouse(show_page: Any) -> 
     assert screen.sent == [{"do": "drop", "message": sent}, {"do": "release", "message": sent}]
 
 
-def test_messages_are_reached_with_keys_and_read_aloud_with_what_became_of_them(
-    show_page: Any, story: Story
+def test_messages_can_be_selected_by_keyboard_and_their_outcome_is_announced(
+    show_page: Any, builder: TraceBuilder
 ) -> None:
-    story.at(10)
-    first = story.send("n1", "n3", Hello(), 40.0)
-    story.add("n1", "duplicate", cause=first, dst="n3", msg=Hello(), delay_ms=60.0)
-    story.at(14).add(None, "hold_message", message=first)
-    screen = show_page(story.trace, live=True)
+    builder.at(10)
+    first = builder.send("n1", "n3", Hello(), 40.0)
+    builder.add("n1", "duplicate", cause=first, dst="n3", msg=Hello(), delay_ms=60.0)
+    builder.at(14).add(None, "hold_message", message=first)
+    screen = show_page(builder.trace, live=True)
     spot = screen.page.locator(".cl-spot")
     spot.focus()
     screen.wait(50)
@@ -125,12 +125,12 @@ def test_messages_are_reached_with_keys_and_read_aloud_with_what_became_of_them(
     assert items(screen) == ["Release", "Drop", "Duplicate"]
 
 
-def test_what_is_wrong_with_a_link_stands_beside_it_and_is_never_cut(show_page: Any) -> None:
-    story = Story(["bank"], ["shop"])
+def test_link_fault_labels_are_beside_the_link_and_never_truncated(show_page: Any) -> None:
+    builder = TraceBuilder(["bank"], ["shop"])
     for src, dst in (("shop", "bank"), ("bank", "shop")):
         faults = Link(src, dst, loss=0.2, duplicate=0.2, reorder=0.4)
-        story.add(None, "link", **faults.data())
-    screen = show_page(story.trace)
+        builder.add(None, "link", **faults.data())
+    screen = show_page(builder.trace)
     for width in (1000, 420):
         screen.page.set_viewport_size({"width": width, "height": 900})
         screen.wait(1000)
@@ -148,8 +148,8 @@ def test_what_is_wrong_with_a_link_stands_beside_it_and_is_never_cut(show_page: 
             assert abs(x * dy - y * dx) / math.hypot(dx, dy) > 10, "no message runs through it"
 
 
-def test_a_line_across_the_picture_cuts_along_it(show_page: Any) -> None:
-    screen = show_page(a_run().trace, live=True)
+def test_dragging_a_line_across_the_view_creates_a_partition(show_page: Any) -> None:
+    screen = show_page(sample_run().trace, live=True)
     screen.page.locator('[data-tool="cut"]').click()
     places = screen.js("Object.fromEntries(view.stage.places)")
     x = (places["n1"][0] + places["n2"][0]) / 2
@@ -173,16 +173,16 @@ def test_a_line_across_the_picture_cuts_along_it(show_page: Any) -> None:
     assert screen.sent == [], "it was given up"
 
 
-def test_nodes_and_walls_stand_where_python_has_them_in_each_layout(show_page: Any) -> None:
+def test_nodes_and_partition_lines_match_the_python_layouts(show_page: Any) -> None:
     groups = (("n1", "n3"), ("n2", "n4", "n5"))
-    story = a_run()
-    story.add(None, "partition", groups=groups)
-    screen = show_page(story.trace)
+    builder = sample_run()
+    builder.add(None, "partition", groups=groups)
+    screen = show_page(builder.trace)
     for layout in ("line", "tree", "force"):
         screen.page.get_by_label("layout", exact=True).select_option(layout)
         screen.page.clock.run_for(1000)  # they move there frame by frame
         width = screen.js("view.stage.width")
-        laid = lay_out(FIVE, groups, width, 380, arrange(layout, FIVE, story.trace))
+        laid = lay_out(FIVE, groups, width, 380, arrange(layout, FIVE, builder.trace))
         for name, place in laid.positions.items():
             assert screen.js("view.stage.places.get(given)", name) == pytest.approx(place, abs=0.2)
         assert screen.js("view.stage.layout.radius") == pytest.approx(laid.radius, abs=0.1)
@@ -193,13 +193,13 @@ def test_nodes_and_walls_stand_where_python_has_them_in_each_layout(show_page: A
             assert point == pytest.approx(place, abs=0.5)
 
 
-def test_regions_are_boxes_whose_names_are_text_with_room_for_labels(show_page: Any) -> None:
-    story = Story(["n1", "n2"])
+def test_regions_are_boxes_with_escaped_names_and_room_for_labels(show_page: Any) -> None:
+    builder = TraceBuilder(["n1", "n2"])
     for name in ("n1", "n2"):
-        story.shows(name, "replica", None, f"{name} has 7")
-    screen = show_page(story.trace)
+        builder.set_state(name, "replica", None, f"{name} has 7")
+    screen = show_page(builder.trace)
     regions = arrangements({HOSTILE: ["n1"], "us": ["n2"]}, ["n1", "n2"])
-    screen.tell({**screen.js("view.past"), **regions, "to": None})
+    screen.send_to_page({**screen.js("view.past"), **regions, "to": None})
     screen.wait(1000)
     expect(screen.page.locator(".cl-regionname")).to_have_text([HOSTILE, "us"])
     expect(screen.page.locator("img")).to_have_count(0)
@@ -208,15 +208,15 @@ def test_regions_are_boxes_whose_names_are_text_with_room_for_labels(show_page: 
     expect(screen.page.locator(".cl-tag .cl-label")).to_have_text(["n1 has 7", "n2 has 7"])
 
 
-def test_a_fault_without_words_of_its_own_is_told_by_its_name(
-    show_page: Any, story: Story, monkeypatch: pytest.MonkeyPatch
+def test_a_fault_without_a_description_is_shown_by_its_name(
+    show_page: Any, builder: TraceBuilder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As one is that came into the vocabulary after the pictures."""
     monkeypatch.setattr(records, "FAULT_KINDS", {*records.FAULT_KINDS, "sun_flare"})
     script = page.script("page").replace('"faults":[', '"faults":["sun_flare",')
     monkeypatch.setattr(page, "script", lambda _: script)
-    seq = story.at(20).add("n1", "sun_flare", size=3)
-    screen = show_page(story.trace)
+    seq = builder.at(20).add("n1", "sun_flare", size=3)
+    screen = show_page(builder.trace)
     screen.js("view.goTo(given)", seq)
     assert screen.status == "20 ms: n1 sun flare (size 3)."
     assert "sun flare (size 3)" in screen.js("view.svgOf('diagram')")

@@ -42,7 +42,7 @@ def _trace() -> str:
     return "".join(line + "\n" for line in trace.lines())
 
 
-def _judged(file: Path) -> Any:
+def _verdict(file: Path) -> Any:
     return str(check_file(file, "register"))
 
 
@@ -52,8 +52,8 @@ def _progress(file: Path) -> Any:
 
 
 READERS: dict[str, tuple[str, Callable[[Path], Any]]] = {
-    "a history as EDN": (EDN, _judged),
-    "a history as JSON": (JSON_LINES, _judged),
+    "a history as EDN": (EDN, _verdict),
+    "a history as JSON": (JSON_LINES, _verdict),
     "a trace": (_trace(), lambda file: Trace.load(file).digest()),
     "a trace to judge": (_trace(), lambda file: check_file(file, "kv").message),
     "a scenario": (SCENARIO, lambda file: play_scenario(file, Raft.group(3)).trace.digest()),
@@ -62,7 +62,7 @@ READERS: dict[str, tuple[str, Callable[[Path], Any]]] = {
 
 
 @pytest.mark.parametrize("reader", READERS)
-def test_how_a_file_was_saved_changes_nothing(
+def test_encodings_and_line_endings_do_not_affect_any_reader(
     reader: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     text, read = READERS[reader]
@@ -77,7 +77,7 @@ def test_how_a_file_was_saved_changes_nothing(
 
 
 @pytest.mark.parametrize("save", SAVED.values(), ids=SAVED)
-def test_paragraphs_are_divided_by_lines_that_look_empty(
+def test_whitespace_only_lines_separate_paragraphs(
     save: Callable[[str], bytes], tmp_path: Path
 ) -> None:
     file = tmp_path / "questions.txt"
@@ -85,7 +85,7 @@ def test_paragraphs_are_divided_by_lines_that_look_empty(
     assert paragraphs(file) == ["a", "b"]
 
 
-def test_a_file_is_written_whole_or_stays_as_it_was(tmp_path: Path) -> None:
+def test_files_are_written_atomically(tmp_path: Path) -> None:
     """A link stays a link, and a device a device; half an emoji is no reason to lose a run."""
     file, link = tmp_path / "run.jsonl", tmp_path / "link"
     link.symlink_to(file)
@@ -103,11 +103,11 @@ def test_a_file_is_written_whole_or_stays_as_it_was(tmp_path: Path) -> None:
     assert link.is_symlink()
 
 
-def test_small_and_capital_letters_are_one_in_what_people_type(tmp_path: Path) -> None:
+def test_typed_names_are_case_insensitive(tmp_path: Path) -> None:
     file = tmp_path / "history"
     for text in (EDN, JSON_LINES):
         file.write_text(text)
-        clean = _judged(file)
+        clean = _verdict(file)
         for change in (str.upper, str.title):
             file.write_text(
                 change(text)
@@ -116,13 +116,13 @@ def test_small_and_capital_letters_are_one_in_what_people_type(tmp_path: Path) -
                 .replace("NULL", "null")
                 .replace("Null", "null")
             )
-            assert _judged(file) == clean
+            assert _verdict(file) == clean
     played = play_scenario(SCENARIO, Raft.group(3)).trace.digest()
     typed = "Nodes N1 n2 N3\nFIRE N1 electiontimeout\nDeliver n1 N2 RequestVote\n"
     assert play_scenario(typed, Raft.group(3)).trace.digest() == played
 
 
-def test_whatever_nodes_and_learners_are_called_each_has_a_file_of_its_own(tmp_path: Path) -> None:
+def test_any_node_or_learner_name_gets_a_distinct_file_name(tmp_path: Path) -> None:
     names = [
         "n1",
         "eu/n1",

@@ -1,8 +1,8 @@
 """Work through a lab in a real JupyterLab as a learner would, and take a screenshot of every page.
 
-`python -m tests.labs.walk 09 FOLDER --scheme dark --width 900` runs the cells in order, answers
-each question, drags each slider, and does with the mouse what the text asks for. A tag in a cell's
-metadata says what that is:
+`python -m tests.labs.walkthrough 09 FOLDER --scheme dark --width 900` runs the cells in order,
+answers each question, drags each slider, and does with the mouse what the text asks for. A tag in a
+cell's metadata says what that is:
 
 | tag | what the learner does there |
 |---|---|
@@ -27,7 +27,7 @@ from playwright.sync_api import Locator, Page, expect
 from clusterlab._authoring.layout import lay_out
 from tests.labs.jupyter import browser_page, lab_server, take_copy
 from tests.labs.notebooks import NAMES, path_of
-from tests.labs.on_screen import LARGE, Picture, choose_theme
+from tests.labs.view_controls import LARGE, ViewControls, choose_theme
 
 PANEL = ".jp-Notebook .jp-WindowedPanel-outer"
 OVERLAP = 80
@@ -61,7 +61,7 @@ POSITIONS = """
 def main() -> int:
     """Run one lab; returns 1 if a cell ended in an error."""
     parser = argparse.ArgumentParser(
-        prog="python -m tests.labs.walk",
+        prog="python -m tests.labs.walkthrough",
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -90,10 +90,10 @@ def main() -> int:
             idle = page.get_by_text("Python 3 (ipykernel) | Idle")
             expect(idle).to_be_visible()
             choose_theme(page, options.scheme)
-            return Walk(page, options.folder).through(cells)
+            return LabWalkthrough(page, options.folder).through(cells)
 
 
-class Walk:
+class LabWalkthrough:
     """Runs the cells of a notebook one by one, with the actions that a learner is asked for."""
 
     def __init__(self, page: Page, folder: Path) -> None:
@@ -155,12 +155,12 @@ class Walk:
         if what not in ("click", "cut", "ahead", "break"):
             return
         self.cell(self.shown).locator(f"{LARGE}, .cl-placeholder").scroll_into_view_if_needed()
-        picture = Picture(self.page)
-        picture.look()
+        picture = ViewControls(self.page)
+        picture.scroll_into_view()
         # Only the middle of a high picture is visible now; while its nodes are not, it is docked.
         picture.root.evaluate("view => view.scrollIntoView()")
         if what == "break":
-            break_by_hand(picture, self.folder)
+            inject_faults(picture, self.folder)
             return
         if what == "cut":
             picture.press("partition")
@@ -225,7 +225,7 @@ def drag_slider(figure: Locator, screenshot: Path) -> None:
     figure.screenshot(path=screenshot)
 
 
-def break_by_hand(picture: Picture, folder: Path) -> None:
+def inject_faults(picture: ViewControls, folder: Path) -> None:
     """Kill and restart a node, pause one, cut the network and heal it, with the mouse."""
     picture.press("heal")
     first = picture.servers(health="up").first.get_attribute("data-node")
@@ -245,7 +245,7 @@ def break_by_hand(picture: Picture, folder: Path) -> None:
     picture.root.screenshot(path=folder / "hand-2-paused.png")
     picture.node(first).click()
     expect(picture.node(first)).to_have_attribute("data-health", "up")
-    picture.cut_off([first])
+    picture.isolate_by_line([first])
     picture.wait_for("view.model.groups.length === 2")
     picture.page.wait_for_timeout(2500)
     picture.root.screenshot(path=folder / "hand-3-cut.png")

@@ -5,7 +5,7 @@ from clusterlab.views.cluster_svg import HEIGHT, WIDTH, cluster_svg
 from clusterlab.views.layout import lay_out
 from clusterlab.views.palette import message_style, role_style
 from clusterlab.views.state import State
-from tests.views.conftest import FIVE, Alarm, Hello, Story
+from tests.views.conftest import FIVE, Alarm, Hello, TraceBuilder
 
 SVG = "{http://www.w3.org/2000/svg}"
 HOSTILE = "<img src=x onerror=alert(1)>\"'&]]>"
@@ -19,11 +19,11 @@ def texts(svg: ET.Element) -> list[str]:
     return [text.text or "" for text in svg.iter(f"{SVG}text")]
 
 
-def test_five_nodes_with_role_label_and_crown(story: Story) -> None:
-    story.shows("n1", "leader", 2, "view 2 · 7 done")
-    story.shows("n2", "leader", 3, "2 done")
-    story.add("n2", "set_timer", timer=Alarm(), after_ms=100.0)
-    svg = drawn(story.trace)
+def test_five_nodes_with_role_label_and_crown(builder: TraceBuilder) -> None:
+    builder.set_state("n1", "leader", 2, "view 2 · 7 done")
+    builder.set_state("n2", "leader", 3, "2 done")
+    builder.add("n2", "set_timer", timer=Alarm(), after_ms=100.0)
+    svg = drawn(builder.trace)
     nodes = [g for g in svg.iter(f"{SVG}g") if g.get("class") == "node"]
     assert [node.get("data-node") for node in nodes] == list(FIVE)
     assert {"leader · epoch 3", "2 done"} <= set(texts(svg))
@@ -34,10 +34,10 @@ def test_five_nodes_with_role_label_and_crown(story: Story) -> None:
 
 
 def test_text_from_a_trace_is_never_markup() -> None:
-    story = Story([HOSTILE, "n2"], (f"c{HOSTILE}",))
-    story.shows(HOSTILE, HOSTILE, 1, HOSTILE)
-    story.send("n2", HOSTILE, HOSTILE)
-    svg = drawn(story.trace)
+    builder = TraceBuilder([HOSTILE, "n2"], (f"c{HOSTILE}",))
+    builder.set_state(HOSTILE, HOSTILE, 1, HOSTILE)
+    builder.send("n2", HOSTILE, HOSTILE)
+    svg = drawn(builder.trace)
     assert {part.tag.removeprefix(SVG) for part in svg.iter()} <= {
         "svg", "title", "rect", "path", "g", "circle", "polygon", "text", "line",
     }  # fmt: skip
@@ -45,22 +45,22 @@ def test_text_from_a_trace_is_never_markup() -> None:
     assert all(not name.startswith("on") for part in svg.iter() for name in part.attrib)
 
 
-def test_faults_are_drawn(story: Story) -> None:
-    story.add("n1", "kill", effects=None)
-    story.add("n1", "restart", disk="lose")
-    story.add("n1", "kill", effects=None)
-    story.add("n2", "pause")
-    story.add("n3", "isolate")
-    story.add("n4", "save", values={"x": 1})
-    story.add("n5", "skew", offset_ms=-500, rate=1.5)
-    story.add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
-    story.add(None, "link", **Link("n1", "n2", delay_ms=(200, 400), loss=0.5).data())
-    story.add(None, "link", **Link("n3", "n4", block=True).data())
-    held = story.send("n4", "n5", Hello())
-    story.add("n4", "duplicate", cause=held, dst="n5", msg=Hello(), delay_ms=9.0)
-    story.add(None, "hold_message", message=held)
+def test_faults_are_drawn(builder: TraceBuilder) -> None:
+    builder.add("n1", "kill", effects=None)
+    builder.add("n1", "restart", disk="lose")
+    builder.add("n1", "kill", effects=None)
+    builder.add("n2", "pause")
+    builder.add("n3", "isolate")
+    builder.add("n4", "save", values={"x": 1})
+    builder.add("n5", "skew", offset_ms=-500, rate=1.5)
+    builder.add(None, "partition", groups=(("n1", "n2"), ("n3", "n4", "n5")))
+    builder.add(None, "link", **Link("n1", "n2", delay_ms=(200, 400), loss=0.5).data())
+    builder.add(None, "link", **Link("n3", "n4", block=True).data())
+    held = builder.send("n4", "n5", Hello())
+    builder.add("n4", "duplicate", cause=held, dst="n5", msg=Hello(), delay_ms=9.0)
+    builder.add(None, "hold_message", message=held)
     regions = {"eu": FIVE[:2], "us <img>": FIVE[2:]}
-    svg = ET.fromstring(cluster_svg(State.of(story.trace), regions))
+    svg = ET.fromstring(cluster_svg(State.of(builder.trace), regions))
     words = {
         "blocked",
         "crashed",
@@ -77,7 +77,7 @@ def test_faults_are_drawn(story: Story) -> None:
     assert any(d.startswith("M-10.5") for d in paths), "bars beside the message that is held"
 
 
-def test_a_wall_stands_between_the_sides_of_a_partition() -> None:
+def test_a_line_separates_the_sides_of_a_partition() -> None:
     cut = lay_out(FIVE, (("n1", "n2"), ("n3", "n4", "n5")), WIDTH, HEIGHT)
     x = {name: cut.positions[name][0] for name in FIVE}
     left, right = max(x["n1"], x["n2"]), min(x["n3"], x["n4"], x["n5"])
@@ -99,7 +99,7 @@ Coordinator Election Alive
 Replicate ReplicateAck Vouch Vouched Claim Granted Deposed Request Reply"""
 
 
-def test_what_stands_in_one_picture_is_told_apart() -> None:
+def test_roles_and_messages_that_appear_together_look_different() -> None:
     """Roles and types of messages of one cluster each, as the labs show them."""
     for line in ROLES_TOGETHER.splitlines():
         looks = [role_style(role) for role in line.split()]

@@ -52,7 +52,7 @@ def quicken():
 
 quicken()
 """
-ANEW = """
+RESET_CODE = """
 import sys
 if "ipywidgets" in sys.modules:  # what they show ends with a kernel, too
     sys.modules["ipywidgets"].Widget.close_all()
@@ -90,13 +90,13 @@ class Learner:
         self.lab, self._client = source.stem[:2], client
         notebook = nbformat.read(source, as_version=4)
         self.cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
-        self.troubles: list[str] = []
+        self.problems: list[str] = []
 
     def begin(self, how: str) -> None:
         """Clear the kernel, as after a restart; `how` names the wrong order that follows."""
         self.how = how
         sys.stderr.write(f"{self.lab}: {how} ...\n")
-        execute(self._client, nbformat.v4.new_code_cell(ANEW))
+        execute(self._client, nbformat.v4.new_code_cell(RESET_CODE))
 
     def run(self, place: int) -> str | None:
         """Run a cell; returns its error as one sentence, or None if it worked."""
@@ -152,10 +152,10 @@ class Learner:
     def _note(self, place: int, trouble: str) -> None:
         beginning = self.cells[place].source.strip().partition("\n")[0][:60]
         trouble = re.sub(r"\x1b\[[\d;]*m", "", trouble)
-        self.troubles.append(f"{self.lab}, {self.how}, `{beginning}`: {trouble[:400]}")
+        self.problems.append(f"{self.lab}, {self.how}, `{beginning}`: {trouble[:400]}")
 
 
-def stray(lab: str, client: NotebookClient, folder: Path) -> list[str]:
+def run_out_of_order(lab: str, client: NotebookClient, folder: Path) -> list[str]:
     """Run a lab in several wrong orders; returns the troubles."""
     learner = Learner(lab, client, folder)
     last = len(learner.cells)
@@ -173,7 +173,7 @@ def stray(lab: str, client: NotebookClient, folder: Path) -> list[str]:
         learner.begin("after a restart")
         learner.run_with_help(place)
         learner.run_with_help(place + 1)
-    return list(dict.fromkeys(learner.troubles))
+    return list(dict.fromkeys(learner.problems))
 
 
 def main() -> int:
@@ -186,7 +186,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder, kernel(options.engine, Path(folder)) as client:
         for lab in options.labs:
             begun = time.monotonic()
-            found = stray(lab, client, Path(folder))
+            found = run_out_of_order(lab, client, Path(folder))
             troubles += len(found)
             found.append(f"{lab}: {len(found)} found in {time.monotonic() - begun:.0f} s")
             sys.stdout.write("\n".join([*found, ""]))

@@ -32,7 +32,7 @@ def with_final_read(text: str) -> str:
     return text.replace(":f :read", ":final? true, :f :read")
 
 
-JUDGED = [
+CASES = [
     (with_final_read(COUNTED), "--model counter --check final-reads", 0, "converged: 1 final read"),
     (with_final_read(LOST), "--model set --check final-reads", 1, "missing 1 acknowledged element"),
     (STALE, "--model register", 1, "not linearizable: 1 Read() returned 1 "),
@@ -61,19 +61,19 @@ JUDGED = [
 ]
 
 
-def judge(text: str, options: str, tmp_path: Path) -> int:
+def run_check(text: str, options: str, tmp_path: Path) -> int:
     file = tmp_path / "history.edn"
     file.write_text(text, encoding="utf-8")
     return cli.main(["judge", str(file), *options.split()])
 
 
-def said(text: str) -> str:
+def unwrapped(text: str) -> str:
     """The printed text without line breaks, which depend on the width of the terminal."""
     return " ".join(text.split())
 
 
-@pytest.mark.parametrize(("text", "options", "code", "words"), JUDGED)
-def test_every_judge_has_its_say(
+@pytest.mark.parametrize(("text", "options", "code", "words"), CASES)
+def test_every_check_prints_its_verdict(
     text: str,
     options: str,
     code: int,
@@ -81,15 +81,15 @@ def test_every_judge_has_its_say(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    assert judge(text, options, tmp_path) == code
-    assert words in said(capsys.readouterr().out)
+    assert run_check(text, options, tmp_path) == code
+    assert words in unwrapped(capsys.readouterr().out)
 
 
-def test_every_judge_is_shown_a_good_and_a_bad_history() -> None:
+def test_every_check_is_tested_with_a_valid_and_an_invalid_history() -> None:
     for name in CHECKS:
         codes = {
             code
-            for _, options, code, _ in JUDGED
+            for _, options, code, _ in CASES
             if f"--check {name}" in options or (name == "linearizable" and "--check" not in options)
         }
         assert 1 in codes, name
@@ -111,17 +111,17 @@ def test_every_judge_is_shown_a_good_and_a_bad_history() -> None:
         ("--model set", "'write', which the set model doesn't have"),
     ],
 )
-def test_misuse_is_a_sentence_and_exit_2(
+def test_misuse_gives_an_error_message_and_exit_2(
     options: str, words: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert judge(STALE, options, tmp_path) == 2
+    assert run_check(STALE, options, tmp_path) == 2
     told = capsys.readouterr().err
-    assert words in said(told)
+    assert words in unwrapped(told)
     assert "Traceback" not in told
 
 
 @pytest.mark.parametrize("check", ["linearizable", "sequential"])
-def test_an_interrupted_judgement_keeps_what_it_found_and_exits_2(
+def test_an_interrupted_check_keeps_partial_results_and_exits_2(
     check: str,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -137,19 +137,19 @@ def test_an_interrupted_judgement_keeps_what_it_found_and_exits_2(
 
     model = reader.MODELS["register"]._replace(spec=Weary())
     monkeypatch.setitem(reader.MODELS, "register", model)
-    assert judge(STALE, f"--model register --check {check}", tmp_path) == 2
-    told = said(capsys.readouterr().out)
+    assert run_check(STALE, f"--model register --check {check}", tmp_path) == 2
+    told = unwrapped(capsys.readouterr().out)
     assert "unknown: the check was interrupted." in told
     assert "an order explains 1 of 3 responses" in told
     assert "Let it run longer" in told
 
 
-def test_the_picture_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_svg_chart_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     picture = tmp_path / "verdict.svg"
-    assert judge(STALE, f"--model register --svg {picture}", tmp_path) == 1
+    assert run_check(STALE, f"--model register --svg {picture}", tmp_path) == 1
     assert picture.read_text(encoding="utf-8").startswith("<svg")
     assert "The diagram is in" in capsys.readouterr().out
-    assert judge(STALE, f"--model register --svg {tmp_path / 'no' / 'x.svg'}", tmp_path) == 2
+    assert run_check(STALE, f"--model register --svg {tmp_path / 'no' / 'x.svg'}", tmp_path) == 2
 
 
 READ_EMPTY = edn((0, "get", ["x", None], ["x", ""]))
@@ -172,18 +172,18 @@ HAD_FIVE = edn((0, "add", 1, 1), (0, "read", None, 6))
         (edn((0, "release", None, None)), "--model mutex", '"held"'),
     ],
 )
-def test_a_history_that_did_not_begin_empty_is_told_how_to_say_so(
+def test_a_nonempty_initial_state_gets_a_hint_about_the_initial_option(
     text: str, options: str, initial: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert judge(text, options, tmp_path) == 1
-    told = said(capsys.readouterr().out)
+    assert run_check(text, options, tmp_path) == 1
+    told = unwrapped(capsys.readouterr().out)
     assert f"before recording began, add --initial '{initial}'" in told
     for known in (initial, "unknown"):
-        assert judge(text, f"{options} --initial {known}", tmp_path) == 0
+        assert run_check(text, f"{options} --initial {known}", tmp_path) == 0
 
 
 @pytest.mark.parametrize("error", [MemoryError(), KeyError("x"), RecursionError()])
-def test_only_a_verdict_ends_with_1(
+def test_only_a_violation_exits_with_1(
     error: Exception,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
@@ -193,18 +193,18 @@ def test_only_a_verdict_ends_with_1(
         raise error
 
     monkeypatch.setattr("clusterlab.histories.checks.check_file", fail)
-    assert judge(OWN, "--model register", tmp_path) == 3
+    assert run_check(OWN, "--model register", tmp_path) == 3
     told = capsys.readouterr().err
     assert told.count("\n") == 1
     assert "Traceback" not in told
 
 
-def test_more_than_fits_is_refused_at_once(
+def test_an_oversized_history_is_refused_immediately(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("clusterlab.histories.checks.SET_MAX", 1)
-    assert judge(ADDED, "--model set", tmp_path) == 2
-    assert "use --check set, or a shorter history" in said(capsys.readouterr().err)
+    assert run_check(ADDED, "--model set", tmp_path) == 2
+    assert "use --check set, or a shorter history" in unwrapped(capsys.readouterr().err)
     monkeypatch.setattr("clusterlab.histories.sequential.OPERATIONS_MAX", 1)
-    assert judge(STALE, "--model register --check sequential", tmp_path) == 2
-    assert "Check a shorter history" in said(capsys.readouterr().out)
+    assert run_check(STALE, "--model register --check sequential", tmp_path) == 2
+    assert "Check a shorter history" in unwrapped(capsys.readouterr().out)

@@ -25,7 +25,7 @@ def write_lab(folder: Path, code: str) -> Path:
     return folder
 
 
-def in_large(page: Page, selector: str) -> Locator:
+def large_view_control(page: Page, selector: str) -> Locator:
     """A control of the large picture; the small one in the corner has the same controls."""
     return page.locator(f"{LARGE} {selector}")
 
@@ -46,22 +46,22 @@ def choose_theme(page: Page, scheme: str) -> None:
     expect(page.locator("body")).to_have_attribute("data-jp-theme-light", light)
 
 
-class Picture:
+class ViewControls:
     """The newest picture in a page, with its controls."""
 
     def __init__(self, page: Page) -> None:
         self.page = page
 
     @classmethod
-    def of(cls, page: Page, code: str) -> Picture:
+    def of(cls, page: Page, code: str) -> ViewControls:
         """Run a cell that shows a picture, and scroll to it."""
         shown = add_cell(page, code).locator(".cl-node, .cl-placeholder").first
         shown.wait_for()  # five processes start, perhaps among many
         picture = cls(page)
-        picture.look()
+        picture.scroll_into_view()
         return picture
 
-    def look(self) -> None:
+    def scroll_into_view(self) -> None:
         """Scroll to the picture, since a notebook draws only what is near the window."""
         self.root.scroll_into_view_if_needed()
         self.wait_for("view.width > 0 && view.clock")
@@ -101,7 +101,7 @@ class Picture:
         center = sum(points.values()) / len(points)
         return sorted(points, key=lambda name: cmath.phase(points[name] - center))
 
-    def cut_off(self, group: Iterable[str]) -> None:
+    def isolate_by_line(self, group: Iterable[str]) -> None:
         """Cut the network with the mouse, between neighbours on the ring and all others."""
         self["[data-tool=cut]"].click()
         self.wait_for("view.stage.moves.size === 0")

@@ -7,7 +7,7 @@ from plotly.offline import get_plotlyjs
 from clusterlab.views.charts.chart import MIME
 from clusterlab.views.page import script, style
 from tests.browser import browser
-from tests.views.pictures import FOLDER
+from tests.views.state_screenshots import FOLDER
 
 PAGE = '<body style="font: 14px sans-serif; --jp-content-font-color1: #111"><div id="figure"></div>'
 RENDER = """async ([script, state]) => {
