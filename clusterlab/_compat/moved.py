@@ -515,6 +515,19 @@ MOVED = {
     "lessons.questions": "notebook.questions",
     "lessons.release": "_authoring.release",
     "lessons.zoo": "_authoring.zoo",
+    "course.lab_09_split_brain.exercises:COMPLETE": "course.lab_09_split_brain.exercises"
+    ":NOTHING_IS_LOST",
+    "course.lab_09_split_brain.exercises:DISPUTED": "course.lab_09_split_brain.exercises"
+    ":BOTH_CLAIM",
+    "course.lab_09_split_brain.exercises:FENCE": "course.lab_09_split_brain.exercises:FENCING_TOKEN",
+    "course.lab_09_split_brain.exercises:trio": "course.lab_09_split_brain.exercises"
+    ":pair_with_witness",
+    "course.lab_12_cap.exercises:KEPT": "course.lab_12_cap.exercises:NO_WRITE_IS_LOST",
+    "course.lab_12_cap.exercises:LATER": "course.lab_12_cap.exercises:AFTER_A_AND_B",
+    "course.lab_12_cap.histories:JUDGES": "course.lab_12_cap.histories:CHECKERS",
+    "course.lab_15_raft_election.exercises:ELECTIONS": "course.lab_15_raft_election.exercises"
+    ":ELECTION_PROPERTIES",
+    "course.lab_15_raft_election.exercises:IDLE": "course.lab_15_raft_election.exercises:IDLE_HINT",
     "experiments.base:RAN_TO_ITS_END": "experiments.base:RUN_COMPLETED",
     "experiments.base:nobody": "experiments.base:ignore_progress",
     "experiments.cap.comparison:CapDial": "experiments.cap.comparison:CapComparison",

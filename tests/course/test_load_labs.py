@@ -1,4 +1,4 @@
-"""What labs 01, 04, 06, 07, 19 and 23 say of load, detection and operation, over many seeds."""
+"""The claims of labs 01, 04, 06, 07, 19 and 23 hold for many seeds."""
 
 import pytest
 
@@ -28,7 +28,7 @@ from clusterlab.protocols.monitoring.collector import Collector
 from tests.effort import scaled
 
 
-def searched(victim, seed, **options):
+def run_searches(victim, seed, **options):
     """A run of scatter-gather search with four workers, one of which may be dead."""
     cluster = Cluster(scatter_gather(4, (60, 120), **options), engine="sim", seed=seed)
     cluster.add_client(Users("users", to=("leader",), per_s=10))
@@ -42,14 +42,14 @@ def searched(victim, seed, **options):
     ("victim", "options", "seen"),
     [("n2", {}, 2), ("n4", {"deadline_ms": 200}, 0), ("leader", {}, None), (None, {}, None)],
 )
-def test_a_death_is_judged_by_what_users_got_and_only_if_a_worker_died(victim, options, seen):
+def test_a_worker_crash_is_observed_from_what_users_got(victim, options, seen):
     question = questions()["01/worker-dies"]
     seeds = range(scaled(20))
-    assert {question.seen(searched(victim, seed, **options)) for seed in seeds} == {seen}
+    assert {question.seen(run_searches(victim, seed, **options)) for seed in seeds} == {seen}
 
 
 @pytest.mark.parametrize(("victims", "seen"), [((), None), (("n4",), 1), (("n1", "lb"), 2)])
-def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
+def test_requests_fail_until_the_balancer_detects_a_crashed_server(victims, seen):
     question = questions()["06/server-crash"]
     for seed in range(scaled(10)):
         nodes = behind_balancer(servers=5, service_ms=(20, 60), balancer={"check_ms": 500})
@@ -63,7 +63,7 @@ def test_a_dead_server_is_felt_until_the_balancer_has_noticed(victims, seen):
 
 
 @pytest.mark.parametrize(("per_s", "budget"), [(20, None), (35, None), (40, None), (40, 0.1)])
-def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per_s, budget):
+def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget(per_s, budget):
     question = questions()["23/after-restart"]
     for seed in range(scaled(10)):
         nodes = behind_balancer(
@@ -95,7 +95,7 @@ def test_five_seconds_away_end_if_there_is_a_reserve_or_a_budget_for_retries(per
         (AdmissionControl, {"deadline_ms": 1_100}, 0.0, 0.1),
     ],
 )
-def test_too_many_are_served_too_late_unless_some_are_refused(server, options, least, most):
+def test_an_overloaded_server_misses_deadlines_unless_it_sheds_load(server, options, least, most):
     for seed in range(scaled(10)):
         network = Network(delay_ms=(0.5, 1.5))
         node = server("n1", service_ms=(5, 15), **options)
@@ -112,7 +112,7 @@ def test_too_many_are_served_too_late_unless_some_are_refused(server, options, l
     ("pieces", "copies", "least_s", "most_s"),
     [(5, False, 8, 12.5), (20, False, 2.1, 3.1), (20, True, 1.2, 1.6), (100, False, 1.2, 1.8)],
 )
-def test_small_pieces_and_copies_help_against_a_worker_that_is_ten_times_slower(
+def test_small_pieces_and_backup_tasks_mitigate_a_straggler(
     pieces: int, copies: bool, least_s: float, most_s: float
 ) -> None:
     options = {"word_ms": (4, 6), "speeds": (0.1,), "pieces": pieces, "backup_tasks": copies}
@@ -129,7 +129,7 @@ def test_small_pieces_and_copies_help_against_a_worker_that_is_ten_times_slower(
 @pytest.mark.parametrize(
     ("killed", "paused", "seen"), [("n3", "n1", 1), ("n1", "n5", 1), ("n3", None, None)]
 )
-def test_a_node_that_was_stopped_looks_dead(killed, paused, seen):
+def test_a_paused_node_looks_crashed(killed, paused, seen):
     question = questions()["04/slow-or-dead"]
     for seed in range(scaled(20)):
         cluster = Cluster(HeartbeatDetector.group(5), engine="sim", seed=seed)
@@ -141,7 +141,7 @@ def test_a_node_that_was_stopped_looks_dead(killed, paused, seen):
         assert question.seen(cluster) == seen
 
 
-def test_a_detector_that_learns_makes_most_of_its_mistakes_at_the_beginning():
+def test_an_adaptive_detector_has_most_of_its_false_positives_early():
     for seed in range(3):
 
         def mine():
@@ -154,7 +154,7 @@ def test_a_detector_that_learns_makes_most_of_its_mistakes_at_the_beginning():
         assert 280 < run.detection_ms < 420, "a place in the middle of the curve"
 
 
-def test_five_who_tell_all_others_five_times_a_second_send_a_hundred_messages():
+def test_five_nodes_send_a_hundred_heartbeats_per_second():
     def five():
         return HeartbeatDetector.group(5, heartbeat_ms=200, timeout_ms=1_000)
 
@@ -162,7 +162,7 @@ def test_five_who_tell_all_others_five_times_a_second_send_a_hundred_messages():
     assert outcome.figures["five"] == {"messages a second": 100, "by each member": 20}
 
 
-def test_a_detector_that_is_not_written_yet_finds_a_death_after_an_unknown_time():
+def test_an_unfinished_detector_has_no_detection_time():
     class Blind(HeartbeatDetector):
         def on_heartbeat_timeout(self, t):
             pass
@@ -174,7 +174,7 @@ def test_a_detector_that_is_not_written_yet_finds_a_death_after_an_unknown_time(
 RIGHT = {name: truth for name, (_, truth, _) in SCENARIOS.items()}
 
 
-def open_shop(seed: int, per_s: float) -> Cluster:
+def start_shop(seed: int, per_s: float) -> Cluster:
     nodes = behind_balancer(servers=3, service_ms=(20, 60), balancer={"check_ms": 500})
     cluster = Cluster(nodes, engine="sim", seed=seed, network=Network(delay_ms=(10, 20)))
     cluster.add_client(Users("users", to=("lb",), per_s=per_s))
@@ -185,7 +185,7 @@ def open_shop(seed: int, per_s: float) -> Cluster:
 def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool) -> None:
     question = questions()["19/restarts"]
     for seed in range(5):
-        shop = open_shop(seed, per_s=30)
+        shop = start_shop(seed, per_s=30)
         shop.run(1_000)
         assert question.seen(shop) is None
         for server in ("n1", "n2", "n3"):
@@ -209,14 +209,12 @@ def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool
         ([(2, 1), (2, 2), (2, 1), (1, 1)], False),
     ],
 )
-def test_there_is_a_way_back_that_nobody_notices(
-    plan: list[tuple[int, int]], is_noticed: bool
-) -> None:
+def test_a_rollback_can_avoid_all_errors(plan: list[tuple[int, int]], is_noticed: bool) -> None:
     outcome = run_experiment("version-skew", engine="sim", plan=plan, seed=2, say=None)
     assert outcome.ok is not is_noticed
 
 
-def test_right_alarms_are_right_in_any_nights() -> None:
+def test_correct_alert_rules_pass_on_every_seed() -> None:
     for seed in range(100, 106):
         measured = generate_nights(seed)
         for alarm in (Alarm, *answers("19/alarm")[0]):
@@ -225,7 +223,7 @@ def test_right_alarms_are_right_in_any_nights() -> None:
             assert not rung.false, (seed, alarm)
 
 
-def test_the_faults_are_found_and_a_wrong_guess_is_answered_from_the_logs() -> None:
+def test_the_faults_are_diagnosed_and_a_wrong_label_is_refuted_from_the_logs() -> None:
     assert check_exercise("19/faults") is LOGS
     assert check_exercise("19/faults", RIGHT).ok
     well = check_exercise("19/faults", {**RIGHT, "C": "n1 is slow"})
@@ -243,14 +241,14 @@ def test_the_fault_labels_of_earlier_releases_are_still_accepted() -> None:
     assert not check_exercise("19/faults", {**RIGHT, "C": "n5 answers errors"}).ok
 
 
-def test_a_fault_is_understood_however_it_is_typed_and_a_misspelt_one_is_answered_briefly() -> None:
+def test_fault_labels_ignore_case_and_spacing_and_a_typo_gets_a_suggestion() -> None:
     assert check_exercise("19/faults", {**RIGHT, "A": " N4  crashes "}).ok
     with pytest.raises(ScenarioError, match="Did you mean n4 crashes") as raised:
         check_exercise("19/faults", {"A": "n4 crashed"})
     assert len(str(raised.value)) < 200
 
 
-def test_nothing_found_is_a_no_and_a_forgotten_self_is_named() -> None:
+def test_returning_none_counts_as_false_and_a_missing_self_is_reported() -> None:
     class Finds(Collector):
         def is_ready(self, line):
             own = [one for one in self.merged if one.node == line.node]

@@ -1,4 +1,4 @@
-"""What labs 03, 11, 13 and 18 say of stores and payments, over many seeds."""
+"""The claims of labs 03, 11, 13 and 18 hold for many seeds."""
 
 import statistics
 from collections import Counter
@@ -40,7 +40,7 @@ NETWORK = Network(delay_ms=(10, 30))
 @pytest.mark.parametrize(
     ("dead", "seen"), [((), None), (("asked",), 1), (("n2",), 1), (("n1", "n2", "n3"), 2)]
 )
-def test_writes_go_on_after_a_death_and_not_after_three(dead, seen):
+def test_writes_continue_after_one_crash_but_not_after_three(dead, seen):
     question = questions()["11/coordinator-crash"]
     for seed in range(scaled(20)):
         shop = Cluster(QuorumStore.group(5), engine="sim", seed=seed, network=NETWORK)
@@ -56,9 +56,7 @@ def test_writes_go_on_after_a_death_and_not_after_three(dead, seen):
 
 
 @pytest.mark.parametrize(("sloppy", "seen", "afterwards"), [(True, 1, "fish"), (False, 0, "soup")])
-def test_a_sloppy_quorum_answers_misses_the_other_and_hints_bring_the_write_home(
-    sloppy, seen, afterwards
-):
+def test_a_sloppy_quorum_read_misses_a_write_until_hinted_handoff(sloppy, seen, afterwards):
     question = questions()["11/sloppy"]
     for seed in range(scaled(20)):
         canteen = Cluster(
@@ -82,7 +80,7 @@ def test_a_sloppy_quorum_answers_misses_the_other_and_hints_bring_the_write_home
 
 
 @pytest.mark.parametrize(("r", "w"), [(1, 1), (1, 2)])
-def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
+def test_the_rate_of_stale_reads_matches_the_network_delays(r, w):
     """The model of Bailis et al. 2012, section 5.1: write, acknowledgement, read, answer."""
     random = Random(1)
 
@@ -101,7 +99,7 @@ def test_old_reads_are_as_frequent_as_the_delays_say(r, w):
 
 
 @pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
-def test_hash_trees_send_little_where_little_differs(differ, seen):
+def test_merkle_trees_send_little_data_when_few_keys_differ(differ, seen):
     trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, say=None)
     assert trees.ok
     assert questions()["11/missed"].seen(trees) == seen
@@ -111,7 +109,7 @@ FIVE = ("n1", "n2", "n3", "n4", "n5")
 SIX = (*FIVE, "n6")
 
 
-def open_store(seed):
+def start_store(seed):
     """The sharded store of the notebook, after 500 ms."""
     servers = SlotServer.group(4, serving=3)
     store = Cluster(servers, engine="sim", seed=seed, network=Network(delay_ms=(10, 30)))
@@ -123,21 +121,21 @@ def open_store(seed):
 
 
 @pytest.mark.parametrize(("dead", "seen"), [("n1", 1), ("n2", 1), ("n3", 1), ("n4", None)])
-def test_only_those_wait_whose_keys_are_on_the_dead_server(dead, seen):
+def test_only_users_with_keys_on_the_crashed_server_are_blocked(dead, seen):
     for seed in range(5):
-        store = open_store(seed)
+        store = start_store(seed)
         assert questions()["18/server-crash"].seen(store) is None
         store.kill(dead)
         store.run(1_500)
         assert questions()["18/server-crash"].seen(store) == seen
 
 
-def test_one_user_waits_for_a_dead_mover_and_nothing_is_lost():
+def test_a_crashed_mover_blocks_one_user_and_loses_nothing():
     plan = rebalancing_moves(SlotServer.group(4, serving=3))
     assert {move.slot for move in plan} == {0, 4, 8}
     assert {user: slot_of(user, 12) for user in USERS} == USERS
     for seed in range(5):
-        store = open_store(seed)
+        store = start_store(seed)
         store.add_client(Mover("mover", plan=plan, copy_ms=2000))
         store.run(300 + 1_200 * seed)
         assert questions()["18/mover-dies"].seen(store) is None
@@ -149,7 +147,7 @@ def test_one_user_waits_for_a_dead_mover_and_nothing_is_lost():
         assert check_linearizability(store.history, KeyValue()).ok
 
 
-def test_slots_move_a_sixth_of_the_keys_and_keep_the_shares_equal():
+def test_rebalancing_moves_a_sixth_of_the_keys_and_stays_balanced():
     keys = [f"user {number}" for number in range(10_000)]
     five = {slot: FIVE[slot * 5 // 1024] for slot in range(1024)}
     six = Planner("planner").plan(five, SIX)
@@ -168,7 +166,7 @@ def rows(name, seed=0, **options):
     return run_experiment(name, engine="sim", seed=seed, say=None, **options).table.rows
 
 
-def test_a_rule_that_fails_says_so_although_its_row_is_missing(capsys):
+def test_a_merge_function_that_raises_is_reported_although_its_row_is_missing(capsys):
     class Misspelt(PlainNumber):
         def merge_values(self, mine, theirs):
             return mien + theirs  # noqa: F821 - that is what is wrong
@@ -178,7 +176,7 @@ def test_a_rule_that_fails_says_so_although_its_row_is_missing(capsys):
 
 
 @pytest.mark.parametrize(("law", "seen"), [("idempotent", 1), ("commutative", None)])
-def test_each_law_has_a_shortest_run_that_breaks_it(law, seen):
+def test_each_merge_law_has_a_counterexample(law, seen):
     search = run_experiment("counting-likes", engine="check", law=law, say=None)
     assert search.ok
     assert questions()["13/sum"].seen(search) == seen
@@ -196,7 +194,7 @@ def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
     ("west", "east", "left", "sent_away"),
     [(8, 4, (-2, 1), 3), (7, 2, (1, 3), 2), (5, 5, (0, 0), 0)],
 )
-def test_a_divided_stock_sends_people_away_and_sells_nothing_twice(west, east, left, sent_away):
+def test_escrow_rejects_some_sales_and_never_oversells(west, east, left, sent_away):
     for seed in range(5):
         sale = run_experiment(
             "last-tickets", engine="sim", seed=seed, say=None, west=west, east=east
@@ -219,7 +217,7 @@ def one_link(seed: int, **link: float) -> Cluster:
     return cluster
 
 
-def test_one_request_is_made_never_once_or_twice_on_a_bad_link() -> None:
+def test_a_lossy_link_executes_a_request_zero_one_or_two_times() -> None:
     question = questions()["03/one-link"]
     for seed in SEEDS:
         bad = one_link(seed, loss=0.2, duplicate=0.2, reorder=0.4)
@@ -231,7 +229,7 @@ def test_one_request_is_made_never_once_or_twice_on_a_bad_link() -> None:
 
 
 @pytest.mark.parametrize(("bank", "seen"), [(Bank, 2), (IdempotentBank, 1)])
-def test_who_asks_again_pays_twice_unless_the_bank_recognises_it(bank: type[Bank], seen: int):
+def test_a_retry_charges_twice_unless_the_bank_deduplicates(bank: type[Bank], seen: int):
     question = questions()["03/retries"]
     for seed in SEEDS:
         network = Network(delay_ms=(10, 30), loss=0.2)
@@ -243,7 +241,7 @@ def test_who_asks_again_pays_twice_unless_the_bank_recognises_it(bank: type[Bank
         assert (cluster.state("bank")["taken"]["shop"] == 200) == (seen == 1)
 
 
-def test_a_click_between_the_two_writes_makes_a_payment_twice() -> None:
+def test_a_crash_between_the_two_writes_duplicates_a_payment() -> None:
     for after_ms in range(2_600, 4_400, 200):  # between the two writes
         bank = MoneyFirst("bank", write_ms=2_000)
         cluster = Cluster([bank], engine="sim", network=Network(delay_ms=(60, 120)))

@@ -1,4 +1,4 @@
-"""Lab 02: what its questions see in runs of many seeds, and what judges its clocks."""
+"""Lab 02: its predictions hold for many seeds, and its properties detect wrong clocks."""
 
 from random import Random
 
@@ -45,7 +45,9 @@ def two_writes(store, seed, *, ahead_ms, pause_ms):
         ("02/both-safe", LamportStore, 0, 100, None),
     ],
 )
-def test_what_two_writes_show_whatever_the_seed(name, store, ahead_ms, pause_ms, seen):
+def test_the_outcome_of_two_writes_is_the_same_for_every_seed(
+    name, store, ahead_ms, pause_ms, seen
+):
     question = questions()[name]
     for seed in range(scaled(10)):
         cluster = two_writes(store, seed, ahead_ms=ahead_ms, pause_ms=pause_ms)
@@ -53,7 +55,7 @@ def test_what_two_writes_show_whatever_the_seed(name, store, ahead_ms, pause_ms,
 
 
 @pytest.mark.parametrize(("every_ms", "seen"), [((10, 30), {1}), ((500, 900), {0, 2})])
-def test_a_snapshot_is_right_and_a_sum_of_balances_only_where_little_moves(every_ms, seen):
+def test_a_snapshot_gives_the_correct_total_and_separate_reads_need_low_traffic(every_ms, seen):
     question = questions()["02/bank"]
     for seed in range(scaled(10)):
         nodes = Account.group(3, every_ms=every_ms)
@@ -68,7 +70,7 @@ def test_a_snapshot_is_right_and_a_sum_of_balances_only_where_little_moves(every
         assert question.seen(bank) in seen
 
 
-def test_a_hybrid_clock_is_judged_by_the_write_that_it_hears_of_however_late_it_comes():
+def test_the_hybrid_clock_experiment_handles_a_delayed_write():
     experiment = HybridClock()
     cluster = Cluster(experiment.nodes(), engine="sim", network=experiment.network)
     cluster.run(1_900)  # the longest time that live nodes take to start
@@ -76,7 +78,7 @@ def test_a_hybrid_clock_is_judged_by_the_write_that_it_hears_of_however_late_it_
     assert all(check.ok for check in checks)
 
 
-def test_before_is_a_way_along_machines_and_messages():
+def test_happens_before_follows_process_order_and_messages():
     def one(node, what, value):
         return Happened(node, what, value, 0)
 
@@ -92,7 +94,7 @@ def test_before_is_a_way_along_machines_and_messages():
 
 
 @pytest.mark.slow
-def test_a_clock_in_memory_runs_backwards_after_a_crash_and_the_story_says_what_is_forgotten():
+def test_a_volatile_clock_goes_backward_after_a_crash_and_the_feedback_says_why():
     class InMemory(LamportStore):
         count: int = volatile(0)
 

@@ -1,4 +1,4 @@
-"""Experiments on load hold for what they are about, and for nothing else."""
+"""Charting the runs of a load experiment, and timing its faults."""
 
 from collections.abc import Sequence
 
@@ -7,7 +7,7 @@ from clusterlab.experiments.load_balancing.health import HealthChecksEjectAll
 from clusterlab.experiments.load_balancing.service import ServiceRun
 
 
-def test_the_runs_of_a_series_can_be_drawn_side_by_side() -> None:
+def test_the_runs_of_a_series_can_be_charted_together() -> None:
     from clusterlab.views import charts
 
     outcome = Sinkhole().run(seed=1)
@@ -16,7 +16,7 @@ def test_the_runs_of_a_series_can_be_drawn_side_by_side() -> None:
     assert outcome.table.column("requests")
 
 
-def test_a_fault_that_strikes_late_as_on_a_busy_machine_is_counted_from_then_on() -> None:
+def test_a_late_fault_is_measured_from_when_it_took_effect() -> None:
     class Late(HealthChecksEjectAll):
         def parts(self) -> Sequence[ServiceRun]:
             runs = super().parts()

@@ -52,7 +52,7 @@ from clusterlab.protocols.systems.cassandra import CassandraNode
 from clusterlab.protocols.systems.controller import Controller
 from clusterlab.protocols.systems.ecs import EcsScheduler
 from clusterlab.protocols.systems.mongodb import ReplicaSetMember
-from tests.protocols import test_wrong_servers as wrong
+from tests.protocols import test_buggy_servers as wrong
 
 
 class TrustsClocks(Leased):

@@ -1,6 +1,6 @@
 """Test single nodes step by step: hand a node an event, and look at its effects.
 
-The classes under test stand here under one name each, so that `test_wrong_servers.py` can put a
+The classes under test stand here under one name each, so that `test_buggy_servers.py` can put a
 wrong one in its place and see the tests fail.
 """
 

@@ -24,7 +24,7 @@ from tests.effort import scaled
 TEXT = "Many machines do one job, and each of them does a piece of it. " * 20
 
 
-def storm(seed: int) -> Simulation:
+def run_with_faults(seed: int) -> Simulation:
     """Run a job with random worker and network faults that eventually stop."""
     random = Random(seed)
     options = {"pieces": random.choice((3, 12, 30)), "backup_tasks": random.random() < 0.5}
@@ -50,7 +50,7 @@ def storm(seed: int) -> Simulation:
 
 @pytest.mark.parametrize("seed", range(scaled(40)))
 def test_jobs_finish_and_count_each_word_once_after_random_faults(seed: int) -> None:
-    cluster = storm(seed)
+    cluster = run_with_faults(seed)
     before = len(cluster.history.ok())
     cluster.run(10_000)
     answers = cluster.history.ok()
@@ -112,7 +112,7 @@ def test_a_ring_takes_two_steps_per_other_member() -> None:
 
 
 @pytest.mark.parametrize(("kind", "steps"), [(Star, 2), (Tree, 6), (Ring, 14)])
-def test_messages_in_a_row(kind: type[Member], steps: int) -> None:
+def test_the_sequential_message_count_of_each_algorithm(kind: type[Member], steps: int) -> None:
     assert count_sequential_messages(kind, 8) == steps
 
 

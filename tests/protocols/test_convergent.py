@@ -117,7 +117,7 @@ def test_reads_return_the_items_and_invalid_operations_are_refused() -> None:
 # --- which of two writes is the later one ---
 
 
-def test_a_burst_of_writes_is_waited_for_to_the_last() -> None:
+def test_settling_waits_for_the_last_of_a_burst_of_writes() -> None:
     """Each gets a later time than the one before, so the last is ahead of the clock."""
     cluster = Simulation(CommitWaitStore.group(2))
     error_ms = CommitWaitStore.uncertainty_ms

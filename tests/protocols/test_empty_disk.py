@@ -1,4 +1,4 @@
-"""A server that comes back with an empty disk is filled again, while its leader goes on.
+"""A server that restarts with an empty disk catches up while the leader keeps serving.
 
 Whatever remembers what its peers have must be able to forget it. A new protocol joins with a line
 in SERVERS.
@@ -73,7 +73,7 @@ def lose_disk(sim: Simulation, server: str) -> None:
 
 
 @pytest.mark.parametrize("name", SERVERS)
-def test_a_server_with_an_empty_disk_is_filled_and_counts_again(name: str) -> None:
+def test_a_server_with_an_empty_disk_catches_up_and_counts_toward_the_quorum(name: str) -> None:
     """Its leader goes on all the time; then another dies, and the rest go on."""
     sim, first = with_writes(name)
     others = [one for one in sim.servers if one[0] == "n" and one != first and held(sim, one)]
@@ -93,7 +93,7 @@ WITHOUT_A_WORD_OF_OTHERS = {"primary-backup", "asynchronous", "convergent"}
 
 
 @pytest.mark.parametrize("name", [name for name in SERVERS if name not in WITHOUT_A_WORD_OF_OTHERS])
-def test_who_served_and_lost_its_disk_does_not_serve_without_what_others_have(name: str) -> None:
+def test_a_primary_that_lost_its_disk_does_not_serve_without_the_others_data(name: str) -> None:
     sim, first = with_writes(name)
     lose_disk(sim, first)
     sim.put("after", "a loss")
@@ -102,7 +102,9 @@ def test_who_served_and_lost_its_disk_does_not_serve_without_what_others_have(na
 
 @pytest.mark.parametrize("wait_ms", [0, 1_000])
 @pytest.mark.parametrize("name", ["quorums-vector", "convergent"])
-def test_who_has_lost_its_count_of_writes_does_not_write_the_past(name: str, wait_ms: int) -> None:
+def test_a_replica_that_lost_its_write_counter_does_not_reuse_old_versions(
+    name: str, wait_ms: int
+) -> None:
     """Vectors tell by these counts which of two versions has seen the other.
 
     It may write before anybody has told it what it had, so it cannot learn its count from others.
@@ -119,7 +121,7 @@ def test_who_has_lost_its_count_of_writes_does_not_write_the_past(name: str, wai
 
 
 @pytest.mark.parametrize(("name", "manager"), [("replicated-log", "m"), ("view-service", "v")])
-def test_who_names_the_leader_may_die_and_come_back_with_its_disk(name: str, manager: str) -> None:
+def test_the_manager_can_crash_and_restart_with_its_disk(name: str, manager: str) -> None:
     sim, first = with_writes(name)
     sim.kill(manager)
     sim.run(500)

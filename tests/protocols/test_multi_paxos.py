@@ -147,7 +147,9 @@ def test_phase_1_covers_all_slots_not_known_to_be_chosen() -> None:
         (Accept(THIRD, 3, (Y, Y, Y), 0), Accepted(THIRD, 3), "x-yzy"),
     ],
 )
-def test_an_acceptor(message: Message, answer: Message, values: str, crashes: bool) -> None:
+def test_an_acceptor_promises_and_accepts_for_all_slots(
+    message: Message, answer: Message, values: str, crashes: bool
+) -> None:
     """It must remember this information even if it fails and then restarts (2.2)."""
     bench = replica().receive("n2", Accept(FIRST, 1, (X,), 0), Accept(FIRST, 3, (X,), 0))
     bench.receive("n2", Learn(4, (Z,), 4)).receive("n3", Prepare(SECOND, 1))

@@ -1,6 +1,6 @@
 """Single-decree Paxos, with one test for each rule of Lamport's "Paxos Made Simple" (2001).
 
-Each docstring states a rule and its section. `test_wrong_servers.py` checks that these tests fail
+Each docstring states a rule and its section. `test_buggy_servers.py` checks that these tests fail
 for nodes that break a rule.
 """
 

@@ -1,4 +1,4 @@
-"""Raft and its disk, which may be slow, and may lose what it holds."""
+"""Raft with a disk that is slow or loses data."""
 
 from typing import Any
 
@@ -36,7 +36,7 @@ def follower(*entries: Entry, raft: type[AsyncDisk] = AsyncDisk, **options: int)
     return server(raft=raft, options=options).receive("n2", append(1, entries=entries, commit=1))
 
 
-def test_a_follower_acknowledges_what_its_disk_has_written() -> None:
+def test_a_follower_acknowledges_only_synced_entries() -> None:
     """Servers' disks must have an entry before it counts. [Figure 2, "updated on stable storage
     before responding to RPCs"]
     """
@@ -51,7 +51,7 @@ def test_a_follower_acknowledges_what_its_disk_has_written() -> None:
     assert bench.saves()["log"].items == ONE
 
 
-def test_a_leader_sends_before_its_disk_has_written() -> None:
+def test_a_leader_replicates_before_its_own_fsync() -> None:
     """The leader writes to its disk in parallel with replicating to the followers. [dissertation,
     section 10.2.1]
     """
@@ -66,7 +66,7 @@ def test_a_leader_sends_before_its_disk_has_written() -> None:
     assert alone.fire(DiskDone()).only(Reply) == Reply(1, None)
 
 
-def test_what_came_while_the_disk_wrote_is_written_together() -> None:
+def test_entries_that_arrive_during_a_write_are_batched() -> None:
     bench = follower(*ONE)
     for index in (1, 2):
         bench.receive("n2", append(1, (index, 1), THREE[index : index + 1]))
@@ -77,7 +77,7 @@ def test_what_came_while_the_disk_wrote_is_written_together() -> None:
     assert bench.only(AppendReply) == AppendReply(1, True, 3)
 
 
-def test_entries_that_conflict_go_before_they_are_written() -> None:
+def test_conflicting_entries_are_truncated_before_they_are_synced() -> None:
     bench = follower(*THREE[:2]).receive("n3", append(2, prev=(1, 1), entries=(Entry(2),)))
     assert bench.node.unsynced == (*ONE, Entry(2))
     assert bench.fire(DiskDone()).fire(DiskDone()).node.log == (*ONE, Entry(2))
@@ -87,12 +87,12 @@ def test_entries_that_conflict_go_before_they_are_written() -> None:
     assert bench.restart().node.last_log_index == 1, "a crash loses what was not written"
 
 
-def test_a_leader_of_an_earlier_term_is_owed_nothing() -> None:
+def test_no_deferred_acknowledgment_goes_to_a_leader_of_an_earlier_term() -> None:
     bench = follower(*ONE).receive("n3", RequestVote(2, 1, 1), append(2)).fire(DiskDone())
     assert (bench.sent(AppendReply), bench.node.log) == ([], ONE)
 
 
-def test_a_crash_leaves_what_was_written_in_the_order_of_the_log() -> None:
+def test_a_crash_leaves_a_prefix_of_the_log() -> None:
     bench = follower(*THREE, sync_entries_max=2).fire(DiskDone())
     assert bench.only(AppendReply) == AppendReply(1, True, 2), "and the rest follows"
     assert bench.restart().node.log == THREE[:2]
@@ -102,7 +102,7 @@ def test_a_crash_leaves_what_was_written_in_the_order_of_the_log() -> None:
     assert queue.restart().node.log == THREE[:2]
 
 
-def test_a_late_write_confirms_nothing_of_what_has_taken_its_place() -> None:
+def test_a_late_write_does_not_confirm_the_entries_that_replaced_it() -> None:
     """The entries have the same index, and the disk has not written them yet. [etcd-io/raft,
     newStorageAppendRespMsg]
     """
@@ -123,7 +123,7 @@ def damaged(*items: int, raft: Any = Recovery, **fields: Any) -> Bench:
     return server(raft=raft, **{"log": log, "current_term": 3, **fields})
 
 
-def test_it_keeps_what_is_before_the_damage_and_remembers_the_end() -> None:
+def test_recovery_keeps_the_log_up_to_the_corruption_and_remembers_its_end() -> None:
     bench = damaged(2)
     assert (bench.node.log, bench.node.lost) == (LOG[:1], (2, 4))
     assert bench.restart().node.lost == (2, 4), "also if it dies again"
@@ -134,25 +134,29 @@ def test_it_keeps_what_is_before_the_damage_and_remembers_the_end() -> None:
 
 
 @pytest.mark.parametrize(("last", "votes"), [((4, 2), True), ((3, 2), False), ((1, 3), True)])
-def test_it_votes_as_if_it_had_what_is_lost(last: tuple[int, int], votes: bool) -> None:
+def test_a_recovering_server_votes_as_if_it_had_the_lost_entries(
+    last: tuple[int, int], votes: bool
+) -> None:
     """CTRL: a faulty entry that may be committed must not be taken for one that never was."""
     bench = damaged(2).receive("n2", RequestVote(4, *last))
     assert bench.only(VoteReply).granted is votes
 
 
 @pytest.mark.parametrize(("end", "stands"), [((2, 6), True), ((3, 4), True), ((3, 5), False)])
-def test_what_it_stands_for_is_measured_as_votes_are(end: tuple[int, int], stands: bool) -> None:
+def test_lost_entries_are_compared_by_term_and_then_by_index(
+    end: tuple[int, int], stands: bool
+) -> None:
     """Its vote is only for logs that end in term 3, which hold entry 6 of term 2 as well."""
     lost: Any = NodeView(damaged(4).node)
     assert stands_for(lost, end) is stands
 
 
-def test_it_does_not_campaign() -> None:
+def test_a_recovering_server_does_not_campaign() -> None:
     assert not damaged(2).fire(ElectionTimeout()).sent(RequestVote)
     assert not damaged(4, raft=CompleteRaft).receive("n2", TimeoutNow(3)).sent(RequestVote)
 
 
-def test_it_is_whole_again_when_a_leader_has_brought_as_much() -> None:
+def test_recovery_ends_when_the_leader_has_replaced_the_lost_entries() -> None:
     bench = damaged(2).receive("n2", append(3, (1, 2), LOG[1:3]))
     assert bench.node.lost == (2, 4), "one is still missing"
     assert bench.receive("n2", append(3, (3, 2), LOG[3:])).node.lost == NOTHING_LOST
@@ -163,7 +167,7 @@ def test_it_is_whole_again_when_a_leader_has_brought_as_much() -> None:
     assert (node.lost, node.start, node.machine) == (NOTHING_LOST, 4, {"x": 4})
 
 
-def test_a_leader_that_counts_on_what_is_lost_is_told() -> None:
+def test_a_leader_is_told_about_entries_that_a_follower_has_lost() -> None:
     """Its followers acknowledged entries 1 to 4, and it would never send them again."""
     bench = damaged(2).receive("n2", append(3, (4, 2)))
     assert not bench.only(AppendReply).success

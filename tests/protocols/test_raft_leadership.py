@@ -40,7 +40,7 @@ from tests.protocols.bench import Bench, acknowledge, append, leader, log, put, 
 # --- 9.6, pre-vote ---
 
 
-def test_a_candidate_asks_before_it_raises_its_term() -> None:
+def test_a_candidate_requests_pre_votes_before_it_increments_its_term() -> None:
     """The source: "In the Pre-Vote algorithm, a candidate only increments its term if it first
     learns from a majority of the cluster that they would be willing to grant the candidate their
     votes".
@@ -58,7 +58,7 @@ def test_a_candidate_asks_before_it_raises_its_term() -> None:
     assert bench.only_value(RequestVote) == RequestVote(3, 2, 2)
 
 
-def test_a_candidate_that_is_refused_stays_in_its_term_and_asks_again() -> None:
+def test_a_rejected_pre_candidate_keeps_its_term_and_retries() -> None:
     """A server that is cut off keeps its term, however long the cut lasts."""
     bench = server(raft=PreVote, current_term=2, log=log(1, 2))
     late = PreVoteReply(1, 2, True)  # the answer to another question
@@ -102,7 +102,7 @@ def test_a_pre_vote_is_granted_to_an_up_to_date_log(
 # --- 6.2, a leader must hear its quorum; 4.2.3, disruptive servers ---
 
 
-def test_a_leader_that_hears_no_quorum_steps_down() -> None:
+def test_a_leader_without_a_quorum_steps_down() -> None:
     """The source: "A leader in Raft steps down if an election timeout elapses without a successful
     round of heartbeats to a majority of its cluster".
     """
@@ -120,7 +120,7 @@ def test_a_leader_that_hears_no_quorum_steps_down() -> None:
     assert alone.fire(QuorumDue()).node.role == "leader", "it is its own quorum"
 
 
-def test_a_server_that_hears_its_leader_ignores_requests_for_votes() -> None:
+def test_a_server_with_a_recent_leader_ignores_vote_requests() -> None:
     """The source: "if a server receives a RequestVote request within the minimum election timeout
     of hearing from a current leader, it does not update its term or grant its vote".
     """
@@ -137,7 +137,7 @@ def test_a_server_that_hears_its_leader_ignores_requests_for_votes() -> None:
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_together_they_replace_a_leader_that_hears_nobody(seed: int) -> None:
+def test_prevote_and_check_quorum_replace_a_leader_that_receives_nothing(seed: int) -> None:
     """Its heartbeats arrive, so nobody would vote for another: it has to go by itself (R13)."""
     sim = Simulation(ProductionRaft.group(3), seed=seed)
     sim.run_until(lambda: sim.leader() == "n1" or sim.now_ms > 400)
@@ -160,7 +160,7 @@ def asked(target: str = "n2", **fields: Any) -> Bench:
     return bench.receive(WORLD, Invoke(TransferLeadership(target)))
 
 
-def test_a_target_is_told_as_soon_as_its_log_is_complete() -> None:
+def test_timeout_now_is_sent_as_soon_as_the_target_has_caught_up() -> None:
     """The source: "The prior leader fully updates the target server's log to match its own, using
     the normal log replication mechanism", and "sends a TimeoutNow request to the target server".
     """
@@ -187,7 +187,7 @@ def test_the_leader_stops_accepting_requests_for_an_election_timeout() -> None:
     assert [dst for dst, _ in bench.sent(AppendEntries)] == ["n2"]  # n3 still owes an answer
 
 
-def test_the_target_begins_an_election_although_it_hears_the_leader() -> None:
+def test_the_target_starts_an_election_despite_a_recent_leader() -> None:
     """The source: "This request has the same effect as the target server's election timer firing:
     the target server starts a new election (incrementing its term and becoming a candidate)."
     """
@@ -201,7 +201,7 @@ def test_the_target_begins_an_election_although_it_hears_the_leader() -> None:
     assert voter.receive("n2", called).only(VoteReply) == VoteReply(2, True)
 
 
-def test_it_has_ended_when_a_new_leader_is_heard() -> None:
+def test_a_transfer_ends_when_a_new_leader_is_known() -> None:
     """The source: "Its next message to the prior leader will include its new term number, causing
     the prior leader to step down."
     """
@@ -223,14 +223,16 @@ def test_it_has_ended_when_a_new_leader_is_heard() -> None:
         ),
     ],
 )
-def test_what_needs_no_transfer_or_cannot_be(target: str, then: Any, outcome: Returned) -> None:
+def test_an_unnecessary_or_impossible_transfer_is_answered_at_once(
+    target: str, then: Any, outcome: Returned
+) -> None:
     bench = asked(target)
     bench = bench.receive(WORLD, Invoke(then)) if then else bench
     assert bench.told_world()[1] == outcome
     assert bench.sent(TimeoutNow) == []
 
 
-def test_the_office_changes_hands_much_faster_than_by_a_timeout() -> None:
+def test_a_transfer_is_much_faster_than_an_election_timeout() -> None:
     """A transfer takes a few messages, and the clients lose nothing by it."""
     sim = Simulation(ProductionRaft.group(3), client=Client.for_servers, seed=1)
     old = sim.run_until_leader()
@@ -245,7 +247,7 @@ def test_the_office_changes_hands_much_faster_than_by_a_timeout() -> None:
     assert [op.call for op in sim.history] == [Put("x", 1), Get("x")], "no store explains the rest"
 
 
-def test_a_leader_that_has_sent_the_order_has_no_lease_for_the_rest_of_its_term() -> None:
+def test_a_leader_that_sent_timeout_now_has_no_lease_for_the_rest_of_its_term() -> None:
     """The order frees the others from their promise, and may still arrive at any time."""
     bench = Bench(LeasedRaft.group(1)[0]).fire(ElectionTimeout())
     assert bench.receive("c1", Request(1, Get("x"))).node.leased
@@ -277,7 +279,7 @@ TAKES_OVER = sometimes(
         (ProductionRaft, 2, 2, TAKES_OVER, {}, (("n1", TransferLeadership("n2")),), 6_130),
     ],
 )
-def test_it_is_safe_in_the_whole_world(
+def test_a_transfer_is_safe_in_every_interleaving(
     raft: type[Raft], size: int, term: int, happens: Property, timers: Any, invoke: Any, states: int
 ) -> None:
     def bound(node: NodeView) -> bool:

@@ -1,4 +1,4 @@
-"""Changing the members, sentence by sentence (dissertation, chapter 4), and who may ask for it.
+"""Membership changes, with one test for each rule of the dissertation's chapter 4.
 
 The servers are n1 to n5, of which three vote at first.
 """
@@ -81,7 +81,7 @@ def reason(bench: Bench) -> str:
 # --- when a configuration counts (section 4.1) ---
 
 
-def test_a_leader_uses_it_as_soon_as_it_is_in_its_log() -> None:
+def test_a_leader_uses_a_configuration_as_soon_as_it_is_in_its_log() -> None:
     """The source: "The new configuration takes effect on each server as soon as it is added to that
     server's log: the C_new entry is replicated to the C_new servers, and a majority of the new
     configuration is used to determine the C_new entry's commitment."
@@ -94,7 +94,7 @@ def test_a_leader_uses_it_as_soon_as_it_is_in_its_log() -> None:
     assert answer(bench) == ("ok", THREE)
 
 
-def test_a_follower_uses_it_before_it_is_committed_and_goes_back_when_it_is_taken_out() -> None:
+def test_a_follower_uses_an_uncommitted_configuration_and_reverts_on_truncation() -> None:
     """The source: "servers do not wait for configuration entries to be committed, and each server
     always uses the latest configuration found in its log"; so "a server must be prepared to fall
     back to the previous configuration in its log".
@@ -113,7 +113,7 @@ def test_a_follower_uses_it_before_it_is_committed_and_goes_back_when_it_is_take
 # --- one at a time (section 4.1) ---
 
 
-def test_a_change_waits_for_the_one_before() -> None:
+def test_a_change_waits_for_the_previous_change() -> None:
     """The source, of the commitment of C_new: then "further configuration changes can be started.
     Before this point, overlapping configuration changes could degrade to unsafe situations".
     """
@@ -125,7 +125,7 @@ def test_a_change_waits_for_the_one_before() -> None:
     assert answer(bench)[0] == "info", "who steps down does not know what becomes of it"
 
 
-def test_a_new_leader_commits_something_of_its_own_first() -> None:
+def test_a_new_leader_commits_an_entry_of_its_term_first() -> None:
     """The mend of 2015: "a leader may not append a new configuration entry until it has committed
     an entry from its current term". [raft-dev, "bug in single-server membership changes", July
     2015]
@@ -148,7 +148,7 @@ def test_a_new_leader_commits_something_of_its_own_first() -> None:
         (ChangeMembers(THREE), "ok", "n2"),
     ],
 )
-def test_what_cannot_be_or_is_so_already_changes_nothing(
+def test_an_invalid_or_redundant_change_has_no_effect(
     wish: Message, outcome: str, why: str
 ) -> None:
     bench = asked(established(), wish)
@@ -157,7 +157,7 @@ def test_what_cannot_be_or_is_so_already_changes_nothing(
     assert (bench.node.config, len(bench.node.log)) == (Configuration(THREE), 1)
 
 
-def test_only_a_leader_changes_members_and_only_those_there_are_vote() -> None:
+def test_only_a_leader_changes_the_membership_and_only_members_vote() -> None:
     bench = server("n2").receive("n1", append(1))
     assert reason(asked(bench, AddServer("n4"))) == "n2 is not the leader; send the request to n1"
     with pytest.raises(Exception, match=r"must include the voters \['n9'\]"):
@@ -209,7 +209,7 @@ def test_a_server_that_does_not_catch_up_is_refused() -> None:
 # --- learners (section 4.2.1) ---
 
 
-def test_a_learner_has_the_log_and_counts_nowhere() -> None:
+def test_a_learner_receives_the_log_but_is_in_no_quorum() -> None:
     bench = acknowledge(asked(established(), AddLearner("n4")), "n2")
     assert bench.node.config == Configuration(THREE, ("n4",))
     bench.receive("c1", Request(1, put(1)))
@@ -223,7 +223,7 @@ def learner(raft: type[Membership] = Membership) -> Bench:
     return server("n4", raft=raft).receive("n1", append(1, entries=entries, commit=1))
 
 
-def test_a_learner_never_asks_for_votes_and_gives_its_own_when_asked() -> None:
+def test_a_learner_never_campaigns_but_votes_when_asked() -> None:
     """Who is asked may have been promoted without knowing it yet: so it does not look. [section
     4.1, "it is the caller's configuration that is used in reaching consensus"]
     """
@@ -237,7 +237,7 @@ def test_a_learner_never_asks_for_votes_and_gives_its_own_when_asked() -> None:
     assert learner(ProductionRaft).fire(ElectionTimeout()).sent(Message) == [], "nor for pre-votes"
 
 
-def test_learners_answer_no_read_keep_no_leader_in_office_and_are_not_handed_it() -> None:
+def test_learners_do_not_count_for_reads_check_quorum_or_transfers() -> None:
     bench = acknowledge(asked(established(raft=ProductionRaft), AddLearner("n4")), *FOUR[1:])
     assert "not a voting member" in reason(asked(bench, TransferLeadership("n4")))
     assert bench.sent(TimeoutNow) == []
@@ -264,7 +264,7 @@ def test_a_removed_leader_steps_down_once_the_entry_is_committed() -> None:
     assert bench.fire(ElectionTimeout()).sent(RequestVote) == [], "and it stays out of elections"
 
 
-def test_a_removed_server_may_be_needed_until_then() -> None:
+def test_a_removed_server_may_be_needed_until_the_change_is_committed() -> None:
     """The source: "a server that is not part of its own latest configuration should still start new
     elections, as it might still be needed until the C_new entry is committed".
     """
@@ -285,7 +285,9 @@ def in_between() -> Bench:
 
 
 @pytest.mark.parametrize(("one_side", "other"), [(("n2", "n3"), "n4"), (("n4", "n5"), "n2")])
-def test_agreement_needs_majorities_of_both(one_side: tuple[str, ...], other: str) -> None:
+def test_joint_consensus_needs_a_majority_of_both_configurations(
+    one_side: tuple[str, ...], other: str
+) -> None:
     """The source: "Agreement (for elections and entry commitment) requires majorities from both the
     old and new configurations."
     """

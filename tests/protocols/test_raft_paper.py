@@ -1,7 +1,7 @@
 """Raft, with one test for each rule of Ongaro and Ousterhout 2014 (extended version), §5 and §8.
 
 Each docstring states a rule and its section. `log(1, 1, 2)` is a log whose entries have those
-terms, as in the paper's Figure 7. `test_wrong_servers.py` checks that these tests fail for servers
+terms, as in the paper's Figure 7. `test_buggy_servers.py` checks that these tests fail for servers
 that break a rule.
 """
 
@@ -597,7 +597,7 @@ def test_commands_are_batched_until_a_majority_is_ready():
     assert [(dst, len(m.entries)) for dst, m in bench.sent(AppendEntries)] == [("n2", 5), ("n3", 5)]
 
 
-def test_gather_ms_batches_commands_even_when_followers_are_ready():
+def test_a_batch_delay_batches_commands_even_when_followers_are_ready():
     bench = established(options={"batch_delay_ms": 0}).receive("c1", Request(1, put(1)))
     assert (bench.sent(AppendEntries), bench.set_timers()) == ([], {"AppendDue": 0})
     assert bench.receive("c2", Request(1, put(1))).effects == ()

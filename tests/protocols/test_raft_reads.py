@@ -49,7 +49,7 @@ def test_a_read_is_answered_after_a_round_of_heartbeats() -> None:
     ("operation", "entries", "refused"),
     [(Put("x", 1), 2, 0), (CompareAndSet("x", None, 1), 2, 0), (Read(), 1, 1)],
 )
-def test_only_reads_that_the_application_knows_take_the_short_way(
+def test_only_operations_that_the_spec_declares_read_only_bypass_the_log(
     operation: Any, entries: int, refused: int
 ) -> None:
     bench = established().receive("c1", Request(1, operation))
@@ -68,7 +68,7 @@ def test_a_leader_waits_for_the_first_entry_of_its_term() -> None:
     assert bench.receive("n2", HeartbeatReply(5, 1)).sent(Reply) == [("c1", Reply(1, 2))]
 
 
-def test_reads_that_come_during_a_round_share_the_next_one() -> None:
+def test_reads_that_arrive_during_a_round_share_the_next_round() -> None:
     """The source: "To improve efficiency further, the leader can amortize the cost of confirming
     its leadership: it can use a single round of heartbeats for any number of read-only queries that
     it has accumulated."
@@ -84,7 +84,7 @@ def test_reads_that_come_during_a_round_share_the_next_one() -> None:
     assert [dst for dst, _ in bench.sent(Reply)] == later
 
 
-def test_a_leader_that_is_deposed_answers_nobody() -> None:
+def test_a_deposed_leader_serves_no_reads() -> None:
     """Somebody else may have committed more. Rounds are numbered, and the number goes on when a
     server leads again: answers of an earlier leadership do not count.
     """
@@ -98,7 +98,7 @@ def test_a_leader_that_is_deposed_answers_nobody() -> None:
         assert bench.receive("n3", old).sent(Reply) == []
 
 
-def test_a_follower_hears_its_leader_and_tells_a_deposed_one() -> None:
+def test_a_follower_confirms_its_leader_and_rejects_a_deposed_one() -> None:
     """A heartbeat is a word of the leader; one of an old term is answered with the new one."""
     bench = server(raft=ReadIndex, current_term=2)
     assert bench.receive("n2", Heartbeat(2, 7)).only(HeartbeatReply) == HeartbeatReply(2, 7)
@@ -121,7 +121,7 @@ def answered_at(bench: Bench, now_ms: int) -> bool:
 
 
 @pytest.mark.parametrize(("bound", "length_ms"), [(1.0, 150), (1.25, 120), (2.0, 75), (4.0, 37)])
-def test_a_lease_counts_from_the_begin_of_the_round_and_leaves_a_margin(
+def test_a_lease_starts_with_its_round_and_allows_for_clock_drift(
     bound: float, length_ms: int
 ) -> None:
     """The source: "it could extend its lease accordingly [...]. The leader would then reply to

@@ -1,4 +1,4 @@
-"""What agreement costs, in situations in which MIT's course 6.5840 puts every Raft.
+"""Message counts in the test scenarios of MIT's course 6.5840.
 
 The scenarios, and what they limit, are our own. Virtual time makes them exact: a limit is a count
 of messages, of rounds or of ms on the simulated network.
@@ -53,7 +53,7 @@ class Lab(Simulation):
 
 
 @RAFTS
-def test_what_agreement_costs(raft: type[Raft]) -> None:
+def test_message_and_byte_counts_of_agreement(raft: type[Raft]) -> None:
     lab = Lab(raft)
     leader = lab.run_until_leader()
     # An election: two questions and answers with each of the others, and the first heartbeats.
@@ -96,7 +96,7 @@ def test_what_agreement_costs(raft: type[Raft]) -> None:
 
 
 @RAFTS
-def test_logs_that_differ_in_forty_entries_of_a_term_agree_after_three_refusals(
+def test_logs_that_differ_in_forty_entries_of_a_term_match_after_three_rejections(
     raft: type[Raft],
 ) -> None:
     lab = Lab(raft)

@@ -1,4 +1,4 @@
-"""Sessions of clients: opened through the log, ended by it, kept by snapshots."""
+"""Client sessions, which are opened and expired through the log and saved in snapshots."""
 
 import pytest
 
@@ -22,7 +22,7 @@ class SessionSnapshots(Sessions, Snapshots):
     """Raft with client sessions and snapshots."""
 
 
-def lone(**options: int) -> Bench:
+def single_server(**options: int) -> Bench:
     """The leader of a cluster of one, which commits at once."""
     return Bench(SessionSnapshots("n1", members=("n1",), **options)).fire(ElectionTimeout())
 
@@ -34,8 +34,8 @@ def opened(bench: Bench, client: NodeId, serial: int = 1) -> int:
     return session
 
 
-def test_an_operation_is_done_once_in_a_session_that_the_log_opens() -> None:
-    bench = lone().receive("c1", Request(1, put(1)))
+def test_an_operation_is_applied_once_within_a_session() -> None:
+    bench = single_server().receive("c1", Request(1, put(1)))
     assert "SessionClient" in bench.only(Refused).reason, "it has none"
     assert [opened(bench, "c1"), opened(bench, "c2")] == [2, 3], "the index of the entry"
     assert opened(bench, "c1") == 2, "asked again, answered again"
@@ -44,11 +44,11 @@ def test_an_operation_is_done_once_in_a_session_that_the_log_opens() -> None:
     assert (bench.node.machine, bench.node.last_log_index) == ({"x": 7}, 4)
 
 
-def test_the_session_that_was_unused_for_longest_ends() -> None:
+def test_the_least_recently_used_session_expires() -> None:
     """An upper bound on the number of sessions, and the least recently used goes. [dissertation,
     section 6.3]
     """
-    bench = lone(sessions_max=2)
+    bench = single_server(sessions_max=2)
     first, second = opened(bench, "c1"), opened(bench, "c2")
     bench.receive("c1", Request(2, InSession(first, put(1))))
     opened(bench, "c3")
@@ -58,9 +58,9 @@ def test_the_session_that_was_unused_for_longest_ends() -> None:
     assert bench.node.machine == {"x": 1}
 
 
-def test_a_request_of_an_earlier_session_is_not_taken_for_one_of_the_present() -> None:
+def test_a_request_from_an_earlier_session_is_not_applied_in_the_current_one() -> None:
     """Else what came late or twice would be done twice."""
-    bench = lone(sessions_max=1)
+    bench = single_server(sessions_max=1)
     wish = Request(2, InSession(opened(bench, "c1"), put(1)))
     bench.receive("c1", wish)
     opened(bench, "c2")
@@ -70,7 +70,7 @@ def test_a_request_of_an_earlier_session_is_not_taken_for_one_of_the_present() -
 
 
 def test_sessions_survive_in_snapshots() -> None:
-    bench = lone(snapshot_entries=1)
+    bench = single_server(snapshot_entries=1)
     session = opened(bench, "c1")
     bench.receive("c1", Request(2, InSession(session, put(7)))).restart().fire(ElectionTimeout())
     assert (bench.node.opened, bench.node.used) == ({"c1": session}, {"c1": 3})
@@ -78,7 +78,7 @@ def test_sessions_survive_in_snapshots() -> None:
     assert bench.only(Reply) == Reply(2, None)
 
 
-def test_a_client_opens_another_session_when_its_own_has_ended() -> None:
+def test_a_client_opens_a_new_session_when_its_session_expires() -> None:
     servers = SessionSnapshots.group(3, sessions_max=1, snapshot_entries=5)
     sim = Simulation(servers, client=SessionClient.for_servers, seed=3)
     sim.put("x", 1, client="c1")

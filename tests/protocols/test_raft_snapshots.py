@@ -41,7 +41,7 @@ def install(offset: int = 0, *, term: int = 2, index: int = 5, most: int = 2) ->
 # --- taking one ---
 
 
-def test_a_snapshot_takes_the_place_of_the_entries_that_it_covers() -> None:
+def test_a_snapshot_replaces_the_entries_that_it_covers() -> None:
     """Once a server completes writing a snapshot, it may delete all log entries up through the last
     included index, as well as any prior snapshot.
     """
@@ -54,7 +54,7 @@ def test_a_snapshot_takes_the_place_of_the_entries_that_it_covers() -> None:
     assert bench.saves().keys() == {"log", "snapshot"}, "one write to the disk"
 
 
-def test_a_restart_begins_with_what_the_snapshot_holds() -> None:
+def test_a_restart_restores_the_snapshot() -> None:
     """The application and the sessions come back; what follows waits until it is committed again.
     [chapter 5 of the dissertation]
     """
@@ -79,7 +79,7 @@ def sending() -> Bench:
     return bench
 
 
-def test_the_pieces_go_one_chunk_after_the_other() -> None:
+def test_a_snapshot_is_sent_one_chunk_at_a_time() -> None:
     """The leader sends each chunk when the one before has arrived. [Figure 13]"""
     bench = sending()
     for offset in (2, 4):
@@ -106,7 +106,7 @@ def test_a_chunk_that_was_lost_is_sent_again() -> None:
     assert bench.to("n2", InstallSnapshot) == install(4, term=3), "it has more than was thought"
 
 
-def test_a_snapshot_on_its_way_goes_on_when_a_newer_one_is_taken() -> None:
+def test_a_transfer_in_progress_continues_when_a_newer_snapshot_is_taken() -> None:
     """Else a busy leader might never come to the end of one."""
     bench = sending()
     for serial in (3, 4):
@@ -138,7 +138,7 @@ def test_a_snapshot_is_installed_when_all_its_pieces_are_there() -> None:
 
 
 @pytest.mark.parametrize("order", [(0, 0, 2, 2, 4), (4, 0, 2, 0, 4), (2, 0, 4, 2, 4)])
-def test_pieces_that_come_twice_or_out_of_order_do_no_harm(order: tuple[int, ...]) -> None:
+def test_duplicate_and_reordered_chunks_are_harmless(order: tuple[int, ...]) -> None:
     """Write data into snapshot file at given offset. [Figure 13, step 3]"""
     bench = server(current_term=2).receive("n2", *map(install, order))
     assert bench.node.snapshot == SNAPSHOT
@@ -155,7 +155,7 @@ def test_an_old_snapshot_is_refused_or_ignored() -> None:
 
 
 @pytest.mark.parametrize(("term", "stays"), [(2, (entry(2, 6),)), (1, ())])
-def test_entries_behind_the_snapshot_stay_if_its_last_entry_is_there(
+def test_entries_after_the_snapshot_are_kept_if_its_last_entry_matches(
     term: int, stays: tuple[Entry, ...]
 ) -> None:
     """If existing log entry has same index and term as snapshot's last included entry, retain log
@@ -166,7 +166,7 @@ def test_entries_behind_the_snapshot_stay_if_its_last_entry_is_there(
 
 
 @pytest.mark.slow
-def test_storms_break_nothing() -> None:
+def test_fuzzing_finds_no_violation() -> None:
     """With all that production has: members come and go, and disks lose what they hold."""
     runs = [run_seed(model, seed=0) for model in find_models("raft-complete")]
     assert not [run.violations for run in runs if run.violations]

@@ -1,4 +1,4 @@
-"""Every file in `tests/scenarios/` is played, and told in words that are compared with its own.
+"""Golden tests: each file in `tests/scenarios/` is run and compared with its stored output.
 
 A file is a list of blocks: lines of a scenario (see `clusterlab/fuzz/scenario.py`), `----`, and
 what came of them. `make golden` (pytest --rewrite) writes what happens now; read the difference

@@ -117,7 +117,7 @@ def test_the_metadata_server_relearns_the_locations_without_moving_any_chunk():
         pytest.param(DeleteChunk("f.0", 1), id="a deletion of an older replica"),
     ],
 )
-def test_a_chunk_server_ignores(message):
+def test_a_chunk_server_ignores_stale_and_misdirected_messages(message):
     server = ChunkServer("a1")
     server.chunks = {"f.0": Replica(2, 1, "data")}
     after, effects = step(server, Deliver("other", message))
@@ -127,7 +127,7 @@ def test_a_chunk_server_ignores(message):
 # --- placement ---
 
 
-def test_the_formula_is_exact_for_one_copyset():
+def test_the_loss_formula_is_exact_for_one_copyset():
     assert loss_probability(servers=5, failed=3, copysets=1) == pytest.approx(1 / 10)
     assert loss_probability(servers=5, failed=2, copysets=10) == 0
 
@@ -147,7 +147,7 @@ def test_an_unknown_placement_or_size_is_refused(placement, chunks):
 # --- erasure codes ---
 
 
-def test_the_field_agrees_with_long_multiplication():
+def test_field_multiplication_agrees_with_long_multiplication():
     def by_hand(a, b):
         product = 0
         for bit in reversed(range(8)):

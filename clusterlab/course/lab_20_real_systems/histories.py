@@ -82,16 +82,13 @@ def _check_label(history: History, word: str) -> tuple[str, Verdict] | None:
     verdict = check_linearizability(history, KeyValue())
     if word == NOTHING:
         return "does violate a guarantee: one of its reads isn't linearizable.", verdict
-    if not CHECKERS[word](history):
+    violation = CHECKERS[word](history)
+    if not violation:
         return (
             f"doesn't violate {word}. Check again which client wrote each value and which client "
             "read it."
         ), verdict
-    return (
-        f"does violate {word}: {CHECKERS[word](history)}. "
-        "But it also has a more serious violation.",
-        verdict,
-    )
+    return f"does violate {word}: {violation}. But it also has a more serious violation.", verdict
 
 
 LABELING = Classifying("20/guarantees", HISTORIES, "guarantee", LABELS, _check_label, "violates")

@@ -55,7 +55,7 @@ def careless(_: MultiPaxosHoles) -> list[Node]:
     return [IgnoresReports(**node.configuration()) for node in MultiPaxosHoles().nodes()]
 
 
-def duel_with_drawn_waits(_: PaxosDuel) -> list[Node]:
+def duel_with_random_backoff(_: PaxosDuel) -> list[Node]:
     waits: dict[str, Any] = {"retry_ms": (100, 900)}
     return [*servers(EQUAL, **waits), *servers(DRAWN, **waits)]
 
@@ -92,7 +92,7 @@ CHANGED: list[tuple[type[Experiment], dict[str, Any], set[str]]] = [
     ),
     (PaxosByHand, {"proposer": PrefersItsOwnValue}, {"p2 adopts p1's value"}),
     (PaxosNoPhase1, {"proposer": Proposer}, {"the proposers report different values"}),
-    (PaxosDuel, {"nodes": duel_with_drawn_waits}, {"equal retry delays cause a livelock"}),
+    (PaxosDuel, {"nodes": duel_with_random_backoff}, {"equal retry delays cause a livelock"}),
     (
         PaxosDistinguished,
         {"nodes": lambda _: list(Paxos.group(3, retry_ms=(100, 900)))},

@@ -1,4 +1,4 @@
-"""Wrong servers, each a bug in a line or two: some test of the papers must notice every one.
+"""Each of these buggy servers must fail at least one test of the papers' rules.
 
 A test that passes on every server says nothing. Most of them are planted bugs of the labs, which
 searches must find as well (`make planted-bugs`); a few more stand here.
