@@ -153,9 +153,9 @@ def example_outcomes(protocol: Protocol) -> set[str] | None:
     """The progress made in the example run, or None if the run violates the guarantee."""
     seen: set[str] = set()
 
-    def holds(world: GlobalState) -> bool:
-        seen.update(protocol.outcomes(world))
-        return protocol.guarantee(world)
+    def holds(state: GlobalState) -> bool:
+        seen.update(protocol.outcomes(state))
+        return protocol.guarantee(state)
 
     played = play_scenario(protocol.example, cluster(protocol.server), always(GUARANTEE, holds))
     return None if played.violation else seen
@@ -181,12 +181,12 @@ def _states(buggy: Protocol, model: dict[str, Any], steps: int) -> frozenset[Has
     """The states within some steps, or None if a handler fails before the guarantee does."""
     seen: set[Hashable] = set()
 
-    def record(world: GlobalState) -> bool:
-        seen.add(tuple(node.frozen_key() for node in world.nodes))
+    def record(state: GlobalState) -> bool:
+        seen.add(tuple(node.frozen_key() for node in state.nodes))
         return True
 
-    def is_violated(world: GlobalState) -> bool:
-        return not buggy.guarantee(world)
+    def is_violated(state: GlobalState) -> bool:
+        return not buggy.guarantee(state)
 
     near = search(buggy.server, record, model, depth_max=steps)
     far = search(

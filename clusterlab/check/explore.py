@@ -42,7 +42,7 @@ What the model includes
 ...     def on_hello(self, src, m):
 ...         self.greeted += 1
 >>> pair = [Greeter("a", friend="b"), Greeter("b", friend="a")]
->>> once = always("GreetedOnce", lambda world: all(n.greeted <= 1 for n in world.nodes))
+>>> once = always("GreetedOnce", lambda state: all(n.greeted <= 1 for n in state.nodes))
 >>> explore(pair, properties=once, network="multiset").states
 4
 >>> report = explore(pair, properties=once, network="set")
@@ -216,7 +216,7 @@ def explore(
         keep_graph=keep_graph,
         allow_vacuous=allow_vacuous,
     )
-    report.was_to_be_shared = address is not None or (workers or 1) > 1
+    report.parallel_requested = address is not None or (workers or 1) > 1
     return report
 
 
@@ -265,7 +265,7 @@ def _explore(
     if report.verdict == "holds":
         unmet = _unmet_preconditions(must_apply, step_table)
         require_all_applicable(must_apply, nodes, unmet)
-        report.unchecked = tuple(describe_vacuous(must_apply, unmet))
+        report.vacuous_checks = tuple(describe_vacuous(must_apply, unmet))
     elif report.verdict == "not finished" and not report.interrupted:
         require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
     if check_determinism:

@@ -95,7 +95,7 @@ class RecordingView(NodeView):
 class GlobalState(Mapping[NodeId, NodeView]):
     """The state of the cluster at one moment, as a mapping from node IDs to read-only nodes.
 
-    For example, a property can read `world["n1"].current_term`, `world.nodes` or `world.up`. A
+    For example, a property can read `state["n1"].current_term`, `state.nodes` or `state.up`. A
     crashed node has the durable fields from its disk, and its volatile fields have their initial
     values.
     """

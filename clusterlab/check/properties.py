@@ -4,8 +4,8 @@ A property has a name and a predicate. The predicate returns True if the propert
 it returns False or a string that explains the violation:
 
     @always("OnePrimary", reads=("role",))
-    def ONE_PRIMARY(world: World) -> Answer:
-        serving = [node.id for node in world.nodes if node.role == "leader"]
+    def ONE_PRIMARY(state: GlobalState) -> PredicateResult:
+        serving = [node.id for node in state.nodes if node.role == "leader"]
         return len(serving) <= 1 or f"{' and '.join(serving)} are both primary"
 
 There are four kinds:
@@ -86,7 +86,7 @@ class Property:
         if not callable(self.predicate):
             raise ScenarioError(
                 f"The predicate of property {self.name!r} is {self.predicate!r}, which is not "
-                "callable. Pass a function that takes the world and returns True, False or a "
+                "callable. Pass a function that takes the state and returns True, False or a "
                 "string."
             )
 
@@ -129,11 +129,11 @@ def always(
         explain: A function that takes the `GlobalState` and explains the violation when the
             predicate returns False. By default, the report lists the values that the predicate
             read.
-        ghost: A ghost variable that records past events. The predicate reads it as `world.ghost`.
+        ghost: A ghost variable that records past events. The predicate reads it as `state.ghost`.
         reads: The node attributes that the predicate reads. Declaring them speeds up the check,
             because the predicate then runs only once per combination of their values. Reading any
             other field is an error.
-        messages: The names of the message classes that the predicate inspects. `world.messages`
+        messages: The names of the message classes that the predicate inspects. `state.messages`
             then contains only messages of these classes. A predicate that inspects messages without
             declaring them has to run in every state, which is much slower.
         preconditions: Conditions that at least one run must meet for the check to be meaningful,
@@ -145,8 +145,8 @@ def always(
 
     Example:
         >>> @always("OneLeader", reads=("role",))
-        ... def ONE_LEADER(world):
-        ...     leaders = [node.id for node in world.nodes if node.role == "leader"]
+        ... def ONE_LEADER(state):
+        ...     leaders = [node.id for node in state.nodes if node.role == "leader"]
         ...     return len(leaders) <= 1 or f"{leaders} are all leaders"
         >>> ONE_LEADER.name
         'OneLeader'
@@ -329,22 +329,22 @@ def is_satisfied(name: str, result: Any) -> bool:
     )
 
 
-@aliases(one="prop", answer="result")
+@aliases(one="prop", answer="result", world="state")
 def explain_violation(
-    prop: Property, result: PredicateResult, world: GlobalState, nodes: Mapping[NodeId, Node]
+    prop: Property, result: PredicateResult, state: GlobalState, nodes: Mapping[NodeId, Node]
 ) -> str:
     """Explain a violation. The default explanation lists the values that the predicate read."""
     if isinstance(result, str):
         return result
     if prop.explain is not None:
-        return str(call_user_code(prop.name, prop.explain, world))
+        return str(call_user_code(prop.name, prop.explain, state))
     values_read: dict[tuple[NodeId, str], Any] = {}
     views = {name: RecordingView(node, values_read) for name, node in nodes.items()}
     call_user_code(
-        prop.name, prop.predicate, GlobalState(views, world.up, lambda: world.messages, world.ghost)
+        prop.name, prop.predicate, GlobalState(views, state.up, lambda: state.messages, state.ghost)
     )
     if prop.ghost is not None:
-        values_read["world", "ghost"] = world.ghost
+        values_read["state", "ghost"] = state.ghost
     return format_values(values_read.items())
 
 

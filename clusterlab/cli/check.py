@@ -133,7 +133,7 @@ def run(options: argparse.Namespace) -> int:
     console = Console(quiet=options.json, highlight=False)
     report = _search(options, models)
     color = "green" if report.ok else "yellow" if report.inconclusive else "bold red"
-    text = f"{report}\n{report.table()}" if options.pairs else str(report)
+    text = f"{report}\n{report.coverage_table()}" if options.pairs else str(report)
     headline, _, rest = text.partition("\n")
     # Let the terminal wrap long lines, so that commands in the report can still be copied.
     console.print(f"[{color}]{escape(headline)}[/]\n{escape(rest)}", soft_wrap=True)
@@ -187,7 +187,7 @@ def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzR
         models,
         None if count is None else range(first, first + count),
         seconds=options.seconds,
-        least=DEFAULT_SEEDS if options.seconds is DEFAULT_SECONDS else 0,
+        seeds_min=DEFAULT_SEEDS if options.seconds is DEFAULT_SECONDS else 0,
         first_seed=first,
         workers=options.workers,
         address=options.address,

@@ -65,9 +65,9 @@ def _puzzle(
         current[:] = [sim]
         setup(sim)
 
-    def goal(world: GlobalState) -> bool:
+    def goal(state: GlobalState) -> bool:
         # A goal that reads the messages is checked after every step, even if no field has changed.
-        _ = world.messages
+        _ = state.messages
         return is_solved(current[0])
 
     return be_the_network(nodes, goal, description, setup=prepare, crashes=crashes)

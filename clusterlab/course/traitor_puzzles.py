@@ -41,10 +41,10 @@ __all__ = ["generals", "pbft", "raft", "signed_generals"]
 SPLIT_THE_GENERALS = "Make the loyal generals disagree."
 
 
-def _have_same_state(world: GlobalState) -> PredicateResult:
+def _have_same_state(state: GlobalState) -> PredicateResult:
     """Servers that have applied the same number of entries have the same state."""
     first: dict[int, NodeView] = {}
-    for server in world.having("machine", "last_applied"):
+    for server in state.having("machine", "last_applied"):
         other = first.setdefault(server.last_applied, server)
         if other.machine != server.machine:
             return (

@@ -67,7 +67,7 @@ class ModelCheck:
                 f"can't happen with your class. Steps so far: {before}"
             )
             return Finding("", UNREACHED, message)
-        if self.allow_partial and report.verdict == "not finished" and not report.never:
+        if self.allow_partial and report.verdict == "not finished" and not report.unreached:
             return Finding(
                 f"{report.states:,} states (partial search, shortest runs first): {says}"
             )
@@ -101,12 +101,12 @@ class Storms:
             model,
             self.seeds,
             until_violation=True,
-            progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.of:,}"),
+            progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.seeds_max:,}"),
             check_determinism=False,
         )
         run = report.run
         if run is None:
-            never = ", ".join(report.never)
+            never = ", ".join(report.unreached)
             runs = "1 run" if report.seeds == 1 else f"{report.seeds:,} runs"
             return Finding(
                 f"{runs}: {self.says}",
@@ -141,8 +141,8 @@ def finding_of(report: Report, says: str, idle: str = "") -> Finding:
     if report.verdict == "violated":
         return Finding("", report.property, report.explanation, report.trace, report.story())
     covered = f"{report.states:,} states: {says}"
-    if report.never:
-        happened = ", ".join(report.never)
+    if report.unreached:
+        happened = ", ".join(report.unreached)
         hint = f" {idle}" if idle else ""
         message = f"The model checker found no run in which {happened}. It explored {says}.{hint}"
         return Finding(covered, IDLE, message)

@@ -151,5 +151,5 @@ def _raised(bounds: Bounds, increase: int) -> Bounds:
 
 def _reached_depth(report: Report, bounds: Bounds) -> bool:
     """Return whether the search of an infinite state space went as deep as `depth_max`."""
-    is_cut_off = report.verdict == "not finished" and not report.never
+    is_cut_off = report.verdict == "not finished" and not report.unreached
     return is_cut_off and report.depth == bounds.depth_max

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from clusterlab.fuzz.diagnosis import Diagnosis, diagnose
     from clusterlab.fuzz.fuzzer import fuzz, fuzz_model, run_seed
     from clusterlab.fuzz.report import FuzzReport
-    from clusterlab.fuzz.run import SeedRun, SeedVerdict
+    from clusterlab.fuzz.run import SeedResult, SeedRun
     from clusterlab.fuzz.scenario import Scenario, play_scenario
     from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_run
     from clusterlab.fuzz.trial import Trial
@@ -36,8 +36,8 @@ __all__ = [
     "Diagnosis",
     "FuzzReport",
     "Scenario",
+    "SeedResult",
     "SeedRun",
-    "SeedVerdict",
     "Trial",
     "deep_search",
     "diagnose",

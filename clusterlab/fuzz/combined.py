@@ -88,7 +88,7 @@ def deep_search(
         workers=min(workers, WORKERS_MAX),
         check_determinism=check_determinism,
     )
-    if model_check and not (report.broken or report.interrupted):
+    if model_check and not (report.violations or report.interrupted):
         states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
         try:
             report.models, report.counterexample = check_models(converted, states)

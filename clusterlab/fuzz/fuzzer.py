@@ -41,7 +41,7 @@ from clusterlab.core.spec import Spec
 from clusterlab.fuzz.nemesis import fault_name
 from clusterlab.fuzz.parallel import model_for_seed, run_in_process, run_in_workers, run_on_ray
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
-from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
+from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.trial import ModelLike, Trial, as_model, one_or_many
 
 DETERMINISM_STEPS = 100
@@ -139,13 +139,13 @@ def run_seed(
     return runner_for(as_model(nodes)).run(seed, schedule)
 
 
-@aliases(hygiene="check_determinism", trials="models")
+@aliases(hygiene="check_determinism", trials="models", least="seeds_min")
 def fuzz_model(
     models: ModelLike | Sequence[ModelLike],
     seeds: Iterable[int] | None = None,
     *,
     seconds: float = 60.0,
-    least: int = 0,
+    seeds_min: int = 0,
     first_seed: int = 0,
     until_violation: bool = False,
     workers: int = 1,
@@ -165,7 +165,7 @@ def fuzz_model(
         seeds: The seeds to run. With None, the fuzzer picks seeds that are likely to cover new
             pairs of faults and features.
         seconds: How long to run if `seeds` is None.
-        least: The minimum number of seeds to run if `seeds` is None.
+        seeds_min: The minimum number of seeds to run if `seeds` is None.
         first_seed: The lowest seed to pick if `seeds` is None.
         until_violation: Whether to stop at the first failing seed.
         workers: The number of worker processes. It doesn't affect the results.
@@ -184,19 +184,21 @@ def fuzz_model(
             raises an exception, or a property looks for fields or notes that no node has.
     """
     given = one_or_many(models)
-    steered = CoverageSeeds(given, first_seed, seconds, least) if seeds is None else None
-    wanted = steered if seeds is None else list(seeds)
-    assert wanted is not None
-    if not wanted:
+    coverage_seeds = CoverageSeeds(given, first_seed, seconds, seeds_min) if seeds is None else None
+    chosen_seeds = coverage_seeds if seeds is None else list(seeds)
+    assert chosen_seeds is not None
+    if not chosen_seeds:
         raise ScenarioError("There are no seeds to run. Pass some, such as range(100).")
     builder = ReportBuilder(
-        len(wanted) if isinstance(wanted, list) else None, seconds, given, progress
+        len(chosen_seeds) if isinstance(chosen_seeds, list) else None, seconds, given, progress
     )
     return run_seeds(
         tuple(map(as_model, given)),
-        wanted,
+        chosen_seeds,
         builder,
-        record_result=steered.record_result if steered is not None else lambda _: None,
+        record_result=coverage_seeds.record_result
+        if coverage_seeds is not None
+        else lambda _: None,
         until_violation=until_violation,
         workers=workers,
         address=address,
@@ -208,10 +210,10 @@ def fuzz_model(
 @skipping_breakpoints()
 def run_seeds(
     models: Sequence[Model],
-    wanted: Iterable[int],
+    chosen_seeds: Iterable[int],
     builder: ReportBuilder,
     *,
-    record_result: Callable[[SeedVerdict], None],
+    record_result: Callable[[SeedResult], None],
     until_violation: bool,
     workers: int,
     address: str | None = None,
@@ -224,24 +226,24 @@ def run_seeds(
     for model in models:
         if model.spec is None:
             require_any_applicable(model.properties, runner_for(model).nodes(0))
-    begun = time.perf_counter()
+    start_s = time.perf_counter()
     if address is not None:
-        verdicts = run_on_ray(models, wanted, address, say)
+        results = run_on_ray(models, chosen_seeds, address, say)
     elif workers > 1:
-        verdicts = run_in_workers(models, wanted, workers)
+        results = run_in_workers(models, chosen_seeds, workers)
     else:
-        verdicts = run_in_process(models, wanted)
+        results = run_in_process(models, chosen_seeds)
     try:
-        with closing(verdicts):
-            for verdict in verdicts:
-                builder.add(verdict)
-                record_result(verdict)
-                if until_violation and verdict.violations:
+        with closing(results):
+            for result in results:
+                builder.add(result)
+                record_result(result)
+                if until_violation and result.violations:
                     break
     except KeyboardInterrupt:
         builder.interrupted = True
     determinism_problems = _determinism_problems(models[0]) if check_determinism else []
-    report = builder.report(time.perf_counter() - begun, determinism_problems)
+    report = builder.report(time.perf_counter() - start_s, determinism_problems)
     if report.seed is not None:
         with suppress(KeyboardInterrupt):
             report.run = runner_for(model_for_seed(models, report.seed)).run(report.seed)
@@ -265,42 +267,43 @@ def _determinism_problems(model: Model) -> list[str]:
 class CoverageSeeds:
     """Yields seeds that favor rarely tested pairs of faults and features.
 
-    It stops once `seconds` have passed and at least `least` seeds have been yielded.
+    It stops once `seconds` have passed and at least `seeds_min` seeds have been yielded.
     """
 
+    @aliases(least="seeds_min")
     def __init__(
-        self, models: Sequence[ModelLike], first: int, seconds: float, least: int = 0
+        self, models: Sequence[ModelLike], first: int, seconds: float, seeds_min: int = 0
     ) -> None:
         self._runners = [runner_for(as_model(model)) for model in models]
         self._first = first
         self._end = time.monotonic() + seconds
-        self._least = least
+        self._seeds_min = seeds_min
         self._names = [
             [[node.id for node in nodes] for nodes in runner.cluster(first)]
             for runner in self._runners
         ]
-        self._met: Counter[tuple[str, str]] = Counter()
+        self._pair_counts: Counter[tuple[str, str]] = Counter()
 
-    def record_result(self, verdict: SeedVerdict) -> None:
+    def record_result(self, result: SeedResult) -> None:
         """Record the pairs of faults and features that occurred in a finished run."""
-        self._met.update(pairs_of(verdict.happened))
+        self._pair_counts.update(pairs_of(result.faults_and_features))
 
     def __iter__(self) -> Iterator[int]:
-        count, turn = len(self._runners), 0
+        count, run_number = len(self._runners), 0
         # Round up to a multiple of `count`, so that the models still rotate in order.
         begin = -(-self._first // count) * count
-        while time.monotonic() < self._end or turn < self._least:
-            place = turn % count
-            block = begin + (turn // count) * count * CANDIDATES_PER_RUN + place
+        while time.monotonic() < self._end or run_number < self._seeds_min:
+            position = run_number % count
+            block = begin + (run_number // count) * count * CANDIDATES_PER_RUN + position
             seeds = range(block, block + count * CANDIDATES_PER_RUN, count)
             yield max(seeds, key=self._score)
-            turn += 1
+            run_number += 1
 
     def _score(self, seed: int) -> float:
         """Score a seed. Rarely tested pairs of faults and features score higher."""
-        place = seed % len(self._runners)
-        runner = self._runners[place]
-        _, schedule = runner.fault_schedule(seed, *self._names[place])
+        position = seed % len(self._runners)
+        runner = self._runners[position]
+        _, schedule = runner.fault_schedule(seed, *self._names[position])
         planned = {fault_name(fault.kind, fault.data()) for _, fault in schedule}
         names = {*(name for name in planned if name), *runner.feature_names}
-        return sum(1 / (1 + self._met[pair]) for pair in pairs_of(names))
+        return sum(1 / (1 + self._pair_counts[pair]) for pair in pairs_of(names))

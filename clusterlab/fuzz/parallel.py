@@ -27,7 +27,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.fuzz.line_coverage import SAMPLE_EVERY, LineCoverage
-from clusterlab.fuzz.run import SeedVerdict, runner_for
+from clusterlab.fuzz.run import SeedResult, runner_for
 from clusterlab.fuzz.trial import ModelLike, as_model
 
 M = TypeVar("M", bound=ModelLike)
@@ -36,7 +36,7 @@ TASKS_PER_WORKER = 2
 
 
 @aliases(trials="models")
-def run_in_process(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedVerdict]:
+def run_in_process(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedResult]:
     """Run the seeds in this process."""
     for seed in seeds:
         yield run_and_measure(models, seed)
@@ -50,20 +50,20 @@ def model_for_seed(models: Sequence[M], seed: int) -> M:
 
 @skipping_breakpoints()
 @aliases(trials="models", place="worker")
-def run_and_measure(models: Sequence[Model], seed: int, worker: str = "") -> SeedVerdict:
+def run_and_measure(models: Sequence[Model], seed: int, worker: str = "") -> SeedResult:
     """Run a seed.
 
     Line coverage is measured for every tenth seed, unless a debugger is already tracing.
     """
     model, start_s = as_model(model_for_seed(models, seed)), time.process_time()
     if (abs(seed) // len(models) + 1) % SAMPLE_EVERY or sys.gettrace() is not None:
-        verdict = runner_for(model).run(seed).verdict()
+        result = runner_for(model).run(seed).without_trace()
     else:
         with LineCoverage(model.servers()) as coverage:
-            verdict = runner_for(model).run(seed).verdict()
-        verdict.lines = coverage.executed()
-    verdict.work_s, verdict.place = time.process_time() - start_s, worker
-    return verdict
+            result = runner_for(model).run(seed).without_trace()
+        result.line_coverage = coverage.executed()
+    result.cpu_s, result.worker = time.process_time() - start_s, worker
+    return result
 
 
 @aliases(trials="models")
@@ -96,7 +96,7 @@ def deserialize(serialized: bytes) -> tuple[Model, ...]:
     return models
 
 
-def _run_batch(serialized: bytes, seeds: Sequence[int], machine: str = "") -> list[SeedVerdict]:
+def _run_batch(serialized: bytes, seeds: Sequence[int], machine: str = "") -> list[SeedResult]:
     worker = machine or f"worker {os.getpid()}"
     return [run_and_measure(deserialize(serialized), seed, worker) for seed in seeds]
 
@@ -104,7 +104,7 @@ def _run_batch(serialized: bytes, seeds: Sequence[int], machine: str = "") -> li
 @aliases(trials="models")
 def run_in_workers(
     models: Sequence[Model], seeds: Iterable[int], workers: int
-) -> Generator[SeedVerdict]:
+) -> Generator[SeedResult]:
     """Run the seeds in worker processes, which exit when this generator is closed."""
     serialized, remaining = serialize(models), iter(seeds)
     spawn = get_context("spawn")  # a fork would copy Ray's threads
@@ -168,7 +168,7 @@ SEEDS_PER_TASK = 8
 @aliases(trials="models")
 def run_on_ray(
     models: Sequence[Model], seeds: Iterable[int], address: str, say: Callable[[str], None]
-) -> Generator[SeedVerdict]:
+) -> Generator[SeedResult]:
     """Run the seeds on a Ray cluster. A cluster started here shuts down when this process exits."""
     from clusterlab.live.replies import result_of  # noqa: PLC0415 - Ray loads when used
     from clusterlab.live.session import session  # noqa: PLC0415 - Ray loads when used
@@ -202,6 +202,6 @@ def run_on_ray(
                     ray.cancel(ref, force=True)
 
 
-def _run_on_machine(serialized: bytes, seeds: list[int]) -> list[SeedVerdict]:
+def _run_on_machine(serialized: bytes, seeds: list[int]) -> list[SeedResult]:
     ray = importlib.import_module("ray")
     return _run_batch(serialized, seeds, f"machine {ray.get_runtime_context().get_node_id()}")

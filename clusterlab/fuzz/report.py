@@ -22,15 +22,15 @@ from clusterlab.core.naming.old_shapes import also_unpacks_as
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
-from clusterlab.fuzz.effort import Effort
 from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
-from clusterlab.fuzz.run import SeedRun, SeedVerdict, runner_for
+from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
+from clusterlab.fuzz.totals import SeedTotals
 from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.histories.verdict import pluralize
 from clusterlab.replay.diagnosis import Diagnosis
 
-SHOWN, LETTERS_MAX = 8, 300
+ITEMS_SHOWN, EXPLANATION_CHARS_MAX = 8, 300
 PAIRS_SHOWN = 5
 
 
@@ -39,77 +39,98 @@ def pairs_of(names: Iterable[str]) -> Iterator[tuple[str, str]]:
     return combinations(sorted(set(names)), 2)
 
 
+@aliases(of="seeds_max", of_seconds="seconds_max")
 @also_unpacks_as(4)
 class Progress(NamedTuple):
     """A snapshot of the fuzzer's progress."""
 
     seeds: int
-    of: int | None
+    seeds_max: int | None
     """The total number of seeds to run, or None if the fuzzer runs for a fixed time."""
     violations: int
     """The number of seeds that have violated a property."""
     seconds: float
-    of_seconds: float = 0.0
+    seconds_max: float = 0.0
 
     def __str__(self) -> str:
-        bad = f"{self.violations:,} failed" if self.violations else "none failed"
+        failures = f"{self.violations:,} failed" if self.violations else "none failed"
         speed = self.seeds / self.seconds if self.seconds else 0.0
-        if self.of is None:
-            return f"{self.seconds:.0f} of {self.of_seconds:.0f} s, {self.seeds:,} seeds, {bad}"
-        return f"{self.seeds:,} of {self.of:,} seeds, {bad}, {speed:.0f} seeds/s"
+        if self.seeds_max is None:
+            return (
+                f"{self.seconds:.0f} of {self.seconds_max:.0f} s, {self.seeds:,} seeds, {failures}"
+            )
+        return f"{self.seeds:,} of {self.seeds_max:,} seeds, {failures}, {speed:.0f} seeds/s"
 
 
 ProgressHook: TypeAlias = "Callable[[Progress], None] | Literal[True] | None"
 
 
-class Broken(NamedTuple):
+@aliases(first="first_seed")
+class ViolationSummary(NamedTuple):
     """A violated property, with the number of failing seeds and the first failing seed."""
 
     property: str
     seeds: int
-    first: int
+    first_seed: int
     explanation: str
 
 
-@aliases(hygiene="determinism_problems", trials="fuzzed")
+@aliases(
+    hygiene="determinism_problems",
+    trials="fuzzed",
+    of="seeds_max",
+    broken="violations",
+    never="unreached",
+    fired="fault_counts",
+    failed="failed_seeds",
+    names="faults_and_features",
+    met="pair_counts",
+    unrun="unexecuted_lines",
+    work_s="cpu_s",
+    places="seeds_by_worker",
+    unchecked="vacuous_checks",
+    effort="totals",
+    table="coverage_table",
+    never_met="uncovered_pairs",
+)
 @dataclass
 class FuzzReport(Result):
     """The result of fuzzing. Print it for a summary. It is truthy if the check passed."""
 
     seeds: int
-    of: int | None
+    seeds_max: int | None
     """The number of seeds requested, or None if the fuzzer ran for a fixed time."""
-    broken: list[Broken]
+    violations: list[ViolationSummary]
     """The properties that were violated, ordered by their first failing seed."""
     reached: dict[str, int]
     """For each `sometimes` and `eventually` property, the number of seeds that satisfied it."""
-    never: tuple[str, ...]
+    unreached: tuple[str, ...]
     """The `sometimes` conditions that no seed satisfied. If there are any, the check is vacuous."""
-    fired: dict[str, int]
+    fault_counts: dict[str, int]
     """The number of times each kind of fault occurred, over all seeds."""
     operations: dict[str, int]
     undecided: list[int]
     """The seeds whose histories were too complex for the linearizability checker."""
-    failed: list[int]
+    failed_seeds: list[int]
     """The seeds that violated a property."""
     events: int
     seconds: float
-    names: tuple[str, ...] = ()
+    faults_and_features: tuple[str, ...] = ()
     """The names of the protocol's features and of all faults that occurred."""
-    met: dict[tuple[str, str], int] = field(default_factory=dict, repr=False)
-    """For each pair of `names`, the number of seeds in which both occurred."""
-    unrun: tuple[str, ...] = ()
+    pair_counts: dict[tuple[str, str], int] = field(default_factory=dict, repr=False)
+    """For each pair of `faults_and_features`, the number of seeds in which both occurred."""
+    unexecuted_lines: tuple[str, ...] = ()
     """Protocol source lines that no sampled seed executed, such as "raft/log.py 88-90"."""
     determinism_problems: tuple[str, ...] = ()
     """Problems found by the determinism check, such as nondeterministic handlers."""
-    work_s: float = 0.0
+    cpu_s: float = 0.0
     """The total CPU time of all seeds, in seconds."""
-    places: dict[str, int] = field(default_factory=dict)
+    seeds_by_worker: dict[str, int] = field(default_factory=dict)
     """The number of seeds run by each worker or machine, if seeds ran in parallel."""
     interrupted: bool = False
     run: SeedRun | None = field(default=None, repr=False)
     """The first failing seed, rerun to record its trace."""
-    unchecked: tuple[str, ...] = ()
+    vacuous_checks: tuple[str, ...] = ()
     """The properties or specs that had nothing to check, with reasons.
 
     They also make the check vacuous.
@@ -117,7 +138,7 @@ class FuzzReport(Result):
     fuzzed: tuple[ModelLike, ...] = field(default=(), repr=False, compare=False)
     """The models that were fuzzed."""
 
-    effort: Effort = field(default_factory=Effort, kw_only=True)
+    totals: SeedTotals = field(default_factory=SeedTotals, kw_only=True)
     """How many elections, restarts and guided runs there were."""
     models: tuple[str, ...] = field(default=(), kw_only=True)
     """A summary of each bounded model that `deep_search` explored."""
@@ -127,14 +148,14 @@ class FuzzReport(Result):
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
         """Whether every seed ran and passed, and the check was not vacuous."""
-        wrong = (
-            self.broken
-            or self.never
-            or self.unchecked
+        problems = (
+            self.violations
+            or self.unreached
+            or self.vacuous_checks
             or self.undecided
             or self.determinism_problems
         )
-        return self.seeds > 0 and not (wrong or self.interrupted) and self.counterexample is None
+        return self.seeds > 0 and not (problems or self.interrupted) and self.counterexample is None
 
     @builtins.property
     def violation(self) -> Violation | None:
@@ -143,32 +164,32 @@ class FuzzReport(Result):
             return self.counterexample.violation
         if self.run is not None and self.run.violations:
             return self.run.violation
-        return Violation(self.broken[0].property, self.explanation) if self.broken else None
+        return Violation(self.violations[0].property, self.explanation) if self.violations else None
 
     @builtins.property
     def coverage(self) -> tuple[str, ...]:
         """The number of seeds and faults, and each bounded model that was explored."""
-        faults = sum(self.fired.values())
+        faults = sum(self.fault_counts.values())
         return (f"{pluralize(self.seeds, 'seed')} with {pluralize(faults, 'fault')}", *self.models)
 
     @builtins.property
     def seed(self) -> int | None:
         """The first seed that violated a property."""
-        return self.failed[0] if self.failed else None
+        return self.failed_seeds[0] if self.failed_seeds else None
 
     @builtins.property
     def property(self) -> str | None:
         """The name of the first violated property."""
         if self.counterexample is not None:
             return self.counterexample.property
-        return self.broken[0].property if self.broken else None
+        return self.violations[0].property if self.violations else None
 
     @builtins.property
     def explanation(self) -> str:
         """The explanation of the first violation."""
         if self.counterexample is not None:
             return self.counterexample.explanation
-        return self.broken[0].explanation if self.broken else ""
+        return self.violations[0].explanation if self.violations else ""
 
     @builtins.property
     def trace(self) -> Trace | None:
@@ -228,30 +249,35 @@ class FuzzReport(Result):
     def explain(self) -> str:
         """Return the verdict, the violated properties, and the statistics of all seeds."""
         lines = [self._headline()]
-        for violation in self.broken:
-            seeds = f"{violation.seeds:,} of {self.seeds:,} seeds, first at seed {violation.first}"
-            lines.append(f"  {violation.property} ({seeds}): {_short(violation.explanation)}")
-        lines += [f"Determinism problem: {sentence}" for sentence in self.determinism_problems]
+        for violation in self.violations:
+            seeds = (
+                f"{violation.seeds:,} of {self.seeds:,} seeds, first at seed {violation.first_seed}"
+            )
+            lines.append(f"  {violation.property} ({seeds}): {_truncate(violation.explanation)}")
+        lines += [f"Determinism problem: {text}" for text in self.determinism_problems]
         if self.undecided:
             lines.append(
-                f"Seeds whose histories were too complex to check: {_some(self.undecided)}."
+                f"Seeds whose histories were too complex to check: {_first_items(self.undecided)}."
             )
-        lines.append(f"Faults injected: {_counts(self.fired) or 'none'}.")
-        lines.append(f"Operations: {_counts(self.operations) or 'none'}.")
-        lines += self.effort.lines()
+        lines.append(f"Faults injected: {_format_counts(self.fault_counts) or 'none'}.")
+        lines.append(f"Operations: {_format_counts(self.operations) or 'none'}.")
+        lines += self.totals.lines()
         if self.reached:
-            lines.append(f"Conditions reached (number of seeds): {_counts(self.reached)}.")
-        if self.met:
+            lines.append(f"Conditions reached (number of seeds): {_format_counts(self.reached)}.")
+        if self.pair_counts:
             lines.append(self._coverage_line())
-        if self.never:
-            lines.append(f"Conditions never reached: {', '.join(self.never)}.")
-        if self.unrun:
-            lines.append(f"Lines never executed (sampling 1 seed in 10): {_some(self.unrun)}.")
+        if self.unreached:
+            lines.append(f"Conditions never reached: {', '.join(self.unreached)}.")
+        if self.unexecuted_lines:
+            lines.append(
+                "Lines never executed (sampling 1 seed in 10): "
+                f"{_first_items(self.unexecuted_lines)}."
+            )
         lines.append(
             f"Ran {pluralize(self.seeds, 'seed')} and {self.events:,} events in {self.seconds:.1f} "
             f"s ({self.seeds_per_s:.0f} seeds/s)."
         )
-        if self.places:
+        if self.seeds_by_worker:
             lines.append(self._speedup_line())
         if self.models:
             lines += ["Model checking:", *(f"  {model}" for model in self.models)]
@@ -260,36 +286,43 @@ class FuzzReport(Result):
         return "\n".join(lines)
 
     def _speedup_line(self) -> str:
-        kinds = Counter(place.split()[0] for place in self.places)
+        kinds = Counter(position.split()[0] for position in self.seeds_by_worker)
         workers = " and ".join(pluralize(number, kind) for kind, number in kinds.items())
-        summary = f"{workers} used {self.work_s:.1f} s of CPU time in {self.seconds:.1f} s"
-        if self.work_s < self.seconds:
+        summary = f"{workers} used {self.cpu_s:.1f} s of CPU time in {self.seconds:.1f} s"
+        if self.cpu_s < self.seconds:
             return f"{summary}. A single process on an idle core would be faster."
-        return f"{summary}, {self.work_s / self.seconds:.1f} times as fast as one process."
+        return f"{summary}, {self.cpu_s / self.seconds:.1f} times as fast as one process."
 
-    def table(self) -> str:
+    def coverage_table(self) -> str:
         """Return a table that counts the seeds for each pair of features and faults.
 
         Each column number refers to the row with the same number.
         """
-        width = len(str(max([*self.met.values(), len(self.names)])))
-        wide = max(map(len, self.names), default=0)
-        head = " ".join(str(number).rjust(width) for number in range(1, len(self.names)))
-        lines = [f"{'':{wide + 4}}{head}"]
-        for row, name in enumerate(self.names):
-            cells = (self.met.get((other, name), ".") for other in self.names[:row])
+        width = len(str(max([*self.pair_counts.values(), len(self.faults_and_features)])))
+        name_width = max(map(len, self.faults_and_features), default=0)
+        head = " ".join(
+            str(number).rjust(width) for number in range(1, len(self.faults_and_features))
+        )
+        lines = [f"{'':{name_width + 4}}{head}"]
+        for row, name in enumerate(self.faults_and_features):
+            cells = (
+                self.pair_counts.get((other, name), ".") for other in self.faults_and_features[:row]
+            )
             counts = " ".join(str(cell).rjust(width) for cell in cells)
-            lines.append(f"{row + 1:2} {name:{wide}} {counts}".rstrip())
+            lines.append(f"{row + 1:2} {name:{name_width}} {counts}".rstrip())
         return "\n".join(lines)
 
     @builtins.property
-    def never_met(self) -> list[tuple[str, str]]:
+    def uncovered_pairs(self) -> list[tuple[str, str]]:
         """The pairs of features and faults that never occurred in the same run."""
-        return [pair for pair in pairs_of(self.names) if pair not in self.met]
+        return [pair for pair in pairs_of(self.faults_and_features) if pair not in self.pair_counts]
 
     def _coverage_line(self) -> str:
-        missing = self.never_met
-        text = f"Pairwise coverage: {len(self.met):,} of {len(self.met) + len(missing):,} pairs"
+        missing = self.uncovered_pairs
+        text = (
+            f"Pairwise coverage: {len(self.pair_counts):,} of "
+            f"{len(self.pair_counts) + len(missing):,} pairs"
+        )
         if not missing:
             return f"{text} of features and faults."
         examples = "; ".join(" and ".join(pair) for pair in missing[:PAIRS_SHOWN])
@@ -299,23 +332,23 @@ class FuzzReport(Result):
     def _headline(self) -> str:
         suffix = f" INTERRUPTED after {self.seeds:,}" if self.interrupted else ""
         if suffix:
-            suffix += " seeds." if self.of is None else f" of {self.of:,}."
-        if self.broken:
-            return f"VIOLATED by {len(self.failed):,} of {self.seeds:,} seeds.{suffix}"
+            suffix += " seeds." if self.seeds_max is None else f" of {self.seeds_max:,}."
+        if self.violations:
+            return f"VIOLATED by {len(self.failed_seeds):,} of {self.seeds:,} seeds.{suffix}"
         if self.counterexample is not None:
-            return f"VIOLATED in a bounded model: {self.property}: {_short(self.explanation)}"
+            return f"VIOLATED in a bounded model: {self.property}: {_truncate(self.explanation)}"
         if not self.seeds:
             return f"NO RESULT: no seed finished.{suffix}"
-        if self.unchecked:
+        if self.vacuous_checks:
             return (
-                f"VACUOUS: nothing was violated, but {'; '.join(self.unchecked)}. Check that the "
-                f"cluster makes progress and that its clients have work to do.{suffix}"
+                f"VACUOUS: nothing was violated, but {'; '.join(self.vacuous_checks)}. Check that "
+                f"the cluster makes progress and that its clients have work to do.{suffix}"
             )
-        if self.never:
+        if self.unreached:
             return (
                 "VACUOUS: nothing was violated, but these conditions were never reached in "
-                f"{self.seeds:,} seeds: {', '.join(self.never)}. Give the clients more work, or "
-                f"run more seeds.{suffix}"
+                f"{self.seeds:,} seeds: {', '.join(self.unreached)}. Give the clients more work, "
+                f"or run more seeds.{suffix}"
             )
         if self.determinism_problems:
             return f"UNRELIABLE: nothing was violated, but the determinism check failed.{suffix}"
@@ -330,137 +363,160 @@ class FuzzReport(Result):
         """The report without its trace, for `--json`."""
         return {
             "ok": self.ok,
-            "broken": [violation._asdict() for violation in self.broken],
+            "broken": [
+                {"property": name, "seeds": seeds, "first": first_seed, "explanation": explanation}
+                for name, seeds, first_seed, explanation in self.violations
+            ],
             "seeds": self.seeds,
-            "of": self.of,
+            "of": self.seeds_max,
             "reached": self.reached,
-            "never": self.never,
-            "fired": self.fired,
+            "never": self.unreached,
+            "fired": self.fault_counts,
             "operations": self.operations,
             "undecided": self.undecided,
-            "failed": self.failed,
+            "failed": self.failed_seeds,
             "events": self.events,
             "seconds": round(self.seconds, 3),
-            "names": self.names,
-            "unrun": self.unrun,
+            "names": self.faults_and_features,
+            "unrun": self.unexecuted_lines,
             "hygiene": self.determinism_problems,
-            "work_s": self.work_s,
-            "places": self.places,
+            "work_s": self.cpu_s,
+            "places": self.seeds_by_worker,
             "interrupted": self.interrupted,
-            "unchecked": self.unchecked,
-            "effort": self.effort._asdict(),
+            "unchecked": self.vacuous_checks,
+            "effort": self.totals._asdict(),
             "models": self.models,
             "counterexample": None if self.counterexample is None else str(self.counterexample),
-            "met": [[*pair, seeds] for pair, seeds in self.met.items()],
+            "met": [[*pair, seeds] for pair, seeds in self.pair_counts.items()],
         }
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         return {"text/plain": str(self)}
 
 
-def _counts(counts: dict[str, int]) -> str:
+def _format_counts(counts: dict[str, int]) -> str:
     return ", ".join(f"{name} {number:,}" for name, number in counts.items() if number)
 
 
-def _some(several: Sequence[int | str]) -> str:
-    more = f" and {len(several) - SHOWN} more" if len(several) > SHOWN else ""
-    return ", ".join(map(str, several[:SHOWN])) + more
+def _first_items(items: Sequence[int | str]) -> str:
+    more = f" and {len(items) - ITEMS_SHOWN} more" if len(items) > ITEMS_SHOWN else ""
+    return ", ".join(map(str, items[:ITEMS_SHOWN])) + more
 
 
-def _short(sentence: str) -> str:
+def _truncate(text: str) -> str:
     """Truncate a long explanation, which may quote a log with a hundred entries."""
-    return sentence if len(sentence) <= LETTERS_MAX else f"{sentence[:LETTERS_MAX]} ..."
+    return text if len(text) <= EXPLANATION_CHARS_MAX else f"{text[:EXPLANATION_CHARS_MAX]} ..."
 
 
 @aliases(trials="models")
 class ReportBuilder:
     """Collects the results of individual seeds and builds the report."""
 
+    @aliases(of="seeds_max")
     def __init__(
-        self, of: int | None, seconds: float, models: Sequence[ModelLike], progress: ProgressHook
+        self,
+        seeds_max: int | None,
+        seconds: float,
+        models: Sequence[ModelLike],
+        progress: ProgressHook,
     ) -> None:
-        self._of = of
-        self._of_seconds = seconds
+        self._seeds_max = seeds_max
+        self._seconds_max = seconds
         self._given = tuple(models)
         self._models = tuple(map(as_model, models))
         self._features = {name for m in self._models for name in runner_for(m).feature_names}
         self._progress = ProgressReporter(progress or False)
-        self._verdicts: list[SeedVerdict] = []
-        self._failed = 0
+        self._results: list[SeedResult] = []
+        self._failed_count = 0
         self.interrupted = False
 
-    def add(self, verdict: SeedVerdict) -> None:
+    @aliases(verdict="result")
+    def add(self, result: SeedResult) -> None:
         """Add the next seed's result, and report progress if an update is due."""
-        self._verdicts.append(verdict)
-        self._failed += bool(verdict.violations)
-        done, seconds = len(self._verdicts), self._progress.seconds
-        self._progress.update(Progress(done, self._of, self._failed, seconds, self._of_seconds))
-
-    def report(self, seconds: float, hygiene: Sequence[str]) -> FuzzReport:
-        """Build the report from all results so far."""
-        self._progress.finish()
-        fired, operations, reached = Counter[str](), Counter[str](), Counter[str]()
-        met = Counter[tuple[str, str]]()
-        ran: dict[SourceLine, bool] = {}
-        names = set(self._features)
-        broken: dict[str, Broken] = {}
-        for verdict in self._verdicts:
-            met.update(pairs_of(verdict.happened))
-            names.update(verdict.happened)
-            fired.update(verdict.fired)
-            operations.update(verdict.operations)
-            reached.update(verdict.reached.keys())
-            ran.update({line: has or ran.get(line, False) for line, has in verdict.lines.items()})
-            for violation in verdict.violations:
-                name = violation.property
-                before = broken.get(name, Broken(name, 0, verdict.seed, violation.explanation))
-                broken[name] = before._replace(seeds=before.seeds + 1)
-        return FuzzReport(
-            seeds=len(self._verdicts),
-            of=self._of,
-            broken=list(broken.values()),
-            reached=dict(reached),
-            never=tuple(name for name in self._sometimes() if not reached[name]),
-            fired=dict(sorted(fired.items())),
-            operations=dict(operations),
-            undecided=[verdict.seed for verdict in self._verdicts if verdict.undecided],
-            failed=[verdict.seed for verdict in self._verdicts if verdict.violations],
-            events=sum(verdict.events for verdict in self._verdicts),
-            seconds=seconds,
-            names=tuple(sorted(names)),
-            met=dict(sorted(met.items())),
-            unrun=unexecuted_ranges(ran),
-            determinism_problems=tuple(hygiene),
-            work_s=sum(verdict.work_s for verdict in self._verdicts),
-            places=dict(Counter(verdict.place for verdict in self._verdicts if verdict.place)),
-            effort=Effort.of(self._verdicts),
-            interrupted=self.interrupted,
-            fuzzed=self._given,
-            unchecked=() if broken or self.interrupted else tuple(dict.fromkeys(self._unchecked())),
+        self._results.append(result)
+        self._failed_count += bool(result.violations)
+        done, seconds = len(self._results), self._progress.seconds
+        self._progress.update(
+            Progress(done, self._seeds_max, self._failed_count, seconds, self._seconds_max)
         )
 
-    def _by_model(self) -> Iterator[tuple[Model, list[SeedVerdict]]]:
+    @aliases(hygiene="determinism_problems")
+    def report(self, seconds: float, determinism_problems: Sequence[str]) -> FuzzReport:
+        """Build the report from all results so far."""
+        self._progress.finish()
+        fault_counts, operations, reached = Counter[str](), Counter[str](), Counter[str]()
+        pair_counts = Counter[tuple[str, str]]()
+        executed: dict[SourceLine, bool] = {}
+        names = set(self._features)
+        violations: dict[str, ViolationSummary] = {}
+        for result in self._results:
+            pair_counts.update(pairs_of(result.faults_and_features))
+            names.update(result.faults_and_features)
+            fault_counts.update(result.fault_counts)
+            operations.update(result.operations)
+            reached.update(result.reached.keys())
+            executed.update(
+                {
+                    line: was_executed or executed.get(line, False)
+                    for line, was_executed in result.line_coverage.items()
+                }
+            )
+            for violation in result.violations:
+                name = violation.property
+                before = violations.get(
+                    name, ViolationSummary(name, 0, result.seed, violation.explanation)
+                )
+                violations[name] = before._replace(seeds=before.seeds + 1)
+        return FuzzReport(
+            seeds=len(self._results),
+            seeds_max=self._seeds_max,
+            violations=list(violations.values()),
+            reached=dict(reached),
+            unreached=tuple(name for name in self._sometimes() if not reached[name]),
+            fault_counts=dict(sorted(fault_counts.items())),
+            operations=dict(operations),
+            undecided=[result.seed for result in self._results if result.undecided],
+            failed_seeds=[result.seed for result in self._results if result.violations],
+            events=sum(result.events for result in self._results),
+            seconds=seconds,
+            faults_and_features=tuple(sorted(names)),
+            pair_counts=dict(sorted(pair_counts.items())),
+            unexecuted_lines=unexecuted_ranges(executed),
+            determinism_problems=tuple(determinism_problems),
+            cpu_s=sum(result.cpu_s for result in self._results),
+            seeds_by_worker=dict(
+                Counter(result.worker for result in self._results if result.worker)
+            ),
+            totals=SeedTotals.of(self._results),
+            interrupted=self.interrupted,
+            fuzzed=self._given,
+            vacuous_checks=()
+            if violations or self.interrupted
+            else tuple(dict.fromkeys(self._vacuous_checks())),
+        )
+
+    def _by_model(self) -> Iterator[tuple[Model, list[SeedResult]]]:
         """Each model that has run, with the verdicts of its seeds."""
-        for place, model in enumerate(self._models):
-            verdicts = [
-                verdict for verdict in self._verdicts if verdict.seed % len(self._models) == place
+        for position, model in enumerate(self._models):
+            results = [
+                result for result in self._results if result.seed % len(self._models) == position
             ]
-            if verdicts:
-                yield model, verdicts
+            if results:
+                yield model, results
 
     def _sometimes(self) -> list[str]:
         """The names of the `sometimes` properties of all models that have run."""
         properties = (prop for model, _ in self._by_model() for prop in model.properties)
         return list(dict.fromkeys(prop.name for prop in properties if prop.kind == "sometimes"))
 
-    def _unchecked(self) -> Iterator[str]:
+    def _vacuous_checks(self) -> Iterator[str]:
         """Describe each vacuous check. Raise ScenarioError if a property can never apply."""
-        for model, verdicts in self._by_model():
-            unmet = frozenset.intersection(*(verdict.unmet_preconditions for verdict in verdicts))
-            nodes = runner_for(model).nodes(verdicts[0].seed)
+        for model, results in self._by_model():
+            unmet = frozenset.intersection(*(result.unmet_preconditions for result in results))
+            nodes = runner_for(model).nodes(results[0].seed)
             require_all_applicable(model.properties, nodes, unmet)
             yield from describe_vacuous(model.properties, unmet)
-            if model.spec is not None and not any(verdict.operations["ok"] for verdict in verdicts):
+            if model.spec is not None and not any(result.operations["ok"] for result in results):
                 yield (
                     f"the spec {type(model.spec).__name__} checked no operation, because no client "
                     "operation succeeded"

@@ -50,9 +50,17 @@ The other runs wait only if no client operation succeeds soon after the faults s
 """
 
 
-@aliases(unmet_needs="unmet_preconditions")
+@aliases(
+    unmet_needs="unmet_preconditions",
+    fired="fault_counts",
+    happened="faults_and_features",
+    lines="line_coverage",
+    work_s="cpu_s",
+    place="worker",
+    states="abstract_states",
+)
 @dataclass
-class SeedVerdict(Result):
+class SeedResult(Result):
     """The result of one seed."""
 
     seed: int
@@ -60,24 +68,24 @@ class SeedVerdict(Result):
     """The violations that ended the run, all of which occurred at the same moment."""
     reached: dict[str, float]
     """The time (ms) at which each `sometimes` and `eventually` property became true."""
-    fired: dict[str, int]
+    fault_counts: dict[str, int]
     operations: dict[str, int]
     """The number of operations with each outcome: ok, fail or info (unknown)."""
-    happened: tuple[str, ...]
+    faults_and_features: tuple[str, ...]
     """The kinds of faults that occurred, and the protocol features that were used."""
     events: int
     duration_ms: float
     undecided: bool = False
-    lines: dict[SourceLine, bool] = field(default_factory=dict, repr=False)
+    line_coverage: dict[SourceLine, bool] = field(default_factory=dict, repr=False)
     """If this seed was sampled for line coverage, whether each line of the protocol ran."""
-    work_s: float = 0.0
-    place: str = ""
+    cpu_s: float = 0.0
+    worker: str = ""
     """The worker or machine that ran the seed, such as "machine 3fa1". Empty for this process."""
     unmet_preconditions: frozenset[str] = field(default=frozenset(), kw_only=True)
     """Descriptions of the properties' needs that this run didn't meet."""
     elections: int = field(default=0, kw_only=True)
     """How many times a server became the leader, according to the roles that the servers report."""
-    states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
+    abstract_states: dict[Hashable, int] = field(default_factory=dict, repr=False, kw_only=True)
     """The abstract states that a guided run reached, with their positions in the fault phase."""
 
     @property
@@ -96,8 +104,9 @@ class SeedVerdict(Result):
         return (f"seed {self.seed}, {self.events:,} events",)
 
 
+@aliases(verdict="without_trace")
 @dataclass
-class SeedRun(SeedVerdict):
+class SeedRun(SeedResult):
     """The result of one seed, with its faults and its trace."""
 
     schedule: Schedule = field(default_factory=list, repr=False)
@@ -108,10 +117,10 @@ class SeedRun(SeedVerdict):
         """The history of client operations."""
         return History.of(self.trace)
 
-    def verdict(self) -> SeedVerdict:
+    def without_trace(self) -> SeedResult:
         """The run without its trace."""
-        names = SeedVerdict.__dataclass_fields__
-        return SeedVerdict(**{name: getattr(self, name) for name in names})
+        names = SeedResult.__dataclass_fields__
+        return SeedResult(**{name: getattr(self, name) for name in names})
 
 
 class SeedRunner:
@@ -378,9 +387,9 @@ class _Run:
             seed=self.seed,
             violations=violations,
             reached=dict(self.monitor.reached) if self.monitor is not None else {},
-            fired=trace.fault_counts(),
+            fault_counts=trace.fault_counts(),
             operations={name: operations[name] for name in ("ok", "fail", "info")},
-            happened=self._faults_and_features(trace),
+            faults_and_features=self._faults_and_features(trace),
             events=len(trace),
             duration_ms=self.sim.now_ms if self.sim is not None else 0.0,
             undecided=undecided,
@@ -388,7 +397,7 @@ class _Run:
             if self.monitor is not None
             else frozenset(),
             elections=_elections(trace),
-            states=self.guided.reached if self.guided is not None else {},
+            abstract_states=self.guided.reached if self.guided is not None else {},
             schedule=self.injected,
             trace=trace,
         )

@@ -269,14 +269,14 @@ class _ScenarioPlayer:
                     raise ValueError(f"write `restart {node}` or `restart {node} lose`")
                 return Move("restart", node, disk="lose" if arguments[1:] else "keep")
             case "corrupt":
-                return Move("corrupt", node, bit=(arguments[1], int(arguments[2])))
+                return Move("corrupt", node, corruption=(arguments[1], int(arguments[2])))
             case "fire":
                 return Move("fire", node, msg=self._find_timer(node, " ".join(arguments[1:])))
             case "invoke":
                 operation = read_message(" ".join(arguments[1:]), self.nodes)
                 return Move("invoke", node, msg=operation)
         check_name(arguments[1], self.sim.servers)
-        return Move("deliver", arguments[1], node, copy=command == "copy")
+        return Move("deliver", arguments[1], node, is_duplicate=command == "copy")
 
     def _find_timer(self, node: NodeId, text: str) -> Message:
         pending = self.sim.timers_of(node)
@@ -333,7 +333,7 @@ def scenario_text(
             return "\n".join([*lines, *_commands(nodes, moves, clocks)]).strip() + "\n"
         except _AlreadyDeliveredError as error:
             # Start over, because keeping a message in flight changes the numbers of later ones.
-            moves[error.delivered_at] = moves[error.delivered_at]._replace(copy=True)
+            moves[error.delivered_at] = moves[error.delivered_at]._replace(is_duplicate=True)
 
 
 @dataclass
@@ -373,7 +373,7 @@ def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) 
     match move.kind:
         case "deliver":
             assert message_id is not None
-            command = "copy" if move.copy else "deliver"
+            command = "copy" if move.is_duplicate else "deliver"
             kind = type(move.msg).__name__
             position = sim.undelivered_between(move.src, move.node, kind).index(message_id) + 1
             yield f"{command} {move.src} {move.node} {kind}" + (
@@ -386,7 +386,7 @@ def _command_lines(sim: StepReplayer, move: Move, message_id: MessageId | None) 
         case "restart":
             yield f"restart {move.node}" + (" lose" if move.disk == "lose" else "")
         case "corrupt":
-            yield f"corrupt {move.node} {' '.join(map(str, move.bit or ()))}"
+            yield f"corrupt {move.node} {' '.join(map(str, move.corruption or ()))}"
         case _:
             yield f"kill {move.node}"
 
@@ -398,7 +398,7 @@ def _find_message(sim: StepReplayer, move: Move, earlier: Sequence[Move]) -> Mes
         if sim.undelivered[message_id][1] == move.msg:
             return message_id
     for index, other in reversed(list(enumerate(earlier))):
-        if not other.copy and other[:4] == move[:4]:  # the same kind, nodes and message
+        if not other.is_duplicate and other[:4] == move[:4]:  # the same kind, nodes and message
             raise _AlreadyDeliveredError(index)
     raise ScenarioError(
         f"The message `{move}` is not in flight at that point. Pass the nodes of the original run."

@@ -28,7 +28,7 @@ PROGRESS_MODELS: dict[str, dict[str, Any]] = {
     },
     "after every server has restarted": {
         "timers": 2, "crashes": 1, "crashing": NODES, "after": _RESTARTS,
-        "prune": lambda world: len(world.up) < len(NODES),
+        "prune": lambda state: len(state.up) < len(NODES),
     },
 }  # fmt: skip
 """Models that reject a fix that is safe only because it gives up after a crash."""

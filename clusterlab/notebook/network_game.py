@@ -333,8 +333,8 @@ def be_the_network(
 
     Example:
         >>> from clusterlab import Raft
-        >>> def has_leader(world):
-        ...     return any(node.role == "leader" for node in world.nodes)
+        >>> def has_leader(state):
+        ...     return any(node.role == "leader" for node in state.nodes)
         >>> game = be_the_network(Raft.group(3), has_leader, "Elect a leader.")
         >>> game.fire("n1")
         >>> game.deliver("n1", "n2")

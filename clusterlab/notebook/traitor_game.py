@@ -384,7 +384,7 @@ def be_the_traitor(
         goal: An invariant to violate, its name, or a function that takes the cluster's state (a
             `GlobalState`) and returns true when the goal is reached. If you pass several goals, any
             one of them will do. The traitors have none of the protocol's fields, so use
-            `world.having`.
+            `state.having`.
         description: A description of the goal, which is shown above the cluster.
         setup: A function that takes the simulation and prepares the starting position. The traitors
             follow the protocol until it returns. The function runs again on every undo.

@@ -109,15 +109,15 @@ _APPLIED = Ghost(((), ""), _record)
 
 
 @always("SameCommandsInSameOrder", ghost=_APPLIED, reads=())
-def SAME_COMMANDS(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
+def SAME_COMMANDS(state: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """After every start, each replica applies the same commands in the same order."""
-    return str(world.ghost[1]) or True
+    return str(state.ghost[1]) or True
 
 
 @always("CommittedOnMajority")
-def COMMITTED_ON_MAJORITY(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
+def COMMITTED_ON_MAJORITY(global_state: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """A majority stores every committed entry. This needs all servers to be up, with whole logs."""
-    states = {node.id: node.replica_state() for node in world.having("commands_applied")}
+    states = {node.id: node.replica_state() for node in global_state.having("commands_applied")}
     logs = {name: _commands(state) for name, state in states.items()}
     name = max(states, key=lambda name: states[name].commit_index)
     for index, command in logs[name].items():
@@ -137,10 +137,10 @@ def _commands(state: ReplicaState) -> dict[int, Any]:
 
 
 @eventually("ReplicasCatchUp", ghost=_APPLIED, within_ms=10_000)
-def REPLICAS_CATCH_UP(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
+def REPLICAS_CATCH_UP(state: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
     """Every running replica applies every command."""
-    total = len(world.ghost[0])
-    for node in world.having("commands_applied"):
-        if node.id in world.up and node.commands_applied < total:
+    total = len(state.ghost[0])
+    for node in state.having("commands_applied"):
+        if node.id in state.up and node.commands_applied < total:
             return f"{node.id} has applied only {node.commands_applied} of {total} commands"
     return True

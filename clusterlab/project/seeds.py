@@ -138,8 +138,8 @@ def _describe(run: Run, error: ExpectationError) -> Diagnosis:
 
 
 @eventually("EveryOperationFinishes", within_ms=OPERATION_MS)
-def _ALL_FINISH(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
-    for client in world.having("operations_due"):
+def _ALL_FINISH(state: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
+    for client in state.having("operations_due"):
         if client.operation is not None:
             return f"{client.id} is still waiting for the result of {client.operation!r}"
         if client.operations_due < len(client.workload):
@@ -148,8 +148,8 @@ def _ALL_FINISH(world: GlobalState) -> PredicateResult:  # noqa: N802 - a proper
 
 
 @eventually("OneLeaderEventually", within_ms=OPERATION_MS)
-def _ONE_LEADER(world: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
-    up = [node for node in world.nodes if node.id in world.up]
+def _ONE_LEADER(state: GlobalState) -> PredicateResult:  # noqa: N802 - a property is a constant
+    up = [node for node in state.nodes if node.id in state.up]
     leaders = [node.id for node in up if node.replica_state().role == "leader"]
     return len(leaders) == 1 or f"the leaders are {leaders}, but there should be exactly one"
 
@@ -189,7 +189,7 @@ def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) ->
     trial = _trial(system)
     run = trial.run(seed)
     if search is not None:
-        search.record_result(run.verdict())
+        search.record_result(run.without_trace())
     if run.undecided:
         return Outcome("The history was too complex to check for linearizability.")
     if run.violation is None:
@@ -203,7 +203,7 @@ def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) ->
 
 
 _HAS_LEADER = sometimes(
-    "a leader is elected", lambda world: bool(world.ghost[0]), ONE_LEADER_PER_EPOCH.ghost, reads=()
+    "a leader is elected", lambda state: bool(state.ghost[0]), ONE_LEADER_PER_EPOCH.ghost, reads=()
 )
 
 

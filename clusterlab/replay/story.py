@@ -21,7 +21,7 @@ can override `Node.describe_change` to give a better description, such as "votes
 ...     def on_set(self, src, m):
 ...         self.value = m.value
 >>> from clusterlab.check.explore import explore
->>> report = explore([Cell("a")], invoke=[], goal=lambda world: True)
+>>> report = explore([Cell("a")], invoke=[], goal=lambda state: True)
 >>> print(report.story())
 No steps were needed.
 """

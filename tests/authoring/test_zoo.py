@@ -11,7 +11,7 @@ from clusterlab._authoring import zoo
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always, sometimes
-from clusterlab.check.search.moves import Move, fires
+from clusterlab.check.search.moves import Move, timer_move
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Message, Node, Timer, volatile
 from clusterlab.core.trace import FAULT_KINDS, Trace
@@ -69,8 +69,8 @@ class Forbidden(Counts):
         return 4
 
 
-FEW = always("FewTicks", lambda world: all(node.ticks <= 2 for node in world.nodes))
-TICKS = sometimes("it ticks", lambda world: world["a"].ticks > 0)
+FEW = always("FewTicks", lambda state: all(node.ticks <= 2 for node in state.nodes))
+TICKS = sometimes("it ticks", lambda state: state["a"].ticks > 0)
 
 
 def pair(node: type[Any]) -> list[Node]:
@@ -91,7 +91,7 @@ def toy(**changes: Any) -> Mutant:
 
 
 def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
-    detour = [fires("b", Tick()), fires("a", Tick())]
+    detour = [timer_move("b", Tick()), timer_move("a", Tick())]
     caught = hunt_within(after=detour)(CountsOn, None)
     assert (caught.checker, caught.depth) == ("prefix", 3)
     assert caught.trace is not None
@@ -101,7 +101,7 @@ def test_what_a_prefix_did_in_vain_is_left_out_of_the_run() -> None:
 @pytest.mark.parametrize(
     ("node", "bounds", "told"),
     [
-        (Counts, {"after": [fires("a", ElectionTimeout())]}, "Move 1 .*a fires ElectionTime"),
+        (Counts, {"after": [timer_move("a", ElectionTimeout())]}, "Move 1 .*a fires ElectionTime"),
         (Counts, {"timers": 0}, "it ticks never happened, so this hunt proves nothing"),
         (Forbidden, {}, r"does not replay .* Use `check_determinism`"),
     ],

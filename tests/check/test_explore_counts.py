@@ -37,16 +37,16 @@ SMALL: list[tuple[Callable[[], Sequence[Node]], str, dict[str, Any], int]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("nodes", "network", "world", "states"), SMALL)
+@pytest.mark.parametrize(("nodes", "network", "options", "states"), SMALL)
 def test_state_count_matches_a_naive_search(
-    nodes: Callable[[], Sequence[Node]], network: str, world: dict[str, Any], states: int
+    nodes: Callable[[], Sequence[Node]], network: str, options: dict[str, Any], states: int
 ) -> None:
-    report = explore(nodes(), network=network, **world)  # type: ignore[arg-type]
+    report = explore(nodes(), network=network, **options)  # type: ignore[arg-type]
     assert report.verdict == "holds", str(report)
-    restarts = {"either": ("keep", "lose")}.get(world.get("restarts", "keep"), ("keep",))
-    naive = Naive(nodes(), network, **{**world, "restarts": restarts})
+    restarts = {"either": ("keep", "lose")}.get(options.get("restarts", "keep"), ("keep",))
+    naive = Naive(nodes(), network, **{**options, "restarts": restarts})
     assert report.states == naive.states == states
-    if "crashes" not in world:  # equivalent deaths are one move here, but several there
+    if "crashes" not in options:  # equivalent deaths are one move here, but several there
         assert report.transitions == naive.transitions
 
 
@@ -75,6 +75,6 @@ class Flag(Node):
 def test_1_and_true_are_two_states() -> None:
     """And a property sees the second: it is no copy of the first."""
     writes = [("n", Write(1)), ("n", Write(True))]
-    number = always("Number", lambda world: world["n"].value is not True)
+    number = always("Number", lambda state: state["n"].value is not True)
     assert explore([Flag("n")], invoke=writes).states == 5
     assert explore([Flag("n")], invoke=writes, properties=number).verdict == "violated"

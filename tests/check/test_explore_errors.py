@@ -193,7 +193,7 @@ def test_a_ghost_records_notes_and_client_operations() -> None:
     asked = always("Asked", lambda w: "return" not in [name for _, name, _ in w.ghost], ghost=ghost)
     report = explore(relays(), properties=asked, invoke=[("a", Bump())], timers=0)
     assert (
-        report.explanation == "world.ghost = (('a', 'invoke', Bump()), ('a', 'return', ('ok', 0)))"
+        report.explanation == "state.ghost = (('a', 'invoke', Bump()), ('a', 'return', ('ok', 0)))"
     )
 
 

@@ -200,7 +200,7 @@ def test_a_bounded_clock_ticks_as_a_move() -> None:
 def test_moves_read_as_sentences() -> None:
     assert str(Move("restart", "n1", disk="lose")) == "n1 restarts with an empty disk"
     assert str(Move("drop", "n1", "n2", Token(1))) == "n2 -> n1 Token(hops=1) is lost"
-    assert str(Move("deliver", "n1", "n2", Token(1), copy=True)).endswith("(a duplicate)")
+    assert str(Move("deliver", "n1", "n2", Token(1), is_duplicate=True)).endswith("(a duplicate)")
 
 
 def test_an_unreached_sometimes_condition_makes_a_check_vacuous() -> None:
@@ -226,9 +226,9 @@ def test_a_partition_drops_crossing_messages_until_it_heals() -> None:
     def lost(w: Any) -> bool:
         return [n.mood for n in w.nodes] == [2, 0, 2] and not w.messages
 
-    world: dict[str, Any] = {"network": "fifo", "goal": lost}
-    assert explore(nodes, **world).verdict == "unreachable"
-    report = explore(nodes, partitions=1, **world)
+    options: dict[str, Any] = {"network": "fifo", "goal": lost}
+    assert explore(nodes, **options).verdict == "unreachable"
+    report = explore(nodes, partitions=1, **options)
     assert sorted(map(str, report.path)) == [
         "a -> b Ball(number=1) is lost",
         "a -> c Ball(number=1)",
@@ -246,7 +246,7 @@ def test_a_partition_drops_crossing_messages_until_it_heals() -> None:
     [
         (Move("kill", "a"), "a dies"),
         (Move("start", "a", effects=1), "a starts, and a dies after 1 of its effects"),
-        (Move("deliver", "a", "b", Token(1), copy=True), "b -> a Token(hops=1) (a copy)"),
+        (Move("deliver", "a", "b", Token(1), is_duplicate=True), "b -> a Token(hops=1) (a copy)"),
     ],
 )
 def test_after_accepts_moves_as_earlier_releases_printed_them(move: Move, old_text: str) -> None:

@@ -65,9 +65,9 @@ def same_verdict(full: Report, reduced: Report) -> None:
     assert reduced.states <= full.states
 
 
-def is_real(report: Report, nodes: list[Any], properties: Any, **world: Any) -> None:
+def is_real(report: Report, nodes: list[Any], properties: Any, **options: Any) -> None:
     """Check that the path of a report can be carried out, and ends with the same violation."""
-    again = explore(nodes, properties=properties, after=report, **world)
+    again = explore(nodes, properties=properties, after=report, **options)
     assert (again.path, again.property) == (report.path, report.property)
     assert again.depth == 0
 
@@ -79,9 +79,9 @@ def is_real(report: Report, nodes: list[Any], properties: Any, **world: Any) -> 
 @few
 @given(st.tuples(RULES, RULES), WORLDS, st.sampled_from(["a", "ab"]))
 def test_partial_order_reduction_preserves_the_verdict(
-    rules: Any, world: Any, watched: str
+    rules: Any, options: Any, watched: str
 ) -> None:
-    network, budgets = world
+    network, budgets = options
     nodes = team("ab", rules, "ab")
     low = always("Low", lambda w: any(w[name].mood < 2 for name in watched), reads=("mood",))
     naive = Naive(
@@ -99,11 +99,11 @@ def test_partial_order_reduction_preserves_the_verdict(
 
 @pytest.mark.slow
 def test_ignored_messages_and_silent_nodes_are_postponed() -> None:
-    world = {**PAXOS, "invoke": [X], "properties": paxos.AGREEMENT}
-    full = explore(paxos_cluster(1, 3, 0), **world)
-    late = explore(paxos_cluster(1, 3, 0), partial_order=True, **world)
+    options = {**PAXOS, "invoke": [X], "properties": paxos.AGREEMENT}
+    full = explore(paxos_cluster(1, 3, 0), **options)
+    late = explore(paxos_cluster(1, 3, 0), partial_order=True, **options)
     assert (full.states, late.states) == (318, 204)
-    unread = explore(paxos_cluster(1, 3, 1), partial_order=True, **{**world, "properties": []})
+    unread = explore(paxos_cluster(1, 3, 1), partial_order=True, **{**options, "properties": []})
     assert unread.states < 204, "two learners count votes, and nobody reads what they learn"
     assert "partial-order reduction postponed" in str(late)
 
@@ -153,9 +153,9 @@ def test_inspected_messages_must_be_declared() -> None:
 @few
 @given(RULES, WORLDS, st.booleans(), st.integers(1, 3), st.booleans())
 def test_symmetry_reduction_preserves_the_verdict(
-    rules: Any, world: Any, asked: bool, many: int, also_order: bool
+    rules: Any, options: Any, asked: bool, many: int, also_order: bool
 ) -> None:
-    network, budgets = world
+    network, budgets = options
     if "crashes" in budgets and network != "set":
         budgets = {"timers": 1}  # a death within a broadcast tells nodes apart there: see below
     nodes = team("abc", (rules,) * 3, "" if asked else "abc")
@@ -179,10 +179,10 @@ def test_symmetry_reduction_preserves_the_verdict(
 @pytest.mark.slow
 def test_reductions_shrink_the_paxos_state_space() -> None:
     nodes = [Acceptor(n.id, learners=()) if isinstance(n, Acceptor) else n for n in duel()]
-    world = {**PAXOS, "properties": paxos.CHOSEN_AGREEMENT}
-    alike = explore(nodes, symmetry=ACCEPTORS, **world)
-    late = explore(nodes, partial_order=True, **world)
-    both = explore(nodes, symmetry=ACCEPTORS, partial_order=True, **world)
+    options = {**PAXOS, "properties": paxos.CHOSEN_AGREEMENT}
+    alike = explore(nodes, symmetry=ACCEPTORS, **options)
+    late = explore(nodes, partial_order=True, **options)
+    both = explore(nodes, symmetry=ACCEPTORS, partial_order=True, **options)
     assert (late.verdict, late.states) == ("holds", 21_544)
     assert (alike.verdict, alike.states, alike.transitions) == ("holds", 14_207, 61_141)
     assert (both.verdict, both.states) == ("holds", 3_869)
@@ -191,14 +191,14 @@ def test_reductions_shrink_the_paxos_state_space() -> None:
 
 @pytest.mark.slow
 def test_two_leaders_are_found_under_symmetry() -> None:
-    world: dict[str, Any] = {"timers": {"ElectionTimeout": 2, "HeartbeatDue": 0}}
+    options: dict[str, Any] = {"timers": {"ElectionTimeout": 2, "HeartbeatDue": 0}}
     nodes = VotesForAll.group(3)
     report = explore(
-        nodes, properties=raft.ELECTION_SAFETY, symmetry=SERVERS, partial_order=True, **world
+        nodes, properties=raft.ELECTION_SAFETY, symmetry=SERVERS, partial_order=True, **options
     )
     assert report.property == "ElectionSafety"
     assert len(report.path) == 6
-    is_real(report, nodes, raft.ELECTION_SAFETY, **world)
+    is_real(report, nodes, raft.ELECTION_SAFETY, **options)
 
 
 @pytest.mark.slow
@@ -251,10 +251,10 @@ def pair(kind: type[Favourite], **more: Any) -> list[Favourite]:
     return [kind(name, everyone=("a", "b"), **more) for name in ("a", "b")]
 
 
-def refuses(match: str, nodes: list[Any], **world: Any) -> None:
-    world = {"symmetry": ("a", "b"), **world}
+def refuses(match: str, nodes: list[Any], **options: Any) -> None:
+    options = {"symmetry": ("a", "b"), **options}
     with pytest.raises(ScenarioError, match=match) as caught:
-        explore(nodes, **world)
+        explore(nodes, **options)
     assert "\n" not in str(caught.value)
 
 
@@ -279,11 +279,11 @@ def test_an_asymmetric_property_or_ghost_is_reported() -> None:
 
 def test_a_crash_during_a_broadcast_breaks_symmetry_without_message_loss() -> None:
     nodes = team("abc", ((((0, "others", 1),) * 3,) * 3,) * 3, "abc")
-    world: dict[str, Any] = {"symmetry": tuple("abc"), "crashes": 1, "timers": 1}
-    refuses("mid-step crash.*network='set'", nodes, network="multiset", **world)
-    assert explore(nodes, network="set", **world)
+    options: dict[str, Any] = {"symmetry": tuple("abc"), "crashes": 1, "timers": 1}
+    refuses("mid-step crash.*network='set'", nodes, network="multiset", **options)
+    assert explore(nodes, network="set", **options)
     mail: Property = always("Mail", lambda w: len(w.messages) < 99, messages=("Ball",))
-    refuses("mid-step crash", nodes, network="set", properties=mail, **world)
+    refuses("mid-step crash", nodes, network="set", properties=mail, **options)
 
 
 def test_invalid_symmetry_groups_are_rejected() -> None:

@@ -17,8 +17,8 @@ def paxos(**options: object) -> Report:
     return explore(nodes, invoke=wishes, timers=0, keep_graph=True, **options)  # type: ignore[arg-type]
 
 
-def nothing_is_chosen(world: GlobalState) -> bool:
-    return all(node.chosen is None for node in world.having("chosen"))
+def nothing_is_chosen(state: GlobalState) -> bool:
+    return all(node.chosen is None for node in state.having("chosen"))
 
 
 class Push(Message):

@@ -114,12 +114,12 @@ PAXOS: list[tuple[Property, GlobalState, str]] = [
 
 
 @pytest.mark.parametrize(
-    ("broken", "world", "sentence"), RAFT + PAXOS, ids=lambda value: getattr(value, "name", "")
+    ("broken", "state", "sentence"), RAFT + PAXOS, ids=lambda value: getattr(value, "name", "")
 )
 def test_a_violating_state_is_explained(
-    broken: Property, world: GlobalState, sentence: str
+    broken: Property, state: GlobalState, sentence: str
 ) -> None:
-    answer = broken.predicate(world)
+    answer = broken.predicate(state)
     assert isinstance(answer, str)
     assert sentence in answer
 

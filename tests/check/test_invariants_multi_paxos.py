@@ -60,19 +60,19 @@ KEPT: list[tuple[Property, GlobalState]] = [
 ]
 
 
-@pytest.mark.parametrize(("one", "world", "told"), BROKEN)
+@pytest.mark.parametrize(("one", "state", "told"), BROKEN)
 def test_a_violation_is_explained_with_its_values(
-    one: Property, world: GlobalState, told: str
+    one: Property, state: GlobalState, told: str
 ) -> None:
-    answer = one.predicate(world)
+    answer = one.predicate(state)
 
     assert isinstance(answer, str)
     assert told in answer
 
 
-@pytest.mark.parametrize(("one", "world"), KEPT)
-def test_valid_states_satisfy_the_invariants(one: Property, world: GlobalState) -> None:
-    assert one.predicate(world) is True
+@pytest.mark.parametrize(("one", "state"), KEPT)
+def test_valid_states_satisfy_the_invariants(one: Property, state: GlobalState) -> None:
+    assert one.predicate(state) is True
 
 
 def test_every_phase_1_quorum_must_have_a_chosen_value() -> None:

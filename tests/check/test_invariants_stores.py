@@ -193,7 +193,7 @@ def test_detector_accuracy_and_completeness(kind: type[Swim | HeartbeatDetector]
     if kind is Swim:
         nodes["n1"].known["n2"] = MemberUpdate("n2", 3, "dead")
         words = "n1 has incarnation 3 for n2, but n2 has only reached incarnation 0"
-        assert membership.ONLY_ITS_OWN.predicate(both) == words
+        assert membership.ONLY_OWNER_RAISES_INCARNATION.predicate(both) == words
     else:
         nodes["n1"].suspected = {"n2"}
     assert membership.ACCURACY.predicate(both) == "n1 suspects n2, which is up (a false positive)"

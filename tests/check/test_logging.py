@@ -66,8 +66,8 @@ def pair(kind):
 
 
 @always("NeverPinged")
-def never_pinged(world):
-    return not world["b"].pings
+def never_pinged(state):
+    return not state["b"].pings
 
 
 STOPS = Trial(lambda: pair(Stops), properties=[never_pinged])

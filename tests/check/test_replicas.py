@@ -139,7 +139,7 @@ def test_a_vote_that_is_not_persisted_gives_two_leaders():
 
 def test_correct_raft_raises_no_alarm():
     trial = replace(targets.TARGETS["raft"].trials(Exposed)[0], fault_phase_ms=1000)
-    assert not fuzz_model(trial, range(3), check_determinism=False).broken
+    assert not fuzz_model(trial, range(3), check_determinism=False).violations
 
 
 def test_the_leader_is_known_even_if_status_has_no_role():

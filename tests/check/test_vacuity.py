@@ -6,9 +6,9 @@ from functools import partial
 import pytest
 
 from clusterlab import Node, Raft, Timer, durable, explore, volatile
-from clusterlab.check.invariants import _all, raft
-from clusterlab.check.invariants.clients import HISTORY, acknowledged_is_kept, linearizable
-from clusterlab.check.invariants.quorums import in_read_quorums
+from clusterlab.check.invariants import _built_in_properties, raft
+from clusterlab.check.invariants.clients import HISTORY, acknowledged_writes_survive, linearizable
+from clusterlab.check.invariants.quorums import read_quorum_values
 from clusterlab.check.properties import always, always_step
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.spec import KeyValue
@@ -49,9 +49,9 @@ def fuzz_once(properties, nodes=usurpers):
 CHECKERS = pytest.mark.parametrize("check", [search, fuzz_once])
 
 
-@pytest.mark.parametrize("name", sorted(_all()))
+@pytest.mark.parametrize("name", sorted(_built_in_properties()))
 def test_no_built_in_property_passes_for_a_class_with_other_names(name):
-    one = _all()[name]
+    one = _built_in_properties()[name]
     for check in (fuzz_once,) if one.kind == "eventually" else (search, fuzz_once):
         checks_only_clients = name in ("EveryClientIsAnswered", "ReadsAreFresh")
         if (one.ghost is HISTORY and one.reads == ()) or checks_only_clients:
@@ -71,7 +71,7 @@ def test_the_error_names_what_was_looked_for_and_what_the_class_has(check):
 
 @CHECKERS
 def test_one_inapplicable_property_is_refused_among_others_that_apply(check):
-    fine = always("Fine", lambda world: all(node.term <= 1 for node in world.nodes))
+    fine = always("Fine", lambda state: all(node.term <= 1 for node in state.nodes))
     assert check(fine).ok
     with pytest.raises(ScenarioError, match=r"^LogMatching never applied"):
         check((fine, raft.LOG_MATCHING))
@@ -79,7 +79,7 @@ def test_one_inapplicable_property_is_refused_among_others_that_apply(check):
 
 @CHECKERS
 def test_a_violation_is_reported_even_if_another_property_is_inapplicable(check):
-    nobody = always("Nobody", lambda world: all(node.term == 0 for node in world.nodes))
+    nobody = always("Nobody", lambda state: all(node.term == 0 for node in state.nodes))
     assert check((raft.LOG_MATCHING, nobody)).property == "Nobody"
 
 
@@ -87,7 +87,7 @@ def test_a_violation_is_reported_even_if_another_property_is_inapplicable(check)
 @pytest.mark.parametrize(
     "own",
     [
-        always("Own", lambda world: all(node.trem <= 1 for node in world.having("trem"))),
+        always("Own", lambda state: all(node.trem <= 1 for node in state.having("trem"))),
         always_step("Own", lambda old, new: getattr(old, "trem", 0) <= getattr(new, "trem", 0)),
     ],
 )
@@ -139,7 +139,7 @@ def test_linearizability_of_an_empty_history_is_vacuous():
     assert search(linearizable(KeyValue())).vacuous
 
 
-@pytest.mark.parametrize("one", [ANSWERED, acknowledged_is_kept(in_read_quorums)])
+@pytest.mark.parametrize("one", [ANSWERED, acknowledged_writes_survive(read_quorum_values)])
 def test_liveness_properties_need_their_fields_too(one):
     with pytest.raises(ScenarioError, match="never applied"):
         fuzz_once(one)

@@ -331,7 +331,7 @@ def test_timer_budgets_and_message_filters_accept_old_names():
         for name in ("OldPokeDue", "NewPokeDue")
     )
     assert old.states == new.states < 1000
-    assert not old.never
+    assert not old.unreached
 
 
 # --- stored traces and scenarios ---

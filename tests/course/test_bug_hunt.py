@@ -17,40 +17,40 @@ from clusterlab.workspace import progress
 # --- what learners write: one that is too weak for each hunt, and one that accuses ---------------
 
 
-def leaders_have_a_term(world):
-    return all(node.current_term > 0 for node in world.nodes if node.role == "leader")
+def leaders_have_a_term(state):
+    return all(node.current_term > 0 for node in state.nodes if node.role == "leader")
 
 
-def leads_alone(world):
-    return sum(node.role == "leader" for node in world.nodes) < 2
+def leads_alone(state):
+    return sum(node.role == "leader" for node in state.nodes) < 2
 
 
-def another_has_it(world):
-    for server in world.nodes:
+def another_has_it(state):
+    for server in state.nodes:
         known = server.log[: server.commit_index]
-        if sum(node.log[: len(known)] == known for node in world.nodes) < 2:
+        if sum(node.log[: len(known)] == known for node in state.nodes) < 2:
             return f"only {server.id} has it"
     return True
 
 
-def all_have_it(world):
-    most = max(world.nodes, key=lambda node: node.commit_index)
+def all_have_it(state):
+    most = max(state.nodes, key=lambda node: node.commit_index)
     return all(
-        node.log[: most.commit_index] == most.log[: most.commit_index] for node in world.nodes
+        node.log[: most.commit_index] == most.log[: most.commit_index] for node in state.nodes
     )
 
 
-def is_long_enough(world):
-    newest = max(node.current_term for node in world.nodes)
-    leaders = [n for n in world.nodes if n.role == "leader" and n.current_term == newest]
-    return all(len(one.log) >= node.commit_index for one in leaders for node in world.nodes)
+def is_long_enough(state):
+    newest = max(node.current_term for node in state.nodes)
+    leaders = [n for n in state.nodes if n.role == "leader" and n.current_term == newest]
+    return all(len(one.log) >= node.commit_index for one in leaders for node in state.nodes)
 
 
-def every_leader_has_it(world):
+def every_leader_has_it(state):
     return all(
         leader.log[: other.commit_index] == other.log[: other.commit_index]
-        for leader in world.nodes
-        for other in world.nodes
+        for leader in state.nodes
+        for other in state.nodes
         if leader.role == "leader"
     )
 
@@ -63,8 +63,8 @@ def the_log_grows(before, after):
     return len(after.log) >= len(before.log)
 
 
-def accepted(world):
-    return [letter for letter in world.messages if type(letter.msg).__name__ == "Accepted"]
+def accepted(state):
+    return [letter for letter in state.messages if type(letter.msg).__name__ == "Accepted"]
 
 
 def one_value_a_ballot(world):
@@ -156,42 +156,42 @@ def test_a_property_that_is_not_begun_is_no_error():
 # --- answers that fit the listed bugs, and are still wrong ---------------------------------------
 
 
-def one_per_term(world):
-    terms = [node.current_term for node in world.nodes if node.role == "leader"]
+def one_per_term(state):
+    terms = [node.current_term for node in state.nodes if node.role == "leader"]
     return len(terms) == len(set(terms))
 
 
-def at_most_two_lead(world):
-    return one_per_term(world) and sum(node.role == "leader" for node in world.nodes) <= 2
+def at_most_two_lead(state):
+    return one_per_term(state) and sum(node.role == "leader" for node in state.nodes) <= 2
 
 
-def one_in_the_newest_term(world):
-    terms = [node.current_term for node in world.nodes if node.role == "leader"]
+def one_in_the_newest_term(state):
+    terms = [node.current_term for node in state.nodes if node.role == "leader"]
     return not terms or terms.count(max(terms)) == 1
 
 
-def copies(world, server):
+def copies(state, server):
     known = server.log[: server.commit_index]
-    return sum(node.log[: len(known)] == known for node in world.nodes)
+    return sum(node.log[: len(known)] == known for node in state.nodes)
 
 
-def a_majority_has_it(world):
-    return all(copies(world, server) > len(world.nodes) / 2 for server in world.nodes)
+def a_majority_has_it(state):
+    return all(copies(state, server) > len(state.nodes) / 2 for server in state.nodes)
 
 
-def a_majority_has_the_whole_log(world):
-    committed = [server for server in world.nodes if server.commit_index]
-    same = (sum(node.log == server.log for node in world.nodes) for server in committed)
-    return a_majority_has_it(world) and all(count > len(world.nodes) / 2 for count in same)
+def a_majority_has_the_whole_log(state):
+    committed = [server for server in state.nodes if server.commit_index]
+    same = (sum(node.log == server.log for node in state.nodes) for server in committed)
+    return a_majority_has_it(state) and all(count > len(state.nodes) / 2 for count in same)
 
 
-def half_have_it(world):
-    return all(copies(world, server) >= len(world.nodes) / 2 for server in world.nodes)
+def half_have_it(state):
+    return all(copies(state, server) >= len(state.nodes) / 2 for server in state.nodes)
 
 
-def only_leaders_count(world):
-    leaders = [server for server in world.nodes if server.role == "leader"]
-    return all(copies(world, server) > len(world.nodes) / 2 for server in leaders)
+def only_leaders_count(state):
+    leaders = [server for server in state.nodes if server.role == "leader"]
+    return all(copies(state, server) > len(state.nodes) / 2 for server in leaders)
 
 
 def nothing_falls_within_a_term(before, after):

@@ -83,9 +83,9 @@ def test_the_right_class_is_silent_in_the_same_whole_world(name: str) -> None:
 def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
     """It holds the write, and does not know yet that it is committed (R43)."""
 
-    def too_early_or_two_leaders(world: GlobalState) -> bool:
-        leaders = [node for node in world.having("role") if node.role == "leader"]
-        return len(leaders) > 1 or asks_too_early(world)
+    def too_early_or_two_leaders(state: GlobalState) -> bool:
+        leaders = [node for node in state.having("role") if node.role == "leader"]
+        return len(leaders) > 1 or asks_too_early(state)
 
     report = explore(
         two_clients(ReadsLocally),

@@ -70,9 +70,9 @@ class Run:
             assert on_disk.items() <= final.items()
 
     def check_model(self, without_crash, with_crash):
-        def result(world):
-            if world["driver"].done == STEPS:
-                return self.describe(lambda node, field: getattr(world[node], field))
+        def result(state):
+            if state["driver"].done == STEPS:
+                return self.describe(lambda node, field: getattr(state[node], field))
             return None
 
         def search(*properties, **faults):
@@ -82,11 +82,11 @@ class Run:
             assert report.ok, str(report)[:2000]
 
         search(
-            always("agrees", lambda world: result(world) in (None, without_crash)),
-            sometimes("finishes", lambda world: result(world) is not None),
+            always("agrees", lambda state: result(state) in (None, without_crash)),
+            sometimes("finishes", lambda state: result(state) is not None),
         )
         if with_crash is not None:
-            reached = sometimes("agrees", lambda world: result(world) == with_crash)
+            reached = sometimes("agrees", lambda state: result(state) == with_crash)
             search(reached, crashes=1, crashing=[self.crash[1]])
 
 

@@ -167,8 +167,8 @@ def test_ray_applies_and_records_every_fault():
 
 def test_a_counterexample_has_the_declared_types():
     @always("the logs are short")
-    def is_short(world):
-        return len(world["a"].log) + len(world["b"].log) < 4
+    def is_short(state):
+        return len(state["a"].log) + len(state["b"].log) < 4
 
     trace = explore(pair(), properties=[is_short], timers={"CountDue": 4}).trace
     assert {"start", "fire", "send", "save", "set_timer"} <= {event.kind for event in trace}

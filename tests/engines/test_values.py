@@ -108,8 +108,8 @@ def test_volatile_fields_keep_their_references_in_the_simulator_and_the_model_ch
     cluster.run(100)
     assert cluster.state("a")[f"{prefix}ring"][1:] == [1]
 
-    def is_done(world):
-        return (world["a"].inner if prefix else world["a"]).ring[1:] == [1]
+    def is_done(state):
+        return (state["a"].inner if prefix else state["a"]).ring[1:] == [1]
 
     assert explore([kind("a")], goal=is_done, network="multiset").path
     assert check_determinism([kind("a")]) == []

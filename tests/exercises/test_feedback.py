@@ -104,7 +104,7 @@ def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged
         def may_promise(self, ballot):
             return False
 
-    unaccepted = always("Unaccepted", lambda world: world["a1"].accepted is None)
+    unaccepted = always("Unaccepted", lambda state: state["a1"].accepted is None)
     path = explore(duel(Acceptor), invoke=wishes(1), timers=0, properties=(unaccepted,)).path
     promise = next(index for index, move in enumerate(path) if "Promise" in str(move))
     check = ModelCheck(

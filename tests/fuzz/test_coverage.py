@@ -24,13 +24,13 @@ def planned(seed: int) -> set[str]:
 def test_a_report_counts_pairwise_coverage() -> None:
     report = fuzz_model(TRIALS, range(12))
     runs = [TRIALS[seed % len(TRIALS)].run(seed) for seed in range(12)]
-    both = sum({"kill", "isolate"} <= run.fired.keys() for run in runs)
-    assert 0 < both == report.met["isolate", "kill"] < 12
+    both = sum({"kill", "isolate"} <= run.fault_counts.keys() for run in runs)
+    assert 0 < both == report.pair_counts["isolate", "kill"] < 12
     assert report.as_json()["met"].count(["isolate", "kill", both]) == 1
-    pairs = len(report.met) + len(report.never_met)
+    pairs = len(report.pair_counts) + len(report.uncovered_pairs)
     assert f"of {pairs} pairs of features and faults" in str(report)
-    column, row = (report.names.index(name) for name in ("isolate", "kill"))
-    assert report.table().splitlines()[1 + row].split()[column - row] == str(both)
+    column, row = (report.faults_and_features.index(name) for name in ("isolate", "kill"))
+    assert report.coverage_table().splitlines()[1 + row].split()[column - row] == str(both)
 
 
 def test_selected_seeds_favor_uncovered_pairs() -> None:
@@ -44,7 +44,7 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
     for seed in steered:
         chosen.append(seed)
         run = TRIALS[seed % len(TRIALS)].run(seed)
-        run.happened = tuple(planned(seed))
+        run.faults_and_features = tuple(planned(seed))
         steered.record_result(run)
         if len(chosen) == 24:
             break
@@ -58,13 +58,13 @@ def test_selected_seeds_favor_uncovered_pairs() -> None:
 
 def test_a_timed_run_stops_and_its_seeds_can_be_rerun() -> None:
     report = fuzz_model(TRIALS, seconds=0.5, first_seed=101)
-    assert report.of is None
+    assert report.seeds_max is None
     assert report.seeds > 0
     assert report.seconds < 10
 
 
 def test_the_minimum_number_of_seeds_overrides_the_time_limit():
-    assert len(list(CoverageSeeds(TRIALS, 0, 0.0, least=5))) == 5
+    assert len(list(CoverageSeeds(TRIALS, 0, 0.0, seeds_min=5))) == 5
     assert list(CoverageSeeds(TRIALS, 0, 0.0)) == []
 
 
@@ -80,5 +80,5 @@ class Shy(Swim):
 def test_lines_that_never_ran_are_reported() -> None:
     report = fuzz(partial(Shy.group, 3), seeds=[9], fault_phase_ms=500)
     unreached = getsourcelines(Shy.on_period_due)[1] + 2
-    assert f"fuzz/test_coverage.py {unreached}" in report.unrun
+    assert f"fuzz/test_coverage.py {unreached}" in report.unexecuted_lines
     assert "Lines never executed" in str(report)

@@ -166,7 +166,7 @@ def test_the_change_can_be_a_fault_or_a_function() -> None:
 
 def test_a_counterexample_can_be_forked() -> None:
     report = explore(
-        Raft.group(3), goal=lambda world: any(node.role == "leader" for node in world.nodes)
+        Raft.group(3), goal=lambda state: any(node.role == "leader" for node in state.nodes)
     )
     assert report.trace is not None
     sim = fork(report.trace, Raft.group(3), len(report.trace) - 1)

@@ -66,9 +66,9 @@ def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):
     assert report.seeds == seeds
     assert report.operations["ok"] > 5 * seeds
     for kind in ("kill", "restart", "pause", "resume", "partition", "isolate", "link", "skew"):
-        assert report.fired[kind], kind
+        assert report.fault_counts[kind], kind
     for fate in ("lost", "partition", "isolated", "blocked", "dead", "duplicated", "reordered"):
-        assert report.fired[f"message {fate}"], fate
+        assert report.fault_counts[f"message {fate}"], fate
 
 
 def test_a_handler_that_raises_is_a_violation_with_its_seed():
@@ -96,7 +96,7 @@ def test_a_seed_is_the_same_run_with_its_own_schedule_and_another_with_none():
     quiet = seeded(schedule=[])
     assert quiet.ok
     assert not quiet.schedule
-    assert set(quiet.fired) <= {"heal"}
+    assert set(quiet.fault_counts) <= {"heal"}
     assert quiet.history.ok()
 
 
@@ -104,9 +104,9 @@ def test_parallel_workers_give_the_same_report_as_one_process():
     trials = TARGETS["paxos"].trials()
     one, two = (fuzz_model(trials, range(12), workers=n) for n in (1, 2))
     assert "2 workers used " in str(two)
-    assert sum(two.places.values()) == 12
+    assert sum(two.seeds_by_worker.values()) == 12
     for report in (one, two):
-        report.seconds, report.work_s, report.places = 0.0, 0.0, {}
+        report.seconds, report.cpu_s, report.seeds_by_worker = 0.0, 0.0, {}
     assert str(one) == str(two)
     assert one.as_json() == two.as_json()
     assert multiprocessing.active_children() == []
@@ -134,7 +134,7 @@ def test_locally_defined_code_can_be_sent_to_workers():
     class Odd(Heart):
         """A class that cannot be imported, since it is made in a function."""
 
-    few = always("Few", lambda world: all(node.beats < 5 for node in world.nodes))
+    few = always("Few", lambda state: all(node.beats < 5 for node in state.nodes))
     trial = Trial(lambda: [Odd("a", friend="b"), Odd("b", friend="a")], properties=(few,))
     (there,) = deserialize(serialize([trial]))
     assert there.run(1).violations == trial.run(1).violations != []
@@ -172,7 +172,7 @@ def test_an_interrupt_keeps_partial_results_and_stops_the_workers(monkeypatch):
 def test_until_violation_stops_at_the_first_failing_seed():
     never = always("Never", lambda world: False)
     report = fuzz(hearts, seeds=range(5, 50), properties=never, until_violation=True)
-    assert (report.seeds, report.failed) == (1, [5])
+    assert (report.seeds, report.failed_seeds) == (1, [5])
 
 
 # --- properties -------------------------------------------------------------------------------
@@ -181,8 +181,8 @@ def test_until_violation_stops_at_the_first_failing_seed():
 def test_a_property_sees_only_the_durable_state_of_a_crashed_node():
     seen = []
 
-    def look(world):
-        seen.append((sorted(world.up), world["a"].beats, world["a"].heard))
+    def look(state):
+        seen.append((sorted(state.up), state["a"].beats, state["a"].heard))
         return True
 
     schedule = [(90, Kill("a")), (200, Restart("a"))]
@@ -197,9 +197,9 @@ def test_a_property_sees_only_the_durable_state_of_a_crashed_node():
 def test_a_property_is_reevaluated_when_its_fields_change():
     asked = Counter()
 
-    def count(world):
+    def count(state):
         asked["beats"] += 1
-        return all(node.beats >= 0 for node in world.nodes)
+        return all(node.beats >= 0 for node in state.nodes)
 
     run = run_seed(
         hearts, seed=1, properties=always("Counts", count, reads=("beats",)), schedule=[]
@@ -209,7 +209,7 @@ def test_a_property_is_reevaluated_when_its_fields_change():
 
 
 def test_reading_an_undeclared_field_is_an_error():
-    peeking = always("Peeks", lambda world: world["a"].heard >= 0, reads=("beats",))
+    peeking = always("Peeks", lambda state: state["a"].heard >= 0, reads=("beats",))
     with pytest.raises(ScenarioError, match=r"reads a\.heard.*Add 'heard' to `reads`"):
         run_seed(hearts, seed=1, properties=peeking)
 
@@ -220,7 +220,7 @@ MOST = Ghost(0, lambda ghost, node, name, data: max(ghost, data) if name == "bea
 @pytest.mark.parametrize(
     ("broken", "told", "at_ms"),
     [
-        (always("Noted", lambda world: world.ghost < 6, ghost=MOST), "world.ghost = 6", 120),
+        (always("Noted", lambda state: state.ghost < 6, ghost=MOST), "world.ghost = 6", 120),
         (
             always_step("Step", lambda old, new: (old.beats, new.beats) != (2, 3)),
             "a: beats 2 -> 3",
@@ -259,7 +259,7 @@ def test_a_mid_step_crash_keeps_the_saved_state():
 
 
 def test_an_unmet_liveness_property_is_a_violation_after_the_faults_stop():
-    hope = eventually("Rich", lambda world: world["a"].beats > 10_000, within_ms=700)
+    hope = eventually("Rich", lambda state: state["a"].beats > 10_000, within_ms=700)
     run = run_seed(hearts, seed=1, properties=hope, fault_phase_ms=500)
     (violation,) = run.violations
     assert violation.property == "Rich"
@@ -269,7 +269,7 @@ def test_an_unmet_liveness_property_is_a_violation_after_the_faults_stop():
 
 def test_recovery_heals_partitions_and_restarts_or_resumes_nodes():
     hope = eventually(
-        "AllHear", lambda world: len(world.up) == 2 and all(n.heard > 20 for n in world.nodes)
+        "AllHear", lambda state: len(state.up) == 2 and all(n.heard > 20 for n in state.nodes)
     )
     schedule = [(10, Partition((("a",), ("b",)))), (100, Kill("a")), (200, Kill("b", 0))]
     run = run_seed(hearts, seed=1, properties=hope, schedule=schedule, fault_phase_ms=300)
@@ -278,7 +278,7 @@ def test_recovery_heals_partitions_and_restarts_or_resumes_nodes():
 
 
 def test_spare_servers_stay_down_in_some_seeds():
-    all_up = eventually("AllUp", lambda world: len(world.up) == 3, within_ms=100)
+    all_up = eventually("AllUp", lambda state: len(state.up) == 3, within_ms=100)
     report = fuzz(
         partial(Raft.group, 3), seeds=range(8), properties=all_up, fault_phase_ms=0, spare=1
     )
@@ -286,11 +286,11 @@ def test_spare_servers_stay_down_in_some_seeds():
 
 
 def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
-    rich = sometimes("rich", lambda world: world["a"].beats > 10_000)
-    beaten = sometimes("beaten", lambda world: world["a"].beats > 3, reads=("beats",))
+    rich = sometimes("rich", lambda state: state["a"].beats > 10_000)
+    beaten = sometimes("beaten", lambda state: state["a"].beats > 3, reads=("beats",))
     report = fuzz(hearts, seeds=range(3), properties=[rich, beaten], fault_phase_ms=200)
     assert not report
-    assert report.never == ("rich",)
+    assert report.unreached == ("rich",)
     assert report.reached == {"beaten": 3}
     assert str(report).startswith(
         "VACUOUS: nothing was violated, but these conditions were never reached"

@@ -31,7 +31,7 @@ from clusterlab.fuzz.builtin_models.workloads import store_clients
 from clusterlab.fuzz.guided.observer import Observer
 from clusterlab.fuzz.guided.search import FEEDBACK_LAG, GuidedSeeds
 from clusterlab.fuzz.guided.seeds import Branch, branched, branches_of, root_of
-from clusterlab.fuzz.run import SeedVerdict
+from clusterlab.fuzz.run import SeedResult
 from clusterlab.fuzz.trial import as_model
 from clusterlab.sim import Simulation
 
@@ -81,7 +81,7 @@ def test_a_branch_runs_the_same_trial_as_its_parent():
     for seed in islice(seeds, 3 * FEEDBACK_LAG):
         chosen.append(seed)
         states = {seed: 123} if seed < 0 else {}
-        seeds.record_result(SeedVerdict(seed, [], {}, {}, {}, (), 0, 0.0, states=states))
+        seeds.record_result(SeedResult(seed, [], {}, {}, {}, (), 0, 0.0, abstract_states=states))
     branches = [seed for seed in chosen if branches_of(seed)]
     assert branches
     assert all(seed % 3 == -root_of(seed) % 3 for seed in branches)
@@ -116,8 +116,8 @@ def test_a_passing_report_says_how_hard_it_tried():
         Trial(partial(Described.group, 3), fault_phase_ms=1000), runs=4, check_determinism=False
     )
     assert report.ok
-    assert report.effort.guided == 4
-    assert report.effort.leader_changes[0] > 0
+    assert report.totals.guided == 4
+    assert report.totals.leader_changes[0] > 0
     for words in ("Seeds by leader changes", "event-triggered", "3 servers, 0 clients, 1 timer"):
         assert words in str(report)
 
@@ -155,12 +155,12 @@ def greeters(**options):
     return [Greeter("a", friend="b", **options), Greeter("b", friend="a", **options)]
 
 
-NOT_BOTH = always("NotBoth", lambda world: not all(node.greeted for node in world.nodes))
+NOT_BOTH = always("NotBoth", lambda state: not all(node.greeted for node in state.nodes))
 
 
 def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
     report = deep_search(Trial(greeters, properties=(NOT_BOTH,), fault_phase_ms=100), runs=2)
-    assert (report.ok, report.broken, report.property) == (False, [], "NotBoth")
+    assert (report.ok, report.violations, report.property) == (False, [], "NotBoth")
     assert str(report).startswith("VIOLATED in a bounded model")
     assert report.as_json()["counterexample"]
 
@@ -203,7 +203,7 @@ class Recovers(Node):
         return ReplicaState("normal" if self.is_ready else "recovering")
 
 
-TWO_READY = always("TwoReady", lambda world: sum(node.is_ready for node in world.nodes) >= 2)
+TWO_READY = always("TwoReady", lambda state: sum(node.is_ready for node in state.nodes) >= 2)
 RECOVERS = Trial(
     lambda: [Recovers(name) for name in "abc"],
     properties=(TWO_READY,),
@@ -217,7 +217,7 @@ def test_no_more_than_down_max_servers_are_down_or_recovering():
     assert not deep_search(RECOVERS, runs=16).ok
     report = deep_search(replace(RECOVERS, down_max=1), runs=16)
     assert report.ok
-    assert report.effort.restarts > 0
+    assert report.totals.restarts > 0
 
 
 def test_a_function_can_say_which_servers_are_recovering():
@@ -227,7 +227,7 @@ def test_a_function_can_say_which_servers_are_recovering():
 
 
 def test_shrinking_does_not_exceed_down_max():
-    once = always("OneRestart", lambda world: sum(node.starts for node in world.nodes) <= 4)
+    once = always("OneRestart", lambda state: sum(node.starts for node in state.nodes) <= 4)
     trial = replace(RECOVERS, properties=(once,), down_max=1)
     run = trial.run(0, [(1, Kill("a")), (2, Restart("a")), (500, Kill("b")), (501, Restart("b"))])
     path = shrink_run(trial, run).path

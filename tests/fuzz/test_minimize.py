@@ -186,7 +186,7 @@ def adders() -> list[Node]:
     return [Adder(a, friend=b) for a, b in (("a", "b"), ("b", "c"), ("c", "a"))]
 
 
-SMALL = always("StaysSmall", lambda world: all(node.total < 4 for node in world.nodes))
+SMALL = always("StaysSmall", lambda state: all(node.total < 4 for node in state.nodes))
 
 
 def test_clocks_and_choices_are_kept_as_they_were() -> None:
@@ -244,7 +244,7 @@ class Scarred(Node):
 
 
 def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
-    heals = eventually("Heals", lambda world: world["b"].scars < 1, within_ms=100)
+    heals = eventually("Heals", lambda state: state["b"].scars < 1, within_ms=100)
     trial = Trial(lambda: [Scarred("a"), Scarred("b")], properties=(heals,), fault_phase_ms=200)
     faults: Schedule = [(20.0, Kill("a")), (50.0, Kill("b")), (80.0, Heal()), (90.0, Restart("b"))]
     run = trial.run(1, faults)
@@ -297,7 +297,7 @@ class Diary(Node):
 
 def test_a_run_with_a_damaged_disk_is_shrunk_to_the_bit_that_matters(tmp_path: Path) -> None:
     readable = always(
-        "Readable", lambda world: all(type(one) is int for n in world.nodes for one in n.log)
+        "Readable", lambda state: all(type(one) is int for n in state.nodes for one in n.log)
     )
     trial = Trial(lambda: [Diary("a"), Diary("b")], properties=(readable,), damaged=1)
     run = next(run for seed in range(20) if not (run := trial.run(seed)).ok)

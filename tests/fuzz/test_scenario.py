@@ -123,7 +123,7 @@ class Purse(Node):
 )
 def test_a_message_that_arrives_more_often_than_it_was_sent_is_copied(sent, received, expected):
     nodes = [Purse("a", pays=sent), Purse("b")]
-    never = always("Never", lambda world: world["b"].coins != received)
+    never = always("Never", lambda state: state["b"].coins != received)
     report = explore(nodes, properties=never, network="set")
     text = scenario_text(report.nodes, report.path)
     assert text.splitlines()[1:] == expected

@@ -94,8 +94,8 @@ def test_fuzzing_fails_the_buggy_class_and_passes_the_correct_one(
     seeds = range(0 if THOROUGH else FIRST_SEEDS.get(like, 0), 100)
     report = fuzz_model(trials, seeds, until_violation=True, check_determinism=False)
     assert report.property == name, str(report)
-    right = fuzz_model(TARGETS[like].trials(), report.failed, check_determinism=False)
-    assert not right.broken, str(right)
+    right = fuzz_model(TARGETS[like].trials(), report.failed_seeds, check_determinism=False)
+    assert not right.violations, str(right)
 
 
 @pytest.mark.slow

@@ -126,9 +126,9 @@ def test_invalid_options_get_a_short_error(wrong: Any, said: str) -> None:
 def test_every_interleaving_of_a_hedged_request_gives_one_response() -> None:
     """The model checker ignores delays, so the hedge timer can fire at any point."""
     answers = always(
-        "OneAnswer", lambda world: sum(world["u"].counts.values()) <= 1, reads=("counts",)
+        "OneAnswer", lambda state: sum(state["u"].counts.values()) <= 1, reads=("counts",)
     )
-    answered = sometimes("Answered", lambda world: world["u"].counts == {"ok": 1})
+    answered = sometimes("Answered", lambda state: state["u"].counts == {"ok": 1})
     nodes = [
         Users("u", to=("lb",), timeout_ms=None),
         Coordinator("lb", workers=("n1", "n2"), hedge_ms=20, deadline_ms=50),

@@ -8,7 +8,7 @@ import pytest
 from clusterlab import Put, explore
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
-from clusterlab.check.search.moves import arrives, asked
+from clusterlab.check.search.moves import delivery_move, invoke_move
 from clusterlab.course.planted_bugs.multi_paxos import elect
 from clusterlab.experiments.raft.models import firing
 from clusterlab.fuzz.targets import TARGETS
@@ -18,7 +18,11 @@ from clusterlab.protocols.multi_paxos import MultiPaxos
 pytestmark = pytest.mark.slow
 
 WISH = Put("x", 1)
-N1_PROPOSES = [*elect("n1", "n2", 1), asked("c1", WISH), arrives("c1", "n1", Request(1, WISH))]
+N1_PROPOSES = [
+    *elect("n1", "n2", 1),
+    invoke_move("c1", WISH),
+    delivery_move("c1", "n1", Request(1, WISH)),
+]
 
 
 def stays_small(node: NodeView) -> bool:

@@ -260,13 +260,13 @@ def test_a_leader_that_sent_timeout_now_has_no_lease_for_the_rest_of_its_term() 
 
 STEPS_DOWN = sometimes(
     "a leader steps down by itself",
-    lambda world: world.ghost,
+    lambda state: state.ghost,
     ghost=invariants.Ghost(False, lambda ghost, _node, name, _data: ghost or name == "quorum lost"),
     reads=(),
 )
 TAKES_OVER = sometimes(
     "the target takes over",
-    lambda world: world["n2"].role == "leader" and world["n2"].current_term == 2,
+    lambda state: state["n2"].role == "leader" and state["n2"].current_term == 2,
     reads=("role", "current_term"),
 )
 
@@ -293,5 +293,5 @@ def test_a_transfer_is_safe_in_every_interleaving(
         timers={"ElectionTimeout": 2, **dict.fromkeys(others, 0), **timers},
         invoke=invoke,
     )
-    assert not report.never, report.never
+    assert not report.unreached, report.unreached
     assert (report.verdict, report.states) == ("holds", states)

@@ -117,7 +117,7 @@ def test_the_model_checker_finds_write_skew_unless_reads_are_validated(store, ve
     ]
     report = explore(
         [*store.group(), *clients],
-        properties=(isolated(), sometimes("a commit", lambda world: world["db"].commits > 0)),
+        properties=(isolated(), sometimes("a commit", lambda state: state["db"].commits > 0)),
         timers={"NextStatement": 4, "AnswerOverdue": 0, "GiveUp": 0},
         states_max=50_000,
         network="fifo",

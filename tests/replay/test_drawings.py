@@ -131,7 +131,7 @@ def test_engines_never_call_drawing():
 
 
 def test_a_counterexample_has_figures():
-    empty = always("the log stays empty", lambda world: not world["n1"].entries)
+    empty = always("the log stays empty", lambda state: not state["n1"].entries)
     report = explore([Keeper("n1"), Writer("w", script=(Rewrite(0, (7,)),))], properties=[empty])
     assert figure(report.trace)["cells"] == [[7, "add"]]
 

@@ -81,7 +81,7 @@ def test_a_diverged_node_has_only_its_disk() -> None:
 
 def test_a_counterexample_includes_its_nodes() -> None:
     report = explore(
-        [Parrot("p")], invoke=[], goal=lambda world: not world.up, crashes=1, restarts="never"
+        [Parrot("p")], invoke=[], goal=lambda state: not state.up, crashes=1, restarts="never"
     )
     assert report.trace is not None
     last = list(Reconstruction(report.trace).until(len(report.trace)))[-1]

@@ -147,17 +147,17 @@ def test_model_checker_traces_agree() -> None:
         assert cluster_svg(State.of(report.trace)).startswith("<svg")
 
 
-def chosen(world: GlobalState) -> bool:
-    return sum(acceptor.accepted is not None for acceptor in world.having("promised")) >= 2
+def chosen(state: GlobalState) -> bool:
+    return sum(acceptor.accepted is not None for acceptor in state.having("promised")) >= 2
 
 
-def read_late(world: GlobalState) -> bool:
-    return bool(world["r"].read_at == 100)
+def read_late(state: GlobalState) -> bool:
+    return bool(state["r"].read_at == 100)
 
 
-def came_back(world: GlobalState) -> bool:
+def came_back(state: GlobalState) -> bool:
     """A goal for a search: `a` made two choices, and then lost its disk."""
-    return bool(world["a"].best == 0 and world["b"].best == 2 and world["a"].tries == 0)
+    return bool(state["a"].best == 0 and state["b"].best == 2 and state["a"].tries == 0)
 
 
 # ---- what was changed is named -------------------------------------------------------------------

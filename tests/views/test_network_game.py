@@ -45,7 +45,7 @@ class Bank(Node):
             raise ValueError("too many payments")
 
 
-def payment(goal=lambda world: len(world["bank"].payments) == 2, **options):
+def payment(goal=lambda state: len(state["bank"].payments) == 2, **options):
     return be_the_network([Payer("shop"), Bank("bank")], goal, **options)
 
 
@@ -91,7 +91,7 @@ def test_the_goal_can_be_to_violate_a_built_in_invariant():
 
 
 def test_a_goal_can_depend_on_messages_or_hold_from_the_start():
-    game = payment(lambda world: not world.messages)
+    game = payment(lambda state: not state.messages)
     game.drop("shop", "bank")
     assert game.reached
     assert payment(always("Never", lambda world: False)).reached
@@ -135,7 +135,7 @@ def test_an_exception_in_a_handler_crashes_the_node_and_can_be_undone():
     ],
 )
 def test_an_impossible_move_is_explained_and_changes_nothing(move, hint):
-    game = payment(lambda world: world["bank"].payments and 1 / 0)
+    game = payment(lambda state: state["bank"].payments and 1 / 0)
     before = game.position()
     with pytest.raises(ScenarioError, match=hint):
         move(game)

@@ -28,8 +28,8 @@ class Lamp(Node):
 
 
 def lamps(*colours: str, forbidden: str = "") -> Report:
-    def allowed(world: GlobalState) -> bool:
-        return all(node.colour != forbidden for node in world.nodes)
+    def allowed(state: GlobalState) -> bool:
+        return all(node.colour != forbidden for node in state.nodes)
 
     wishes = [(name, Turn(colour)) for colour in colours for name in ("a", "b")]
     property_ = always("no such colour", allowed)

@@ -40,14 +40,14 @@ RENAMED = {
 
 
 @cache
-def _all() -> dict[str, Property]:
-    modules = (import_module(one.name) for one in iter_modules(__path__, f"{__name__}."))
+def _built_in_properties() -> dict[str, Property]:
+    modules = (import_module(item.name) for item in iter_modules(__path__, f"{__name__}."))
     values = (value for module in modules for value in vars(module).values())
-    return by_name(((one.name, one) for one in values if isinstance(one, Property)), "property")
+    return by_name(((item.name, item) for item in values if isinstance(item, Property)), "property")
 
 
 def named(name: str) -> Property:
     """Return the built-in property with this name, or raise UnknownName with a suggestion."""
     name = RENAMED.get(name, name)
-    check_name(name, _all(), "built-in property")
-    return _all()[name]
+    check_name(name, _built_in_properties(), "built-in property")
+    return _built_in_properties()[name]

@@ -27,6 +27,7 @@ from clusterlab.check.properties import (
     sometimes,
 )
 from clusterlab.core.history import RETURNING_NOTE, History, Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Put, Spec
 from clusterlab.core.trace import Trace
@@ -39,35 +40,36 @@ from clusterlab.histories.linearizability import check_linearizability
 LINEARIZABLE = "linearizable"
 
 
-def _remember(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
+def _track_history(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
     if name == "return" and ghost and ghost[-1][1] == RETURNING_NOTE:
         return (*ghost[:-1], (node, name, (*data, ghost[-1][2])))
     return (*ghost, (node, name, data)) if name in ("invoke", "return", RETURNING_NOTE) else ghost
 
 
-HISTORY = Ghost((), _remember)
+HISTORY = Ghost((), _track_history)
 """A ghost variable with all client invocations and responses, in order."""
 
 
-def history(told: tuple[Any, ...]) -> History:
+@aliases(told="notes")
+def history(notes: tuple[Any, ...]) -> History:
     """Convert the value of HISTORY to a `History`, with events one millisecond apart."""
     trace = Trace()
-    for at_ms, (client, name, data) in enumerate(told):
+    for at_ms, (client, name, data) in enumerate(notes):
         if name == "invoke":
             trace.append(at_ms, client, name, {"operation": data})
         else:
-            ended: ReturnData = {"outcome": data[0], "value": data[1]}
+            response: ReturnData = {"outcome": data[0], "value": data[1]}
             if len(data) > 2:
-                ended["operation"] = data[2]
-            trace.append(at_ms, client, name, ended)
+                response["operation"] = data[2]
+            trace.append(at_ms, client, name, response)
     return History.of(trace)
 
 
 def linearizable(spec: Spec, name: str = LINEARIZABLE) -> Property:
     """Return an invariant that the history so far is linearizable with respect to `spec`."""
 
-    def is_linearizable(world: GlobalState) -> PredicateResult:
-        verdict = check_linearizability(history(world.ghost), spec)
+    def is_linearizable(state: GlobalState) -> PredicateResult:
+        verdict = check_linearizability(history(state.ghost), spec)
         return verdict.ok or verdict.message
 
     return always(
@@ -86,14 +88,14 @@ def isolated(level: str = "serializable", *, initial: Any = None) -> Property:
     return always(name, predicate, ghost=HISTORY, reads=(), preconditions=preconditions)
 
 
-def _is_isolated(level: str, initial: Any, world: GlobalState) -> PredicateResult:
-    verdict = check_isolation(history(world.ghost), level, initial=initial)
+def _is_isolated(level: str, initial: Any, state: GlobalState) -> PredicateResult:
+    verdict = check_isolation(history(state.ghost), level, initial=initial)
     return verdict.violation is None or verdict.explain()
 
 
 ALL_ANSWERED = sometimes(
     "both operations are answered",
-    lambda world: len(history(world.ghost).ok()) == 2,
+    lambda state: len(history(state.ghost).ok()) == 2,
     ghost=HISTORY,
     reads=(),
 )
@@ -108,13 +110,15 @@ def _track_waiting(ghost: Any, node: NodeId, name: str, data: Any) -> Any:
     if name == "invoke":
         return (*busy, node), unanswered
     if name == "return" and node in busy:
-        at = busy.index(node)
-        return busy[:at] + busy[at + 1 :], unanswered if data[0] == "info" else unanswered - {node}
+        index = busy.index(node)
+        return busy[:index] + busy[index + 1 :], unanswered if data[0] == "info" else unanswered - {
+            node
+        }
     return (busy, frozenset(busy)) if name == FAULTS_STOPPED else ghost
 
 
-def _is_everyone_answered(world: GlobalState) -> PredicateResult:
-    waiting = ", ".join(sorted(world.ghost[1]))
+def _is_everyone_answered(state: GlobalState) -> PredicateResult:
+    waiting = ", ".join(sorted(state.ghost[1]))
     return f"these clients are still waiting for a reply: {waiting}" if waiting else True
 
 
@@ -145,22 +149,24 @@ EVERY_CLIENT_IS_ANSWERED = answered()
 # write overwrites it. We check this using real-time order: at least one stored value must come from
 # a write that had not already completed when the acknowledged write began.
 
-Kept = Callable[[GlobalState], Collection[Mapping[Any, Collection[Any]]]]
+StoredValues = Callable[[GlobalState], Collection[Mapping[Any, Collection[Any]]]]
 """A function that returns the locations (replicas or read quorums) that must hold the data.
 
 Each location is a dict that maps a key to its stored values. Missing keys are not checked.
 """
 
 
-def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: GlobalState) -> str:
+@aliases(places="locations", world="state")
+def lost_write(locations: Collection[Mapping[Any, Collection[Any]]], state: GlobalState) -> str:
     """Describe an acknowledged Put that some location lacks. Return "" if no Put is missing."""
-    if not places:
+    if not locations:
         return ""
-    puts = [op for op in history(world.ghost) if isinstance(op.call, Put)]
+    puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
     by_value = {(op.call.key, freeze(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
-    for place in places:
+    for location in locations:
         stored = {
-            key: [by_value[key, freeze(value)] for value in values] for key, values in place.items()
+            key: [by_value[key, freeze(value)] for value in values]
+            for key, values in location.items()
         }
         for put in puts:
             key = put.call.key  # type: ignore[attr-defined]
@@ -177,16 +183,18 @@ def lost_write(places: Collection[Mapping[Any, Collection[Any]]], world: GlobalS
     return ""
 
 
-def none_lost(kept: Kept) -> Callable[[GlobalState], PredicateResult]:
-    """Return a predicate that every location in `kept(world)` has every acknowledged Put."""
-    return partial(_is_kept, kept)
+@aliases(kept="stored_values")
+def no_write_lost(stored_values: StoredValues) -> Callable[[GlobalState], PredicateResult]:
+    """Return a predicate that every location in `stored_values` has every acknowledged Put."""
+    return partial(_has_no_lost_write, stored_values)
 
 
-def _is_kept(kept: Kept, world: GlobalState) -> PredicateResult:
-    return lost_write(kept(world), world) or True
+def _has_no_lost_write(stored_values: StoredValues, state: GlobalState) -> PredicateResult:
+    return lost_write(stored_values(state), state) or True
 
 
-def acknowledged_is_kept(kept: Kept, *, stays: bool = False) -> Property:
+@aliases(kept="stored_values")
+def acknowledged_writes_survive(stored_values: StoredValues, *, stays: bool = False) -> Property:
     """Return a property that, after the faults stop, no location has lost an acknowledged Put.
 
     Each value must be written only once. With `stays`, the property is checked again at the end of
@@ -194,40 +202,41 @@ def acknowledged_is_kept(kept: Kept, *, stays: bool = False) -> Property:
     """
     return eventually(
         "AcknowledgedIsKept",
-        none_lost(kept),
+        no_write_lost(stored_values),
         ghost=HISTORY,
         stays=stays,
         preconditions=(HAS_SUCCESSFUL_OPERATION,),
     )
 
 
-def deleted_stays(kept: Kept) -> Property:
+@aliases(kept="stored_values")
+def deletes_are_permanent(stored_values: StoredValues) -> Property:
     """Return a property that deleted values eventually disappear from every location for good.
 
     `Put(key, None)` deletes a key. Every other value must be written only once.
     """
     return eventually(
         "DeletedStaysDeleted",
-        partial(_is_gone, kept),
+        partial(_has_no_resurrected_value, stored_values),
         ghost=HISTORY,
         stays=True,
         preconditions=(HAS_SUCCESSFUL_OPERATION,),
     )
 
 
-def _is_gone(kept: Kept, world: GlobalState) -> PredicateResult:
-    places = kept(world)
-    if not places:
+def _has_no_resurrected_value(stored_values: StoredValues, state: GlobalState) -> PredicateResult:
+    locations = stored_values(state)
+    if not locations:
         return True
-    puts = [op for op in history(world.ghost) if isinstance(op.call, Put)]
+    puts = [op for op in history(state.ghost) if isinstance(op.call, Put)]
     by_value = {(op.call.key, freeze(op.call.value)): op for op in puts}  # type: ignore[attr-defined]
-    for place in places:
-        for key, value in ((key, stored) for key, some in place.items() for stored in some):
+    for location in locations:
+        for key, value in ((key, stored) for key, values in location.items() for stored in values):
             put = by_value[key, freeze(value)]
             deletes = (op for op in puts if op.call == Put(key, None) and op.outcome == "ok")
-            gone = next((op for op in deletes if value is not None and _precedes(put, op)), None)
-            if gone is not None:
-                return f"{gone.client} deleted {key!r}, but the older value {value!r} is present"
+            delete = next((op for op in deletes if value is not None and _precedes(put, op)), None)
+            if delete is not None:
+                return f"{delete.client} deleted {key!r}, but the older value {value!r} is present"
     return True
 
 

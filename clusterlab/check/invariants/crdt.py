@@ -20,13 +20,13 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.preconditions import NodePrecondition
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
 
-STATES = ("payload", "merge", "shares", "copy")
+PAYLOAD_FIELDS = ("payload", "merge", "shares", "copy")
 
-A_MERGE = NodePrecondition(
+HAS_MERGE = NodePrecondition(
     "a node with a `payload` and a `merge` method",
     lambda node: hasattr(node, "payload") and getattr(node, "merge", None) is not None,
 )
-WHOLE_STATES = NodePrecondition(
+SENDS_FULL_STATES = NodePrecondition(
     "a replica with a `seen` field and `send_deltas=False`",
     lambda node: hasattr(node, "seen") and not getattr(node, "send_deltas", True),
 )
@@ -34,51 +34,51 @@ WHOLE_STATES = NodePrecondition(
 # --- the laws of merge -------------------------------------------------------------------------
 
 
-def _join_of(replica: NodeView) -> Callable[[Any, Any], Any]:
+def _merge_function(replica: NodeView) -> Callable[[Any, Any], Any]:
     shares = getattr(replica, "shares", None)
     if shares is None:
         return replica.merge  # type: ignore[no-any-return]
 
-    def join(one: Any, other: Any) -> Any:
+    def join(first: Any, second: Any) -> Any:
         node = replica.copy()
         kinds = [type(getattr(node, name)) for name in shares]
-        for name, kind, value in zip(shares, kinds, one, strict=True):
+        for name, kind, value in zip(shares, kinds, first, strict=True):
             setattr(node, name, kind(value))
-        node.merge(*(kind(value) for kind, value in zip(kinds, other, strict=True)))
+        node.merge(*(kind(value) for kind, value in zip(kinds, second, strict=True)))
         return node.payload
 
     return join
 
 
-def _merging(world: GlobalState) -> list[NodeView]:
+def _state_based_replicas(state: GlobalState) -> list[NodeView]:
     """Return the state-based replicas. Operation-based replicas have no `merge`."""
-    return [replica for replica in world.having("payload", "merge") if replica.merge is not None]
+    return [replica for replica in state.having("payload", "merge") if replica.merge is not None]
 
 
-def _states(world: GlobalState) -> tuple[Any, list[Any]]:
+def _merge_and_states(state: GlobalState) -> tuple[Any, list[Any]]:
     """Return the merge function and the distinct states of the replicas."""
-    replicas = _merging(world)
+    replicas = _state_based_replicas(state)
     states: list[Any] = []
     for replica in replicas:
         if replica.payload not in states:
             states.append(replica.payload)
-    return (_join_of(replicas[0]) if replicas else None), states
+    return (_merge_function(replicas[0]) if replicas else None), states
 
 
-@always("MergeIdempotent", reads=STATES, preconditions=(A_MERGE,))
-def MERGE_IDEMPOTENT(world: GlobalState) -> PredicateResult:
+@always("MergeIdempotent", reads=PAYLOAD_FIELDS, preconditions=(HAS_MERGE,))
+def MERGE_IDEMPOTENT(state: GlobalState) -> PredicateResult:
     """merge(s, s) = s, so receiving a state twice has no effect."""
-    merge, states = _states(world)
+    merge, states = _merge_and_states(state)
     for s in states:
         if merge(s, s) != s:
             return f"merging {s} with itself gives {merge(s, s)}"
     return True
 
 
-@always("MergeCommutative", reads=STATES, preconditions=(A_MERGE,))
-def MERGE_COMMUTATIVE(world: GlobalState) -> PredicateResult:
+@always("MergeCommutative", reads=PAYLOAD_FIELDS, preconditions=(HAS_MERGE,))
+def MERGE_COMMUTATIVE(state: GlobalState) -> PredicateResult:
     """merge(s, t) = merge(t, s), so the direction of a merge doesn't matter."""
-    merge, states = _states(world)
+    merge, states = _merge_and_states(state)
     for s, t in combinations(states, 2):
         if merge(s, t) != merge(t, s):
             return (
@@ -88,10 +88,10 @@ def MERGE_COMMUTATIVE(world: GlobalState) -> PredicateResult:
     return True
 
 
-@always("MergeAssociative", reads=STATES, preconditions=(A_MERGE,))
-def MERGE_ASSOCIATIVE(world: GlobalState) -> PredicateResult:
+@always("MergeAssociative", reads=PAYLOAD_FIELDS, preconditions=(HAS_MERGE,))
+def MERGE_ASSOCIATIVE(state: GlobalState) -> PredicateResult:
     """merge(merge(s, t), u) = merge(s, merge(t, u)), so the grouping of merges doesn't matter."""
-    merge, states = _states(world)
+    merge, states = _merge_and_states(state)
     for s, t, u in product(states, repeat=3):
         left, right = merge(merge(s, t), u), merge(s, merge(t, u))
         if left != right:
@@ -102,12 +102,12 @@ def MERGE_ASSOCIATIVE(world: GlobalState) -> PredicateResult:
     return True
 
 
-@always_step("Inflates", preconditions=(A_MERGE,))
+@always_step("Inflates", preconditions=(HAS_MERGE,))
 def INFLATES(before: NodeView, after: NodeView) -> PredicateResult:
     """A replica's state only moves upward in the lattice, so no update is ever undone."""
     if not hasattr(before, "payload") or getattr(before, "merge", None) is None:
         return True
-    if _join_of(after)(before.payload, after.payload) == after.payload:
+    if _merge_function(after)(before.payload, after.payload) == after.payload:
         return True
     return (
         f"{after.id}'s state changed from {before.payload} to {after.payload}, which is not "
@@ -118,10 +118,18 @@ def INFLATES(before: NodeView, after: NodeView) -> PredicateResult:
 # --- convergence -------------------------------------------------------------------------------
 
 
-@always("StrongConvergence", reads=(*STATES, "seen"), preconditions=(A_MERGE, WHOLE_STATES))
-def STRONG_CONVERGENCE(world: GlobalState) -> PredicateResult:
+@always(
+    "StrongConvergence",
+    reads=(*PAYLOAD_FIELDS, "seen"),
+    preconditions=(HAS_MERGE, SENDS_FULL_STATES),
+)
+def STRONG_CONVERGENCE(state: GlobalState) -> PredicateResult:
     """Replicas that have delivered the same updates, in any order, have equal states."""
-    replicas = [replica for replica in _merging(world) if not getattr(replica, "send_deltas", True)]
+    replicas = [
+        replica
+        for replica in _state_based_replicas(state)
+        if not getattr(replica, "send_deltas", True)
+    ]
     for a, b in combinations(replicas, 2):
         if a.seen == b.seen and a.payload != b.payload:
             return (
@@ -132,9 +140,9 @@ def STRONG_CONVERGENCE(world: GlobalState) -> PredicateResult:
 
 
 @eventually("EventualConvergence")
-def EVENTUAL_CONVERGENCE(world: GlobalState) -> PredicateResult:
+def EVENTUAL_CONVERGENCE(state: GlobalState) -> PredicateResult:
     """After updates and faults stop, all replicas converge to the same state."""
-    replicas = world.having("payload")
+    replicas = state.having("payload")
     for replica in replicas[1:]:
         if replica.payload != replicas[0].payload:
             first = replicas[0]

@@ -18,7 +18,7 @@ from clusterlab.check.properties import PredicateResult, Property, always, alway
 from clusterlab.core.node import NodeId
 
 ALIVE, DEAD = "alive", "dead"
-AGREES_MS = 15_000
+CONVERGENCE_MS = 15_000
 
 
 @always_step("IncarnationMonotonic")
@@ -48,9 +48,9 @@ def DEAD_UNTIL_NEWER(before: NodeView, after: NodeView) -> PredicateResult:
 
 
 @always("OnlyItsOwnIncarnation", reads=("known", "incarnation"))
-def ONLY_ITS_OWN(world: GlobalState) -> PredicateResult:
+def ONLY_OWNER_RAISES_INCARNATION(state: GlobalState) -> PredicateResult:
     """Section 4.2: only the member itself can increase its incarnation number."""
-    members = world.having("known", "incarnation")
+    members = state.having("known", "incarnation")
     for node in members:
         for other in members:
             if node.id in other.known and other.known[node.id].incarnation > max(
@@ -63,37 +63,41 @@ def ONLY_ITS_OWN(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _suspicions(world: GlobalState) -> list[tuple[NodeView, set[NodeId], set[NodeId]]]:
+def _suspicions(state: GlobalState) -> list[tuple[NodeView, set[NodeId], set[NodeId]]]:
     """Return (detector, monitored nodes, suspected nodes) for each detector that is up."""
-    found = []
-    gossiping = world.having("known", "incarnation")
-    for node in dict.fromkeys((*gossiping, *world.having("suspected"))):
-        if node.id not in world.up:
+    detectors = []
+    gossiping = state.having("known", "incarnation")
+    for node in dict.fromkeys((*gossiping, *state.having("suspected"))):
+        if node.id not in state.up:
             continue
         if node in gossiping:
             suspected = {member for member, update in node.known.items() if update.state != ALIVE}
         else:
             suspected = set(node.suspected)
-        found.append((node, set(node.members) - {node.id}, suspected - {node.id}))
-    return found
+        detectors.append((node, set(node.members) - {node.id}, suspected - {node.id}))
+    return detectors
 
 
-@eventually("Accuracy", within_ms=AGREES_MS)
-def ACCURACY(world: GlobalState) -> PredicateResult:
+@eventually("Accuracy", within_ms=CONVERGENCE_MS)
+def ACCURACY(state: GlobalState) -> PredicateResult:
     """Once the network is timely again, there is a moment when no healthy node is suspected."""
-    for node, _, suspected in _suspicions(world):
-        for member in sorted(suspected & world.up):
+    for node, _, suspected in _suspicions(state):
+        for member in sorted(suspected & state.up):
             return f"{node.id} suspects {member}, which is up (a false positive)"
     return True
 
 
-@eventually("Completeness", within_ms=AGREES_MS)
-def COMPLETENESS(world: GlobalState) -> PredicateResult:
+@eventually("Completeness", within_ms=CONVERGENCE_MS)
+def COMPLETENESS(state: GlobalState) -> PredicateResult:
     """Section 2: every healthy node eventually detects every crash."""
-    for node, members, suspected in _suspicions(world):
-        for member in sorted(members - world.up - suspected):
+    for node, members, suspected in _suspicions(state):
+        for member in sorted(members - state.up - suspected):
             return f"{node.id} has not detected that {member} crashed"
     return True
 
 
-SAFETY: tuple[Property, ...] = (INCARNATION_MONOTONIC, DEAD_UNTIL_NEWER, ONLY_ITS_OWN)
+SAFETY: tuple[Property, ...] = (
+    INCARNATION_MONOTONIC,
+    DEAD_UNTIL_NEWER,
+    ONLY_OWNER_RAISES_INCARNATION,
+)

@@ -23,16 +23,18 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, sometimes
 from clusterlab.core.message import unpack
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.quorum import Majority, Quorums
 from clusterlab.core.spec import try_apply
 
 LEADER = "leader"
-SLOTS = ("promised", "log", "snapshot")
+LOG_FIELDS = ("promised", "log", "snapshot")
 
 
-def replicas(world: GlobalState) -> tuple[NodeView, ...]:
+@aliases(world="state")
+def replicas(state: GlobalState) -> tuple[NodeView, ...]:
     """The nodes that are Multi-Paxos replicas."""
-    return world.having(*SLOTS)
+    return state.having(*LOG_FIELDS)
 
 
 def proposals(replica: NodeView) -> Iterator[tuple[int, Any]]:
@@ -41,18 +43,18 @@ def proposals(replica: NodeView) -> Iterator[tuple[int, Any]]:
     return enumerate(log, replica.snapshot.slot + 1)
 
 
-def known(replica: NodeView) -> dict[int, Any]:
+def chosen_commands(replica: NodeView) -> dict[int, Any]:
     """Return the command in each slot that the replica still stores and knows to be chosen."""
     executed = replica.executed
-    mine = {
+    in_log = {
         slot: proposal.value
         for slot, proposal in proposals(replica)
         if proposal and slot <= executed
     }
-    return {**mine, **replica.learned}
+    return {**in_log, **replica.learned}
 
 
-def phase_1(replica: NodeView) -> Quorums:
+def phase_1_quorums(replica: NodeView) -> Quorums:
     """The quorums that can elect a leader."""
     if replica.quorums is None:
         return Majority(replica.members)
@@ -64,18 +66,20 @@ def phase_1(replica: NodeView) -> Quorums:
 
 
 @always("SlotAgreement", reads=("promised", "log", "snapshot", "executed", "learned"))
-def AGREEMENT(world: GlobalState) -> PredicateResult:
+def AGREEMENT(state: GlobalState) -> PredicateResult:
     """Lamport §2.1, for each slot: "only a single value is chosen".
 
     Compacted slots are compared through their snapshots, which all replicas take at the same slots.
     """
-    chosen = [(replica.id, known(replica), replica.snapshot) for replica in replicas(world)]
-    for (a, mine, snapshot), (b, theirs, other) in combinations(chosen, 2):
-        for slot in mine.keys() & theirs.keys():
-            if mine[slot] != theirs[slot]:
+    chosen = [
+        (replica.id, chosen_commands(replica), replica.snapshot) for replica in replicas(state)
+    ]
+    for (a, chosen_a, snapshot), (b, chosen_b, other) in combinations(chosen, 2):
+        for slot in chosen_a.keys() & chosen_b.keys():
+            if chosen_a[slot] != chosen_b[slot]:
                 return (
-                    f"{a} and {b} disagree on slot {slot}: {a} learned {mine[slot]}, but {b} "
-                    f"learned {theirs[slot]}"
+                    f"{a} and {b} disagree on slot {slot}: {a} learned {chosen_a[slot]}, but {b} "
+                    f"learned {chosen_b[slot]}"
                 )
         if snapshot.slot == other.slot and snapshot != other:
             return (
@@ -84,11 +88,11 @@ def AGREEMENT(world: GlobalState) -> PredicateResult:
     return True
 
 
-@always("OneValuePerSlotAndBallot", reads=SLOTS)
-def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
+@always("OneValuePerSlotAndBallot", reads=LOG_FIELDS)
+def ONE_VALUE_PER_BALLOT(state: GlobalState) -> PredicateResult:
     """In each slot, a ballot has at most one value."""
     values: dict[tuple[int, Any], Any] = {}
-    for replica in replicas(world):
+    for replica in replicas(state):
         for slot, proposal in proposals(replica):
             if proposal is not None:
                 value = values.setdefault((slot, proposal.ballot), proposal.value)
@@ -101,43 +105,43 @@ def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
 
 
 @always("ChosenIsKept", reads=("promised", "log", "snapshot", "executed", "learned"))
-def CHOSEN_IS_KEPT(world: GlobalState) -> PredicateResult:
+def CHOSEN_IS_KEPT(state: GlobalState) -> PredicateResult:
     """For each chosen value, every phase 1 quorum includes a replica that stores the value.
 
     The value may be in the replica's log or in its snapshot.
 
     This guarantees that the next leader learns about the value.
     """
-    everyone = replicas(world)
-    held = {node.id: (node.snapshot.slot, dict(proposals(node))) for node in everyone}
-    oldest = min((slot for slot, _ in held.values()), default=0)
-    for replica in everyone:
-        elect = phase_1(replica)
-        for slot, command in known(replica).items():
+    all_replicas = replicas(state)
+    stored = {node.id: (node.snapshot.slot, dict(proposals(node))) for node in all_replicas}
+    oldest = min((slot for slot, _ in stored.values()), default=0)
+    for replica in all_replicas:
+        election_quorums = phase_1_quorums(replica)
+        for slot, command in chosen_commands(replica).items():
             if slot <= oldest:
                 continue
-            lack = [name for name in held if not _holds(held[name], slot, command)]
-            if elect.is_quorum(lack):
+            lacking = [name for name in stored if not _stores(stored[name], slot, command)]
+            if election_quorums.is_quorum(lacking):
                 return (
                     f"{replica.id} considers {command} chosen in slot {slot}, but "
-                    f"{' and '.join(lack)} could elect a leader and don't have it"
+                    f"{' and '.join(lacking)} could elect a leader and don't have it"
                 )
     return True
 
 
-def _holds(held: tuple[int, dict[int, Any]], slot: int, command: Any) -> bool:
-    covered, log = held
+def _stores(stored: tuple[int, dict[int, Any]], slot: int, command: Any) -> bool:
+    covered, log = stored
     proposal = log.get(slot)
     return slot <= covered or (proposal is not None and proposal.value == command)
 
 
-@always("PromisedCoversSlots", reads=SLOTS)
-def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> PredicateResult:
+@always("PromisedCoversSlots", reads=LOG_FIELDS)
+def PROMISED_COVERS_ACCEPTED(state: GlobalState) -> PredicateResult:
     """An accepted ballot never exceeds the promised ballot.
 
     Proposals whose value is known to be chosen are exempt.
     """
-    for replica in replicas(world):
+    for replica in replicas(state):
         for slot, proposal in proposals(replica):
             if (
                 proposal is not None
@@ -162,16 +166,16 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
         return f"{after.id}'s snapshot moved back to slot {after.snapshot.slot}"
     if after.log is before.log:
         return True
-    now = dict(proposals(after))
-    for slot, was in proposals(before):
-        if was is None or slot <= after.snapshot.slot:
+    current = dict(proposals(after))
+    for slot, accepted in proposals(before):
+        if accepted is None or slot <= after.snapshot.slot:
             continue
-        if now.get(slot) is None:
-            return f"{after.id} has forgotten that it accepted {was} in slot {slot}"
-        if now[slot].ballot < was.ballot:
+        if current.get(slot) is None:
+            return f"{after.id} has forgotten that it accepted {accepted} in slot {slot}"
+        if current[slot].ballot < accepted.ballot:
             return (
-                f"in slot {slot}, {after.id} accepted {was} and then {now[slot]}, which has a "
-                "lower ballot"
+                f"in slot {slot}, {after.id} accepted {accepted} and then {current[slot]}, which "
+                "has a lower ballot"
             )
     return True
 
@@ -179,11 +183,11 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
 # --- execution ---------------------------------------------------------------------------------
 
 
-@always("ExecutedWithoutHoles", reads=(*SLOTS, "executed"))
-def NO_HOLES(world: GlobalState) -> PredicateResult:
+@always("ExecutedWithoutHoles", reads=(*LOG_FIELDS, "executed"))
+def NO_HOLES(state: GlobalState) -> PredicateResult:
     """§3: "it can't execute commands 138-140, which it also knows, because commands 136 and 137
     have yet to be chosen"."""
-    for replica in replicas(world):
+    for replica in replicas(state):
         if replica.executed > replica.snapshot.slot + len(replica.log):
             return f"{replica.id} executed slot {replica.executed}, which is not in its log"
         for slot, proposal in proposals(replica):
@@ -194,14 +198,14 @@ def NO_HOLES(world: GlobalState) -> PredicateResult:
     return True
 
 
-@always("ExecutedInOrderOnce", reads=(*SLOTS, "executed", "machine", "sessions"))
-def EXECUTED_IN_ORDER(world: GlobalState) -> PredicateResult:
+@always("ExecutedInOrderOnce", reads=(*LOG_FIELDS, "executed", "machine", "sessions"))
+def EXECUTED_IN_ORDER(state: GlobalState) -> PredicateResult:
     """The state machine equals the snapshot plus the later slots, applied in order.
 
     A command is applied only once, even if it was chosen in two slots.
     """
-    for replica in replicas(world):
-        if replica.id not in world.up:
+    for replica in replicas(state):
+        if replica.id not in state.up:
             continue  # the state of the application is volatile
         slot, machine, sessions = replica.snapshot
         machine = unpack(machine) if slot else replica.spec.initial()
@@ -238,14 +242,14 @@ def EXECUTED_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
 
 LEADER_ELECTED = sometimes(
     "somebody leads",
-    lambda world: any(replica.role == LEADER for replica in replicas(world)),
-    reads=(*SLOTS, "role"),
+    lambda state: any(replica.role == LEADER for replica in replicas(state)),
+    reads=(*LOG_FIELDS, "role"),
 )
 
 SLOT_EXECUTED = sometimes(
     "a slot is executed",
-    lambda world: any(replica.executed > 0 for replica in replicas(world)),
-    reads=(*SLOTS, "executed"),
+    lambda state: any(replica.executed > 0 for replica in replicas(state)),
+    reads=(*LOG_FIELDS, "executed"),
 )
 
 SAFETY: tuple[Property, ...] = (

@@ -21,20 +21,21 @@ from clusterlab.check.properties import (
     always_step,
     sometimes,
 )
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 
 
-def _learned(world: GlobalState) -> Iterable[tuple[NodeId, Any]]:
-    return ((n.id, n.chosen) for n in world.having("chosen") if n.chosen is not None)
+def _learned(state: GlobalState) -> Iterable[tuple[NodeId, Any]]:
+    return ((node.id, node.chosen) for node in state.having("chosen") if node.chosen is not None)
 
 
 @always("Agreement", reads=("chosen",))
-def AGREEMENT(world: GlobalState) -> PredicateResult:
+def AGREEMENT(state: GlobalState) -> PredicateResult:
     """§2.1: "only a single value is chosen". This checks the values that learners have learned."""
-    for (a, one), (b, other) in combinations(_learned(world), 2):
-        if one.value != other.value:
-            return f"{a} learned {one.value!r}, but {b} learned {other.value!r}"
+    for (a, first), (b, second) in combinations(_learned(state), 2):
+        if first.value != second.value:
+            return f"{a} learned {first.value!r}, but {b} learned {second.value!r}"
     return True
 
 
@@ -46,55 +47,60 @@ class Vote(NamedTuple):
     value: Any
 
 
-class Proposed(NamedTuple):
+class Proposal(NamedTuple):
     """A proposal, which consists of a ballot and a value."""
 
     ballot: Any
     value: Any
 
 
-def _votes(world: GlobalState) -> set[Vote]:
+def _votes(state: GlobalState) -> set[Vote]:
     """Return every acceptance that is recorded on an acceptor or in a message in flight."""
-    acceptors = world.having("promised", "accepted")
-    seen = {
-        Vote(n.id, n.accepted.ballot, n.accepted.value) for n in acceptors if n.accepted is not None
+    acceptors = state.having("promised", "accepted")
+    votes = {
+        Vote(node.id, node.accepted.ballot, node.accepted.value)
+        for node in acceptors
+        if node.accepted is not None
     }
-    for envelope in world.messages:
+    for envelope in state.messages:
         if type(envelope.msg).__name__ == "Accepted":
-            seen.add(Vote(envelope.src, envelope.msg.ballot, envelope.msg.value))  # type: ignore[attr-defined]
-    return seen
+            votes.add(Vote(envelope.src, envelope.msg.ballot, envelope.msg.value))  # type: ignore[attr-defined]
+    return votes
 
 
-def chosen(world: GlobalState) -> set[Proposed]:
+@aliases(world="state")
+def chosen(state: GlobalState) -> set[Proposal]:
     """Return every proposal that a majority of acceptors has accepted.
 
     A set network keeps every `Accepted` message, so the result is complete. In other networks, an
     acceptance leaves no record once its message has been delivered and the acceptor has accepted a
     later proposal, so a chosen proposal may be missing.
     """
-    everyone = world.having("promised", "accepted")
-    voters: dict[Proposed, set[NodeId]] = {}
-    for acceptor, ballot, value in _votes(world):
-        voters.setdefault(Proposed(ballot, value), set()).add(acceptor)
-    enough = majority(len(everyone))
-    return {proposal for proposal, who in voters.items() if len(who) >= enough}
+    acceptors = state.having("promised", "accepted")
+    voters: dict[Proposal, set[NodeId]] = {}
+    for acceptor, ballot, value in _votes(state):
+        voters.setdefault(Proposal(ballot, value), set()).add(acceptor)
+    quorum_size = majority(len(acceptors))
+    return {proposal for proposal, accepted_by in voters.items() if len(accepted_by) >= quorum_size}
 
 
 @always("ChosenAgreement", reads=("promised", "accepted"), messages=("Accepted",))
-def CHOSEN_AGREEMENT(world: GlobalState) -> PredicateResult:
+def CHOSEN_AGREEMENT(state: GlobalState) -> PredicateResult:
     """At most one value is chosen, whether or not a learner has learned it."""
-    found = chosen(world)
-    if len({value for _, value in found}) <= 1:
+    proposals = chosen(state)
+    if len({value for _, value in proposals}) <= 1:
         return True
-    values = ", ".join(f"{value!r} in ballot {ballot}" for ballot, value in sorted(found, key=repr))
+    values = ", ".join(
+        f"{value!r} in ballot {ballot}" for ballot, value in sorted(proposals, key=repr)
+    )
     return f"majorities have accepted different values: {values}"
 
 
 @always("LearnedWasChosen", reads=("promised", "accepted", "chosen"), messages=("Accepted",))
-def LEARNED_WAS_CHOSEN(world: GlobalState) -> PredicateResult:
+def LEARNED_WAS_CHOSEN(state: GlobalState) -> PredicateResult:
     """§2.1: "a process never learns that a value has been chosen unless it actually has been"."""
-    values = {proposal.value for proposal in chosen(world)}
-    for name, proposal in _learned(world):
+    values = {proposal.value for proposal in chosen(state)}
+    for name, proposal in _learned(state):
         if proposal.value not in values:
             return (
                 f"{name} learned {proposal.value!r}, but no majority accepted it in a single ballot"
@@ -102,33 +108,33 @@ def LEARNED_WAS_CHOSEN(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _record_proposed(ghost: frozenset[Any], _: NodeId, name: str, data: Any) -> frozenset[Any]:
+def _track_proposed(ghost: frozenset[Any], _: NodeId, name: str, data: Any) -> frozenset[Any]:
     return ghost | {data.value} if name == "invoke" else ghost
 
 
-WISHES = Ghost(frozenset(), _record_proposed)
+PROPOSED_VALUES = Ghost(frozenset(), _track_proposed)
 """A ghost variable with all values that clients have proposed."""
 
 
-@always("Validity", ghost=WISHES, reads=("chosen",))
-def VALIDITY(world: GlobalState) -> PredicateResult:
+@always("Validity", ghost=PROPOSED_VALUES, reads=("chosen",))
+def VALIDITY(state: GlobalState) -> PredicateResult:
     """§2.1: "only a value that has been proposed may be chosen"."""
-    for name, proposal in _learned(world):
-        if proposal.value not in world.ghost:
+    for name, proposal in _learned(state):
+        if proposal.value not in state.ghost:
             return f"{name} learned {proposal.value!r}, which was never proposed"
     return True
 
 
-def _proposals(world: GlobalState) -> set[tuple[Any, Any]]:
+def _proposals(state: GlobalState) -> set[tuple[Any, Any]]:
     """Return every (ballot, value) pair on a proposer, on an acceptor or in flight."""
-    found = {(vote.ballot, vote.value) for vote in _votes(world)}
-    for proposer in world.having("ballot", "proposed"):
+    proposals = {(vote.ballot, vote.value) for vote in _votes(state)}
+    for proposer in state.having("ballot", "proposed"):
         if proposer.proposed is not None:
-            found.add((proposer.proposed.ballot, proposer.proposed.value))
-    for envelope in world.messages:
+            proposals.add((proposer.proposed.ballot, proposer.proposed.value))
+    for envelope in state.messages:
         if type(envelope.msg).__name__ == "Accept":
-            found.add((envelope.msg.ballot, envelope.msg.value))  # type: ignore[attr-defined]
-    return found
+            proposals.add((envelope.msg.ballot, envelope.msg.value))  # type: ignore[attr-defined]
+    return proposals
 
 
 @always(
@@ -136,10 +142,10 @@ def _proposals(world: GlobalState) -> set[tuple[Any, Any]]:
     reads=("promised", "accepted", "ballot", "proposed"),
     messages=("Accept", "Accepted"),
 )
-def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
+def ONE_VALUE_PER_BALLOT(state: GlobalState) -> PredicateResult:
     """Each ballot has at most one value, because a ballot number identifies one proposal."""
     values: dict[Any, Any] = {}
-    for ballot, value in sorted(_proposals(world), key=repr):
+    for ballot, value in sorted(_proposals(state), key=repr):
         if values.setdefault(ballot, value) != value:
             return f"ballot {ballot} has two values: {values[ballot]!r} and {value!r}"
     return True
@@ -148,7 +154,7 @@ def ONE_VALUE_PER_BALLOT(world: GlobalState) -> PredicateResult:
 @always(
     "P2c", reads=("promised", "accepted", "ballot", "proposed"), messages=("Accept", "Accepted")
 )
-def P2C(world: GlobalState) -> PredicateResult:
+def P2C(state: GlobalState) -> PredicateResult:
     """§2.2: "For any v and n, if a proposal with value v and number n is issued, then there is a
     set S consisting of a majority of acceptors such that either (a) no acceptor in S has accepted
     any proposal numbered less than n, or (b) v is the value of the highest-numbered proposal among
@@ -157,9 +163,9 @@ def P2C(world: GlobalState) -> PredicateResult:
     This check requires a set network without crashes, so that every acceptance leaves a permanent
     `Accepted` message.
     """
-    acceptors = [n.id for n in world.having("promised", "accepted")]
-    votes = _votes(world)
-    for ballot, value in sorted(_proposals(world), key=repr):
+    acceptors = [node.id for node in state.having("promised", "accepted")]
+    votes = _votes(state)
+    for ballot, value in sorted(_proposals(state), key=repr):
         for quorum in combinations(acceptors, majority(len(acceptors))):
             below = [v for v in votes if v.acceptor in quorum and v.ballot < ballot]
             if not below or max(below, key=lambda vote: vote.ballot).value == value:
@@ -199,19 +205,19 @@ def ACCEPTOR_MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
 
 
 @always("PromisedCoversAccepted", reads=("promised", "accepted"))
-def PROMISED_COVERS_ACCEPTED(world: GlobalState) -> PredicateResult:
+def PROMISED_COVERS_ACCEPTED(state: GlobalState) -> PredicateResult:
     """An acceptor's accepted ballot is never higher than its promised ballot."""
-    for n in world.having("promised", "accepted"):
-        if n.accepted is not None and n.accepted.ballot > n.promised:
+    for node in state.having("promised", "accepted"):
+        if node.accepted is not None and node.accepted.ballot > node.promised:
             return (
-                f"{n.id} accepted {_describe(n.accepted)}, which is higher than its promised "
-                f"ballot {n.promised}"
+                f"{node.id} accepted {_describe(node.accepted)}, which is higher than its promised "
+                f"ballot {node.promised}"
             )
     return True
 
 
 VALUE_CHOSEN = sometimes(
-    "a value is chosen", lambda world: any(True for _ in _learned(world)), reads=("chosen",)
+    "a value is chosen", lambda state: any(True for _ in _learned(state)), reads=("chosen",)
 )
 
 SAFETY: tuple[Property, ...] = (

@@ -30,51 +30,56 @@ from clusterlab.check.preconditions import (
 )
 from clusterlab.check.properties import Ghost, PredicateResult, Property, always
 from clusterlab.core.history import AdminOperation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import NodeId
 
-SERVING = "leader"
+PRIMARY_ROLE = "leader"
 
-A_WRITE = NotePrecondition("a call of `self.note('applied', token)` by a resource", "applied")
-A_GRANT = NotePrecondition("a call of `self.note('granted', (holder, token))`", "granted")
-A_LEASE = NotePrecondition("a call of `self.note('lease', (start_ms, until_ms))`", "lease")
+HAS_APPLIED_NOTE = NotePrecondition(
+    "a call of `self.note('applied', token)` by a resource", "applied"
+)
+HAS_GRANTED_NOTE = NotePrecondition("a call of `self.note('granted', (holder, token))`", "granted")
+HAS_LEASE_NOTE = NotePrecondition("a call of `self.note('lease', (start_ms, until_ms))`", "lease")
 
 # --- single primary ----------------------------------------------------------------------------
 
 
 @always("OnePrimary", reads=("role",), preconditions=(HAS_LEADER,))
-def ONE_PRIMARY(world: GlobalState) -> PredicateResult:
+def ONE_PRIMARY(state: GlobalState) -> PredicateResult:
     """Property Pb1: "at any time, there is at most one server whose state satisfies Prmy".
 
     A violation is called split brain.
     """
-    serving = [n.id for n in world.having("role") if n.role == SERVING and n.id in world.up]
-    return len(serving) <= 1 or f"{' and '.join(serving)} are primary at the same time"
+    primaries = [n.id for n in state.having("role") if n.role == PRIMARY_ROLE and n.id in state.up]
+    return len(primaries) <= 1 or f"{' and '.join(primaries)} are primary at the same time"
 
 
-def _begun(ghost: tuple[Any, ...], node: NodeId, name: str, data: Any) -> tuple[Any, ...]:
+def _track_promotions(
+    ghost: tuple[Any, ...], node: NodeId, name: str, data: Any
+) -> tuple[Any, ...]:
     return (*ghost, (data, node)) if name == "leader" else ghost
 
 
-TERMS_OF_OFFICE = Ghost((), _begun)
+PROMOTIONS = Ghost((), _track_promotions)
 """A ghost variable with an (epoch, node) pair for each promotion, in order."""
 
 
-@always("OneWriterPerEpoch", ghost=TERMS_OF_OFFICE, reads=(), preconditions=(HAS_LEADER_NOTE,))
-def ONE_WRITER_PER_EPOCH(world: GlobalState) -> PredicateResult:
+@always("OneWriterPerEpoch", ghost=PROMOTIONS, reads=(), preconditions=(HAS_LEADER_NOTE,))
+def ONE_WRITER_PER_EPOCH(state: GlobalState) -> PredicateResult:
     """Each epoch has at most one primary, so the epoch identifies the author of a write."""
-    for (a, one), (b, other) in combinations(world.ghost, 2):
-        if a == b and one != other:
-            return f"{one} and {other} both became primary in epoch {a}"
+    for (a, first), (b, second) in combinations(state.ghost, 2):
+        if a == b and first != second:
+            return f"{first} and {second} both became primary in epoch {a}"
     return True
 
 
-@always("EpochsGrow", ghost=TERMS_OF_OFFICE, reads=(), preconditions=(HAS_LEADER_NOTE,))
-def EPOCHS_GROW(world: GlobalState) -> PredicateResult:
+@always("EpochsGrow", ghost=PROMOTIONS, reads=(), preconditions=(HAS_LEADER_NOTE,))
+def EPOCHS_GROW(state: GlobalState) -> PredicateResult:
     """A new primary has a higher epoch than all earlier primaries."""
-    for (a, one), (b, other) in pairwise(world.ghost):
-        if b < a or (b == a and one != other):
+    for (a, first), (b, second) in pairwise(state.ghost):
+        if b < a or (b == a and first != second):
             return (
-                f"{other} became primary in epoch {b}, but {one} had already been primary in "
+                f"{second} became primary in epoch {b}, but {first} had already been primary in "
                 f"epoch {a}"
             )
     return True
@@ -83,30 +88,33 @@ def EPOCHS_GROW(world: GlobalState) -> PredicateResult:
 # --- acknowledged writes -----------------------------------------------------------------------
 
 
-class Told(NamedTuple):
+@aliases(waiting="pending", newest="highest_epoch")
+class ClientOperations(NamedTuple):
     """The pending and acknowledged client operations."""
 
-    waiting: frozenset[tuple[NodeId, Any]] = frozenset()
+    pending: frozenset[tuple[NodeId, Any]] = frozenset()
     acked: frozenset[tuple[NodeId, Any]] = frozenset()
-    newest: int | None = None
+    highest_epoch: int | None = None
     """The highest epoch in which any node has become primary."""
 
 
-def _listen(ghost: Told, node: NodeId, name: str, data: Any) -> Told:
+def _track_operations(
+    ghost: ClientOperations, node: NodeId, name: str, data: Any
+) -> ClientOperations:
     if name == "leader":
-        return ghost._replace(newest=max(data, ghost.newest or 0))
+        return ghost._replace(highest_epoch=max(data, ghost.highest_epoch or 0))
     if name == "invoke" and not isinstance(data, AdminOperation):
-        return ghost._replace(waiting=ghost.waiting | {(node, data)})
+        return ghost._replace(pending=ghost.pending | {(node, data)})
     if name == "invoke":  # the next result belongs to this request, and not to an earlier write
-        return ghost._replace(waiting=frozenset(pair for pair in ghost.waiting if pair[0] != node))
+        return ghost._replace(pending=frozenset(pair for pair in ghost.pending if pair[0] != node))
     if name == "return":
-        over = frozenset(pair for pair in ghost.waiting if pair[0] == node)
-        done = over if data[0] == "ok" else frozenset()
-        return ghost._replace(waiting=ghost.waiting - over, acked=ghost.acked | done)
+        finished = frozenset(pair for pair in ghost.pending if pair[0] == node)
+        acknowledged = finished if data[0] == "ok" else frozenset()
+        return ghost._replace(pending=ghost.pending - finished, acked=ghost.acked | acknowledged)
     return ghost
 
 
-ACKNOWLEDGED = Ghost(Told(), _listen)
+ACKNOWLEDGED = Ghost(ClientOperations(), _track_operations)
 
 
 @always(
@@ -115,20 +123,20 @@ ACKNOWLEDGED = Ghost(Told(), _listen)
     reads=("role", "epoch", "log"),
     preconditions=(HAS_LEADER, HAS_SUCCESSFUL_OPERATION),
 )
-def ACKED_IS_KEPT(world: GlobalState) -> PredicateResult:
+def ACKED_IS_KEPT(state: GlobalState) -> PredicateResult:
     """Durability: every acknowledged operation is in the log of every later primary.
 
     This assumes that the faults stay within what the protocol tolerates, and that logs are not
     compacted.
     """
-    for node in world.having("role", "log"):
-        if node.role != SERVING or node.id not in world.up:
+    for node in state.having("role", "log"):
+        if node.role != PRIMARY_ROLE or node.id not in state.up:
             continue
-        newest = world.ghost.newest
-        if newest is not None and getattr(node, "epoch", newest) < newest:
+        highest_epoch = state.ghost.highest_epoch
+        if highest_epoch is not None and getattr(node, "epoch", highest_epoch) < highest_epoch:
             continue  # a deposed primary can't acknowledge any more writes
-        has = {(getattr(r, "client", None), getattr(r, "operation", None)) for r in node.log}
-        for client, operation in sorted(world.ghost.acked - has, key=repr):
+        logged = {(getattr(r, "client", None), getattr(r, "operation", None)) for r in node.log}
+        for client, operation in sorted(state.ghost.acked - logged, key=repr):
             return (
                 f"{node.id} is primary, but its log is missing {client}'s {operation!r}, which "
                 "was acknowledged"
@@ -139,44 +147,50 @@ def ACKED_IS_KEPT(world: GlobalState) -> PredicateResult:
 # --- fences and leases -------------------------------------------------------------------------
 
 
-class Applied(NamedTuple):
+@aliases(newest="highest", late="stale_write")
+class AppliedTokens(NamedTuple):
     """The highest token that each resource has applied, and the first stale write, if any."""
 
-    newest: tuple[tuple[NodeId, int], ...] = ()
-    late: tuple[NodeId, int, int] | None = None
+    highest: tuple[tuple[NodeId, int], ...] = ()
+    stale_write: tuple[NodeId, int, int] | None = None
 
 
-def _apply(ghost: Applied, node: NodeId, name: str, data: Any) -> Applied:
-    if name != "applied" or ghost.late is not None:
+def _track_tokens(ghost: AppliedTokens, node: NodeId, name: str, data: Any) -> AppliedTokens:
+    if name != "applied" or ghost.stale_write is not None:
         return ghost
-    newest = dict(ghost.newest)
-    before = newest.get(node, data)
+    highest = dict(ghost.highest)
+    before = highest.get(node, data)
     if data < before:
-        return ghost._replace(late=(node, data, before))
-    return Applied(tuple(sorted({**newest, node: data}.items())))
+        return ghost._replace(stale_write=(node, data, before))
+    return AppliedTokens(tuple(sorted({**highest, node: data}.items())))
 
 
-@always("Fencing", ghost=Ghost(Applied(), _apply), reads=(), preconditions=(A_WRITE,))
-def FENCING(world: GlobalState) -> PredicateResult:
+@always(
+    "Fencing",
+    ghost=Ghost(AppliedTokens(), _track_tokens),
+    reads=(),
+    preconditions=(HAS_APPLIED_NOTE,),
+)
+def FENCING(state: GlobalState) -> PredicateResult:
     """A resource never accepts a lower token after a higher token, so stale holders can't write."""
-    if world.ghost.late is None:
+    if state.ghost.stale_write is None:
         return True
-    resource, token, before = world.ghost.late
+    resource, token, before = state.ghost.stale_write
     return f"{resource} applied a write with token {token} after one with token {before}"
 
 
-def _granted(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any, ...]:
+def _track_grants(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> tuple[Any, ...]:
     return (*ghost, data) if name == "granted" else ghost
 
 
-@always("GrantsGrow", ghost=Ghost((), _granted), reads=(), preconditions=(A_GRANT,))
-def GRANTS_GROW(world: GlobalState) -> PredicateResult:
+@always("GrantsGrow", ghost=Ghost((), _track_grants), reads=(), preconditions=(HAS_GRANTED_NOTE,))
+def GRANTS_GROW(state: GlobalState) -> PredicateResult:
     """Each lock grant has a higher fencing token than all earlier grants."""
-    for (one, before), (other, token) in pairwise(world.ghost):
+    for (first, before), (second, token) in pairwise(state.ghost):
         if token <= before:
             return (
-                f"{other} was granted the lock with token {token}, but {one} had already received "
-                f"token {before}"
+                f"{second} was granted the lock with token {token}, but {first} had already "
+                f"received token {before}"
             )
     return True
 
@@ -188,18 +202,23 @@ class Lease(NamedTuple):
     until_ms: int
 
 
-def _grant(ghost: frozenset[Any], node: NodeId, name: str, data: Any) -> frozenset[Any]:
+def _track_leases(ghost: frozenset[Any], node: NodeId, name: str, data: Any) -> frozenset[Any]:
     return ghost | {(node, *data)} if name == "lease" else ghost
 
 
-@always("LeasesDisjoint", ghost=Ghost(frozenset(), _grant), reads=(), preconditions=(A_LEASE,))
-def LEASES_DISJOINT(world: GlobalState) -> PredicateResult:
+@always(
+    "LeasesDisjoint",
+    ghost=Ghost(frozenset(), _track_leases),
+    reads=(),
+    preconditions=(HAS_LEASE_NOTE,),
+)
+def LEASES_DISJOINT(state: GlobalState) -> PredicateResult:
     """No two leases overlap, given the model's bound on clock error."""
-    for (a, *one), (b, *other) in combinations(sorted(world.ghost), 2):
-        if a != b and max(one[0], other[0]) < min(one[1], other[1]):
+    for (a, *first), (b, *second) in combinations(sorted(state.ghost), 2):
+        if a != b and max(first[0], second[0]) < min(first[1], second[1]):
             return (
-                f"two leases overlap: {a} holds one from {one[0]} to {one[1]} ms, and {b} from "
-                f"{other[0]} to {other[1]} ms"
+                f"two leases overlap: {a} holds one from {first[0]} to {first[1]} ms, and {b} from "
+                f"{second[0]} to {second[1]} ms"
             )
     return True
 

@@ -20,19 +20,20 @@ from itertools import combinations, pairwise
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.invariants.clients import HISTORY, history, linearizable, none_lost
+from clusterlab.check.invariants.clients import HISTORY, history, linearizable, no_write_lost
 from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
 from clusterlab.check.properties import PredicateResult, Property, always, eventually
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
-STORE = ("versions", "homes", "survivors")
+STORE_FIELDS = ("versions", "homes", "survivors")
 
 
 @always("Regularity", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def REGULARITY(world: GlobalState) -> PredicateResult:
+def REGULARITY(state: GlobalState) -> PredicateResult:
     """A read that starts after a write was acknowledged returns that value or a newer value."""
-    verdict = check_staleness(history(world.ghost))
+    verdict = check_staleness(history(state.ghost))
     return verdict.violation is None or verdict.message
 
 
@@ -47,9 +48,9 @@ returns.
 
 
 @always("QuorumsIntersect", reads=())
-def QUORUMS_INTERSECT(world: GlobalState) -> PredicateResult:
+def QUORUMS_INTERSECT(state: GlobalState) -> PredicateResult:
     """R + W > N, so every read quorum overlaps every write quorum."""
-    for node in world.having("n", "r", "w"):
+    for node in state.having("n", "r", "w"):
         if node.r + node.w <= node.n:
             return (
                 f"{node.id} uses R={node.r}, W={node.w} and N={node.n}, so a read quorum may not "
@@ -58,17 +59,21 @@ def QUORUMS_INTERSECT(world: GlobalState) -> PredicateResult:
     return True
 
 
-def values_of(server: NodeView, kept: Iterable[tuple[Any, ...]]) -> list[Any]:
+@aliases(kept="replica_versions")
+def values_of(server: NodeView, replica_versions: Iterable[tuple[Any, ...]]) -> list[Any]:
     """The values that this server would return from a read that found these versions."""
     return [
         version.value
-        for version in server.survivors(version for versions in kept for version in versions)
+        for version in server.survivors(
+            version for versions in replica_versions for version in versions
+        )
     ]
 
 
-def in_read_quorums(world: GlobalState) -> list[dict[str, list[Any]]]:
+@aliases(world="state")
+def read_quorum_values(state: GlobalState) -> list[dict[str, list[Any]]]:
     """For each read quorum of each key, the values that a read would return."""
-    servers = {server.id: server for server in world.having("versions", "homes")}
+    servers = {server.id: server for server in state.having("versions", "homes")}
     if not servers:
         return []
     reader = next(iter(servers.values()))
@@ -82,9 +87,9 @@ def in_read_quorums(world: GlobalState) -> list[dict[str, list[Any]]]:
 
 ACKED_IN_EVERY_READ_QUORUM = always(
     "AckedInEveryReadQuorum",
-    none_lost(in_read_quorums),
+    no_write_lost(read_quorum_values),
     ghost=HISTORY,
-    reads=STORE,
+    reads=STORE_FIELDS,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
 """Every read quorum contains each acknowledged write or a newer write.
@@ -94,14 +99,14 @@ This doesn't hold if wall-clock timestamps decide which write is newer.
 
 
 @always("AVectorNamesOneWrite", reads=("written", "versions", "payload"))
-def VECTORS_DIFFER(world: GlobalState) -> PredicateResult:
+def VECTORS_DIFFER(state: GlobalState) -> PredicateResult:
     """No two writes have the same version vector ("Dynamo", 2007, section 4.4)."""
-    named: dict[tuple[str, Any], Any] = {}
-    for node in world.having("written"):
+    by_vector: dict[tuple[str, Any], Any] = {}
+    for node in state.having("written"):
         registers = node.versions.items() if hasattr(node, "versions") else node.payload
         for key, versions in registers:
             for version in versions:
-                before = named.setdefault((key, version.vector), version)
+                before = by_vector.setdefault((key, version.vector), version)
                 if version.vector and before.tag != version.tag:
                     both = f"{before.value!r} and {version.value!r}"
                     return (
@@ -112,9 +117,9 @@ def VECTORS_DIFFER(world: GlobalState) -> PredicateResult:
 
 
 @eventually("ReplicasConverge")
-def REPLICAS_CONVERGE(world: GlobalState) -> PredicateResult:
+def REPLICAS_CONVERGE(state: GlobalState) -> PredicateResult:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
-    servers = world.having("versions", "homes")
+    servers = state.having("versions", "homes")
     for key in sorted({key for server in servers for key in server.versions}):
         homes = [server for server in servers if server.id in server.preference_list(key)]
         for a, b in pairwise(homes):

@@ -19,20 +19,20 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import (
-    LOG,
+    LOG_FIELDS,
     commit_index,
-    committed_end,
-    differ_at,
     entries,
-    lacks,
+    first_difference,
+    format_committed,
+    format_log,
+    lacks_committed,
+    last_committed,
     last_index,
     last_term,
     log_of,
     offset,
     servers,
-    stands_for,
-    told,
-    told_committed,
+    votes_as_if_it_had,
 )
 from clusterlab.check.preconditions import HAS_LEADER, HAS_LEADER_NOTE, NodePrecondition
 from clusterlab.check.properties import (
@@ -59,49 +59,51 @@ class Leadership(NamedTuple):
     leader: NodeId
 
 
-def _remember_leaders(
+def _track_leaders(
     ghost: frozenset[Leadership], node: NodeId, name: str, data: Any
 ) -> frozenset[Leadership]:
     return ghost | {Leadership(data, node)} if name == "leader" else ghost
 
 
-LEADERS = Ghost(frozenset(), _remember_leaders)
+LEADERS = Ghost(frozenset(), _track_leaders)
 """All leaders so far, with their terms."""
 
 
 @always("ElectionSafety", ghost=LEADERS, reads=(), preconditions=(HAS_LEADER_NOTE,))
-def ELECTION_SAFETY(world: GlobalState) -> PredicateResult:
+def ELECTION_SAFETY(state: GlobalState) -> PredicateResult:
     """Figure 3: "at most one leader can be elected in a given term"."""
-    ever: frozenset[Leadership] = world.ghost
-    if len({one.term for one in ever}) == len(ever):
+    leaderships: frozenset[Leadership] = state.ghost
+    if len({first.term for first in leaderships}) == len(leaderships):
         return True
-    one, other = next((a, b) for a, b in combinations(sorted(ever), 2) if a.term == b.term)
-    return f"{one.leader} and {other.leader} both became leader of term {one.term}"
+    first, second = next(
+        (a, b) for a, b in combinations(sorted(leaderships), 2) if a.term == b.term
+    )
+    return f"{first.leader} and {second.leader} both became leader of term {first.term}"
 
 
 @always("MoreThanOneLeaderInv", reads=("role", "current_term", "log"), preconditions=(HAS_LEADER,))
-def MORE_THAN_ONE_LEADER(world: GlobalState) -> PredicateResult:
+def MORE_THAN_ONE_LEADER(state: GlobalState) -> PredicateResult:
     """No two servers are leader of the same term at once. ElectionSafety is stronger."""
-    leaders = [s for s in servers(world) if s.role == LEADER]
+    leaders = [server for server in servers(state) if server.role == LEADER]
     for a, b in combinations(leaders, 2):
         if a.current_term == b.current_term:
             return f"{a.id} and {b.id} are both leader of term {a.current_term}"
     return True
 
 
-@always("ElectionSafetyInv", reads=(*LOG, "role"), preconditions=(HAS_LEADER,))
-def ELECTION_SAFETY_INV(world: GlobalState) -> PredicateResult:
+@always("ElectionSafetyInv", reads=(*LOG_FIELDS, "role"), preconditions=(HAS_LEADER,))
+def ELECTION_SAFETY_INV(state: GlobalState) -> PredicateResult:
     """No server has more entries from a term than that term's leader has.
 
     This holds because only the leader creates entries in its term.
     """
-    everyone = servers(world)
-    for leader in everyone:
+    all_servers = servers(state)
+    for leader in all_servers:
         if leader.role != LEADER:
             continue
         term = leader.current_term
         own = _last_of_term(leader, term)
-        for other in everyone:
+        for other in all_servers:
             if _last_of_term(other, term) > own:
                 return (
                     f"{other.id} has an entry from term {term} at index "
@@ -116,7 +118,7 @@ def _last_of_term(server: NodeView, term: int) -> int:
     return max((index for index, entry in log if entry.term == term), default=offset(server))
 
 
-RAFT_MESSAGES = NodePrecondition(
+HANDLES_RAFT_MESSAGES = NodePrecondition(
     "a node that handles `RequestVote` or `AppendEntries` messages",
     lambda node: hasattr(node, "on_request_vote") or hasattr(node, "on_append_entries"),
 )
@@ -126,12 +128,12 @@ RAFT_MESSAGES = NodePrecondition(
     "MessageTermsLtCurrentTerm",
     reads=("current_term", "log"),
     messages=("RequestVote", "VoteReply", "AppendEntries", "AppendReply"),
-    preconditions=(RAFT_MESSAGES,),
+    preconditions=(HANDLES_RAFT_MESSAGES,),
 )
-def MESSAGE_TERMS(world: GlobalState) -> PredicateResult:
+def MESSAGE_TERMS(state: GlobalState) -> PredicateResult:
     """No message has a higher term than its sender's current term, even after a crash."""
-    terms = {server.id: server.current_term for server in servers(world)}
-    for src, dst, msg in world.messages:
+    terms = {server.id: server.current_term for server in servers(state)}
+    for src, dst, msg in state.messages:
         if src in terms and getattr(msg, "term", 0) > terms[src]:
             return f"{src} sent {msg!r} to {dst}, but its own term is only {terms[src]}"
     return True
@@ -140,159 +142,167 @@ def MESSAGE_TERMS(world: GlobalState) -> PredicateResult:
 # --- logs --------------------------------------------------------------------------------------
 
 
-@always("LogMatching", reads=LOG)
-def LOG_MATCHING(world: GlobalState) -> PredicateResult:
+@always("LogMatching", reads=LOG_FIELDS)
+def LOG_MATCHING(state: GlobalState) -> PredicateResult:
     """Figure 3: "if two logs contain an entry with the same index and term, then the logs are
     identical in all entries up through the given index"."""
-    logs = [(server, log_of(server)) for server in servers(world)]
-    for (a, one), (b, other) in combinations(logs, 2):
-        last = min(log.before + len(log.entries) for log in (one, other))
-        for k in range(last, max(one.before, other.before), -1):
-            term = one.entries[k - one.before - 1].term
-            if other.entries[k - other.before - 1].term == term:
-                if one.differ_at(other, k) is not None:
+    logs = [(server, log_of(server)) for server in servers(state)]
+    for (a, first), (b, second) in combinations(logs, 2):
+        last = min(log.offset + len(log.entries) for log in (first, second))
+        for k in range(last, max(first.offset, second.offset), -1):
+            term = first.entries[k - first.offset - 1].term
+            if second.entries[k - second.offset - 1].term == term:
+                if first.first_difference(second, k) is not None:
                     return (
                         f"{a.id} and {b.id} both have an entry from term {term} at index {k}, but "
-                        f"their logs up to that index differ: {a.id} has {told(a)}, and {b.id} "
-                        f"has {told(b)}"
+                        f"their logs up to that index differ: {a.id} has {format_log(a)}, and "
+                        f"{b.id} has {format_log(b)}"
                     )
                 break  # this comparison covered all lower indexes too
     return True
 
 
-@always("LeaderCompleteness", reads=(*LOG, "commit_index", "role"), preconditions=(HAS_LEADER,))
-def LEADER_COMPLETENESS(world: GlobalState) -> PredicateResult:
+@always(
+    "LeaderCompleteness", reads=(*LOG_FIELDS, "commit_index", "role"), preconditions=(HAS_LEADER,)
+)
+def LEADER_COMPLETENESS(state: GlobalState) -> PredicateResult:
     """Figure 3: "if a log entry is committed in a given term, then that entry will be present in
     the logs of the leaders for all higher-numbered terms"."""
-    everyone = servers(world)
-    for leader in everyone:
+    all_servers = servers(state)
+    for leader in all_servers:
         if leader.role != LEADER:
             continue
-        for other in everyone:
+        for other in all_servers:
             # A server's committed entries were committed in its current term or earlier. The leader
             # of that same term must have them too, because it either committed them or had them
             # when it was elected.
-            if other.current_term <= leader.current_term and lacks(leader, other):
+            if other.current_term <= leader.current_term and lacks_committed(leader, other):
                 return (
-                    f"{other.id} has committed {told_committed(other)} as of term "
+                    f"{other.id} has committed {format_committed(other)} as of term "
                     f"{other.current_term}, but {leader.id}, the leader of term "
                     f"{leader.current_term}, doesn't have all of these entries: its log is "
-                    f"{told(leader)}"
+                    f"{format_log(leader)}"
                 )
     return True
 
 
-def _disagreeing(
-    world: GlobalState, through: Callable[[NodeView], int]
+def _log_conflicts(
+    state: GlobalState, last_compared: Callable[[NodeView], int]
 ) -> Iterator[tuple[NodeView, NodeView, int]]:
     """Yield (a, b, index) for each pair of servers whose logs differ.
 
-    Only indexes up to the lower of `through(a)` and `through(b)` are compared.
+    Only indexes up to the lower of `last_compared(a)` and `last_compared(b)` are compared.
     """
-    everyone = [(server, log_of(server), through(server)) for server in servers(world)]
-    for (a, one, last), (b, other, end) in combinations(everyone, 2):
-        at = one.differ_at(other, min(last, end))
-        if at is not None:
-            yield a, b, at
+    all_servers = [(server, log_of(server), last_compared(server)) for server in servers(state)]
+    for (a, first, last), (b, second, end) in combinations(all_servers, 2):
+        index = first.first_difference(second, min(last, end))
+        if index is not None:
+            yield a, b, index
 
 
-@always("StateMachineSafety", reads=(*LOG, "last_applied"))
-def STATE_MACHINE_SAFETY(world: GlobalState) -> PredicateResult:
+@always("StateMachineSafety", reads=(*LOG_FIELDS, "last_applied"))
+def STATE_MACHINE_SAFETY(state: GlobalState) -> PredicateResult:
     """Figure 3: "if a server has applied a log entry at a given index to its state machine, no
     other server will ever apply a different log entry for the same index"."""
-    for a, b, at in _disagreeing(world, lambda server: int(server.last_applied)):
-        one, other = (entries(s)[at - offset(s) - 1] for s in (a, b))
-        return f"{a.id} and {b.id} applied different entries at index {at}: {one} and {other}"
+    for a, b, index in _log_conflicts(state, lambda server: int(server.last_applied)):
+        first, second = (entries(server)[index - offset(server) - 1] for server in (a, b))
+        return f"{a.id} and {b.id} applied different entries at index {index}: {first} and {second}"
     return True
 
 
-@always("LogInv", reads=(*LOG, "commit_index"))
-def LOG_INV(world: GlobalState) -> PredicateResult:
+@always("LogInv", reads=(*LOG_FIELDS, "commit_index"))
+def LOG_INV(state: GlobalState) -> PredicateResult:
     """Any two servers have the same entries up to the lower of their commit indices."""
-    for a, b, at in _disagreeing(world, commit_index):
-        one, other = (entries(s)[at - offset(s) - 1] for s in (a, b))
-        return f"{a.id} and {b.id} committed different entries at index {at}: {one} and {other}"
+    for a, b, index in _log_conflicts(state, commit_index):
+        first, second = (entries(server)[index - offset(server) - 1] for server in (a, b))
+        return (
+            f"{a.id} and {b.id} committed different entries at index {index}: {first} and {second}"
+        )
     return True
 
 
-@always("QuorumLogInv", reads=(*LOG, "commit_index"))
-def QUORUM_LOG_INV(world: GlobalState) -> PredicateResult:
+@always("QuorumLogInv", reads=(*LOG_FIELDS, "commit_index"))
+def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
     """Every quorum includes a server that has all committed entries on disk.
 
     If a server has lost entries but still votes as if it had them, it counts as having them.
     """
-    everyone = [(server, log_of(server)) for server in servers(world)]
-    for server, committed in everyone:
+    all_servers = [(server, log_of(server)) for server in servers(state)]
+    for server, committed in all_servers:
         last = commit_index(server)
         lacking = [
             other.id
-            for other, log in everyone
-            if (log.before + len(other.log) < last or log.lacks(committed, last))
-            and not stands_for(other, committed_end(server))
+            for other, log in all_servers
+            if (log.offset + len(other.log) < last or log.lacks_entries(committed, last))
+            and not votes_as_if_it_had(other, last_committed(server))
         ]
         # If a majority lacks the entries, that majority is a quorum without them.
-        if len(lacking) >= majority(len(everyone)):
+        if len(lacking) >= majority(len(all_servers)):
             return (
-                f"{server.id} has committed {told_committed(server)}, but a majority "
+                f"{server.id} has committed {format_committed(server)}, but a majority "
                 f"({', '.join(lacking)}) doesn't have all of these entries on disk"
             )
     return True
 
 
-@always("CommittedIsDurable", reads=(*LOG, "commit_index"))
-def COMMITTED_IS_DURABLE(world: GlobalState) -> PredicateResult:
+@always("CommittedIsDurable", reads=(*LOG_FIELDS, "commit_index"))
+def COMMITTED_IS_DURABLE(state: GlobalState) -> PredicateResult:
     """A server's commit index never exceeds the length of its on-disk log after a step."""
-    for server in servers(world):
-        held = offset(server) + len(server.log)
-        if server.commit_index > held:
+    for server in servers(state):
+        last_on_disk = offset(server) + len(server.log)
+        if server.commit_index > last_on_disk:
             return (
                 f"{server.id} has commit index {server.commit_index}, but its log on disk ends at "
-                f"index {held}"
+                f"index {last_on_disk}"
             )
     return True
 
 
-@always("MoreUpToDateCorrect", reads=(*LOG, "commit_index"))
-def MORE_UP_TO_DATE_CORRECT(world: GlobalState) -> PredicateResult:
+@always("MoreUpToDateCorrect", reads=(*LOG_FIELDS, "commit_index"))
+def MORE_UP_TO_DATE_CORRECT(state: GlobalState) -> PredicateResult:
     """§5.4.1: if log A is at least as up-to-date as log B, A has all of B's committed entries."""
-    everyone = [
-        (s, log_of(s), (last_term(s), last_index(s)), commit_index(s)) for s in servers(world)
+    all_servers = [
+        (server, log_of(server), (last_term(server), last_index(server)), commit_index(server))
+        for server in servers(state)
     ]
-    for a, log, better, _ in everyone:
-        for b, other, than, committed in everyone:
-            if better >= than and log.lacks(other, committed):
+    for a, log, end_a, _ in all_servers:
+        for b, other, end_b, committed in all_servers:
+            if end_a >= end_b and log.lacks_entries(other, committed):
                 return (
-                    f"{a.id}'s log {told(a)} is at least as up-to-date as {b.id}'s, but doesn't "
-                    f"contain all of {b.id}'s committed entries {told_committed(b)}"
+                    f"{a.id}'s log {format_log(a)} is at least as up-to-date as {b.id}'s, but "
+                    f"doesn't contain all of {b.id}'s committed entries {format_committed(b)}"
                 )
     return True
 
 
-@always("IndicesInOrder", reads=(*LOG, "commit_index", "last_applied", "match_index", "next_index"))
-def INDICES_IN_ORDER(world: GlobalState) -> PredicateResult:
+@always(
+    "IndicesInOrder",
+    reads=(*LOG_FIELDS, "commit_index", "last_applied", "match_index", "next_index"),
+)
+def INDICES_IN_ORDER(state: GlobalState) -> PredicateResult:
     """A server's indexes are consistent, and the terms in its log never decrease.
 
     Specifically, last_applied <= commit_index <= last index. For each peer, match_index <= last
     index and next_index > match_index.
     """
-    for s in servers(world):
-        applied, last = max(s.last_applied, offset(s)), last_index(s)
+    for server in servers(state):
+        applied, last = max(server.last_applied, offset(server)), last_index(server)
         # Skip crashed servers, whose disks may store only one of these indexes.
-        if s.id in world.up and not applied <= commit_index(s) <= last:
+        if server.id in state.up and not applied <= commit_index(server) <= last:
             return (
-                f"{s.id}'s indexes are out of order: last_applied is {applied}, commit_index is "
-                f"{commit_index(s)}, and the last log index is {last}"
+                f"{server.id}'s indexes are out of order: last_applied is {applied}, commit_index "
+                f"is {commit_index(server)}, and the last log index is {last}"
             )
-        terms = [entry.term for entry in entries(s)]
-        if offset(s):
-            terms.insert(0, s.snapshot.last_term)
+        terms = [entry.term for entry in entries(server)]
+        if offset(server):
+            terms.insert(0, server.snapshot.last_term)
         if terms != sorted(terms):
-            return f"the terms in {s.id}'s log decrease: {told(s)}"
-        for peer, match in s.match_index.items():
-            if match > last or s.next_index[peer] <= match:
+            return f"the terms in {server.id}'s log decrease: {format_log(server)}"
+        for peer, match in server.match_index.items():
+            if match > last or server.next_index[peer] <= match:
                 return (
-                    f"{s.id} has inconsistent indexes for {peer}: match_index is {match}, "
-                    f"next_index is {s.next_index[peer]}, and the last log index is {last}"
+                    f"{server.id} has inconsistent indexes for {peer}: match_index is {match}, "
+                    f"next_index is {server.next_index[peer]}, and the last log index is {last}"
                 )
     return True
 
@@ -305,12 +315,12 @@ def LEADER_APPEND_ONLY(before: NodeView, after: NodeView) -> PredicateResult:
     """Figure 3: "a leader never overwrites or deletes entries in its log; it only appends"."""
     if not hasattr(before, "current_term") or not before.role == after.role == LEADER:
         return True
-    kept = last_index(after) >= last_index(before)
-    if kept and differ_at(before, after, last_index(before)) is None:
+    is_no_shorter = last_index(after) >= last_index(before)
+    if is_no_shorter and first_difference(before, after, last_index(before)) is None:
         return True
     return (
-        f"the leader {after.id} deleted or overwrote entries: its log changed from {told(before)} "
-        f"to {told(after)}"
+        f"the leader {after.id} deleted or overwrote entries: its log changed from "
+        f"{format_log(before)} to {format_log(after)}"
     )
 
 
@@ -332,14 +342,16 @@ def MONOTONIC(before: NodeView, after: NodeView) -> PredicateResult:
 
     Within a term, match_index never decreases either.
     """
-    answer = INDICES_MONOTONIC.predicate(before, after)
-    if answer is not True or not hasattr(before, "current_term"):
-        return answer
-    same = before.role == after.role == LEADER and before.current_term == after.current_term
-    for peer, match in before.match_index.items() if same else ():
-        now = after.match_index.get(peer, match)  # removed peers have no match index
-        if now < match:
-            return f"{after.id}'s match_index for {peer} decreased from {match} to {now}"
+    result = INDICES_MONOTONIC.predicate(before, after)
+    if result is not True or not hasattr(before, "current_term"):
+        return result
+    is_same_leadership = (
+        before.role == after.role == LEADER and before.current_term == after.current_term
+    )
+    for peer, match in before.match_index.items() if is_same_leadership else ():
+        new_match = after.match_index.get(peer, match)  # removed peers have no match index
+        if new_match < match:
+            return f"{after.id}'s match_index for {peer} decreased from {match} to {new_match}"
     return True
 
 
@@ -353,7 +365,7 @@ def MONOTONIC_ACROSS_RESTARTS(before: NodeView, after: NodeView) -> PredicateRes
         return True
     if after.current_term < before.current_term:
         return f"{after.id}'s term decreased from {before.current_term} to {after.current_term}"
-    if offset(after) < offset(before) and not stands_for(
+    if offset(after) < offset(before) and not votes_as_if_it_had(
         after, (before.snapshot.last_term, offset(before))
     ):
         return f"{after.id}'s snapshot index decreased from {offset(before)} to {offset(after)}"
@@ -372,13 +384,13 @@ def MONOTONIC_ACROSS_RESTARTS(before: NodeView, after: NodeView) -> PredicateRes
 
 LEADER_ELECTED = sometimes(
     "a leader is elected",
-    lambda world: any(server.role == LEADER for server in servers(world)),
+    lambda state: any(server.role == LEADER for server in servers(state)),
     reads=("current_term", "log", "role"),
 )
 
 ENTRY_COMMITTED = sometimes(
     "an entry is committed",
-    lambda world: any(server.commit_index > 0 for server in servers(world)),
+    lambda state: any(server.commit_index > 0 for server in servers(state)),
     reads=("current_term", "log", "commit_index"),
 )
 

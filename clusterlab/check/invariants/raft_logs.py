@@ -13,17 +13,19 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView, read_field
+from clusterlab.core.naming.aliases import aliases
 
 
-def servers(world: GlobalState) -> tuple[NodeView, ...]:
+@aliases(world="state")
+def servers(state: GlobalState) -> tuple[NodeView, ...]:
     """The nodes that are Raft servers."""
-    return world.having("current_term", "log")
+    return state.having("current_term", "log")
 
 
 def offset(server: NodeView) -> int:
     """The number of log entries that have been compacted into a snapshot."""
-    before: int = read_field(server, "offset", 0)
-    return before
+    compacted: int = read_field(server, "offset", 0)
+    return compacted
 
 
 def entries(server: NodeView) -> tuple[Any, ...]:
@@ -51,27 +53,30 @@ def commit_index(server: NodeView) -> int:
     return max(int(server.commit_index), offset(server))
 
 
+@aliases(before="offset", differ_at="first_difference", lacks="lacks_entries")
 class Log(NamedTuple):
     """A server's entries, and the number of earlier entries that were compacted."""
 
-    before: int
+    offset: int
     entries: tuple[Any, ...]
 
-    def differ_at(self, other: Log, last: int) -> int | None:
+    def first_difference(self, other: Log, last: int) -> int | None:
         """The first index up to `last` at which two logs have different entries."""
-        first = max(self.before, other.before)
+        first = max(self.offset, other.offset)
         if last <= first:
             return None
-        own = self.entries[first - self.before : last - self.before]
-        others = other.entries[first - other.before : last - other.before]
+        own = self.entries[first - self.offset : last - self.offset]
+        others = other.entries[first - other.offset : last - other.offset]
         if own == others:
             return None
         pairs = enumerate(zip(own, others, strict=False), first + 1)
         return next((index for index, (x, y) in pairs if x != y), None)
 
-    def lacks(self, other: Log, last: int) -> bool:
+    def lacks_entries(self, other: Log, last: int) -> bool:
         """Whether this log is missing any of the other log's entries up to index `last`."""
-        return self.before + len(self.entries) < last or self.differ_at(other, last) is not None
+        return (
+            self.offset + len(self.entries) < last or self.first_difference(other, last) is not None
+        )
 
 
 def log_of(server: NodeView) -> Log:
@@ -79,30 +84,30 @@ def log_of(server: NodeView) -> Log:
     return Log(offset(server), entries(server))
 
 
-def differ_at(a: NodeView, b: NodeView, last: int) -> int | None:
+def first_difference(a: NodeView, b: NodeView, last: int) -> int | None:
     """The first index up to `last` at which two logs have different entries."""
-    return log_of(a).differ_at(log_of(b), last)
+    return log_of(a).first_difference(log_of(b), last)
 
 
-def lacks(server: NodeView, other: NodeView) -> bool:
+def lacks_committed(server: NodeView, other: NodeView) -> bool:
     """Whether `server` is missing any entry that `other` has committed."""
-    return log_of(server).lacks(log_of(other), commit_index(other))
+    return log_of(server).lacks_entries(log_of(other), commit_index(other))
 
 
-def committed_end(server: NodeView) -> tuple[int, int]:
+def last_committed(server: NodeView) -> tuple[int, int]:
     """The term and index of the server's last committed entry."""
     last = commit_index(server)
-    behind = last - offset(server)
-    term = entries(server)[behind - 1].term if behind > 0 else server.snapshot.last_term
+    position = last - offset(server)
+    term = entries(server)[position - 1].term if position > 0 else server.snapshot.last_term
     return int(term), last
 
 
-def misses_entries(server: NodeView) -> bool:
+def has_lost_entries(server: NodeView) -> bool:
     """Whether the disk has lost entries that no leader has replaced yet."""
     return bool(read_field(server, "lost", (0, 0)) != (0, 0))
 
 
-def stands_for(server: NodeView, end: tuple[int, int]) -> bool:
+def votes_as_if_it_had(server: NodeView, end: tuple[int, int]) -> bool:
     """Whether a server that has lost entries votes as if its log reached `end`.
 
     `end` is a (term, index) pair. As in an election, terms are compared first. If a server votes
@@ -112,11 +117,11 @@ def stands_for(server: NodeView, end: tuple[int, int]) -> bool:
     return bool(read_field(server, "lost", (0, 0)) >= end > (0, 0))
 
 
-def told(server: NodeView, last: int | None = None) -> str:
+def format_log(server: NodeView, last: int | None = None) -> str:
     """Format the log. If `last` is given, stop at that index."""
-    before = f"a snapshot through {offset(server)} and " if offset(server) else ""
-    kept = entries(server) if last is None else entries(server)[: last - offset(server)]
-    return f"{before}[{', '.join(map(_format_entry, kept))}]"
+    prefix = f"a snapshot through {offset(server)} and " if offset(server) else ""
+    shown = entries(server) if last is None else entries(server)[: last - offset(server)]
+    return f"{prefix}[{', '.join(map(_format_entry, shown))}]"
 
 
 def _format_entry(entry: Any) -> str:
@@ -126,10 +131,10 @@ def _format_entry(entry: Any) -> str:
     return f"term {entry.term}" + (f": {operation!r}" if operation is not None else "")
 
 
-def told_committed(server: NodeView) -> str:
+def format_committed(server: NodeView) -> str:
     """Format the committed part of the log."""
-    return told(server, commit_index(server))
+    return format_log(server, commit_index(server))
 
 
-LOG = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")
+LOG_FIELDS = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")
 """The fields of a server that make up its log."""

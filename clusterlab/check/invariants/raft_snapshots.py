@@ -10,33 +10,39 @@ In addition to the fields listed in `raft_logs`, the invariants read `last_appli
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView
-from clusterlab.check.invariants.raft_logs import LOG, commit_index, entries, offset, servers
+from clusterlab.check.invariants.raft_logs import LOG_FIELDS, commit_index, entries, offset, servers
 from clusterlab.check.properties import PredicateResult, Property, always, sometimes
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import Rejection, invalid_in_every_state, try_apply
 
 
-class Reached(NamedTuple):
+@aliases(whose="label")
+class AppliedState(NamedTuple):
     """A server's state after applying the entries up to index `last`."""
 
     last: int
-    whose: str
+    label: str
     machine: Any
     sessions: Any
 
 
-def _reached(server: NodeView, up: bool) -> list[Reached]:
-    found = []
+def _applied_states(server: NodeView, up: bool) -> list[AppliedState]:
+    states = []
     if up:
         label = f"{server.id}'s state machine has"
-        found.append(Reached(server.last_applied, label, server.machine, server.sessions))
+        states.append(AppliedState(server.last_applied, label, server.machine, server.sessions))
     if offset(server):
-        label, held = f"{server.id}'s snapshot has", server.snapshot.state()
-        found.append(Reached(offset(server), label, held.get("machine"), held.get("sessions")))
-    return found
+        label, contents = f"{server.id}'s snapshot has", server.snapshot.state()
+        states.append(
+            AppliedState(offset(server), label, contents.get("machine"), contents.get("sessions"))
+        )
+    return states
 
 
-@always("StateIsFoldOfLog", reads=(*LOG, "commit_index", "last_applied", "machine", "sessions"))
-def STATE_IS_FOLD(world: GlobalState) -> PredicateResult:
+@always(
+    "StateIsFoldOfLog", reads=(*LOG_FIELDS, "commit_index", "last_applied", "machine", "sessions")
+)
+def STATE_IS_FOLD(state: GlobalState) -> PredicateResult:
     """Each state machine and snapshot equals the result of applying the log.
 
     Each command must be applied only once.
@@ -44,38 +50,45 @@ def STATE_IS_FOLD(world: GlobalState) -> PredicateResult:
     If every server has compacted the relevant entries, the servers' states are compared with each
     other instead.
     """
-    everyone = servers(world)
-    if not everyone:
+    all_servers = servers(state)
+    if not all_servers:
         return True
-    reached = sorted(
-        (one for s in everyone for one in _reached(s, s.id in world.up)), key=lambda one: one.last
+    applied_states = sorted(
+        (
+            applied
+            for server in all_servers
+            for applied in _applied_states(server, server.id in state.up)
+        ),
+        key=lambda applied: applied.last,
     )
     log: dict[int, Any] = {}
-    for s in everyone:
-        known = commit_index(s) - offset(s)
-        log.update(enumerate(entries(s)[:known], offset(s) + 1))
-    spec = everyone[0].spec
+    for server in all_servers:
+        committed_count = commit_index(server) - offset(server)
+        log.update(enumerate(entries(server)[:committed_count], offset(server) + 1))
+    spec = all_servers[0].spec
     index, machine, sessions = 0, spec.initial(), dict[Any, Any]()
-    for one in reached:
-        while index < one.last and index + 1 in log:
+    for applied in applied_states:
+        while index < applied.last and index + 1 in log:
             index += 1
             machine, sessions = _apply(spec, machine, sessions, log[index].command)
-        if index < one.last:  # the earlier entries were compacted, so start from here
-            index, machine, sessions = one.last, one.machine, one.sessions
-        if machine != one.machine or not _are_alike(sessions, one.sessions):
+        if index < applied.last:  # the earlier entries were compacted, so start from here
+            index, machine, sessions = applied.last, applied.machine, applied.sessions
+        if machine != applied.machine or not _sessions_match(sessions, applied.sessions):
             return (
                 f"applying the log up to index {index} gives {machine} with sessions {sessions}, "
-                f"but {one.whose} {one.machine} with sessions {one.sessions}"
+                f"but {applied.label} {applied.machine} with sessions {applied.sessions}"
             )
     return True
 
 
-def _are_alike(expected: Any, found: Any) -> bool:
+def _sessions_match(expected: Any, actual: Any) -> bool:
     """Compare sessions. The spec also rejects entries that bypass it, such as configurations."""
-    if not isinstance(expected, dict) or not isinstance(found, dict):
-        return bool(expected == found)
+    if not isinstance(expected, dict) or not isinstance(actual, dict):
+        return bool(expected == actual)
     rejected = {client for client, (_, result) in expected.items() if isinstance(result, Rejection)}
-    return all(expected.get(one) == found.get(one) for one in {*expected, *found} - rejected)
+    return all(
+        expected.get(client) == actual.get(client) for client in {*expected, *actual} - rejected
+    )
 
 
 def _apply(spec: Any, machine: Any, sessions: dict[Any, Any], command: Any) -> tuple[Any, Any]:
@@ -88,27 +101,29 @@ def _apply(spec: Any, machine: Any, sessions: dict[Any, Any], command: Any) -> t
     return machine, {**sessions, command.client: (command.serial, result)}
 
 
-@always("LogIsBounded", reads=(*LOG, "last_applied"))
-def LOG_IS_BOUNDED(world: GlobalState) -> PredicateResult:
+@always("LogIsBounded", reads=(*LOG_FIELDS, "last_applied"))
+def LOG_IS_BOUNDED(state: GlobalState) -> PredicateResult:
     """A server never keeps more applied entries than its `snapshot_entries`."""
-    for s in servers(world):
-        applied = s.last_applied - offset(s)
-        if s.id in world.up and applied >= s.snapshot_entries:
+    for server in servers(state):
+        applied = server.last_applied - offset(server)
+        if server.id in state.up and applied >= server.snapshot_entries:
             return (
-                f"{s.id} still has {applied} applied entries in its log, which it should have "
+                f"{server.id} still has {applied} applied entries in its log, which it should have "
                 "compacted into a snapshot"
             )
     return True
 
 
 SNAPSHOT_TAKEN = sometimes(
-    "a snapshot is taken", lambda world: any(offset(s) > 0 for s in servers(world)), reads=LOG
+    "a snapshot is taken",
+    lambda state: any(offset(server) > 0 for server in servers(state)),
+    reads=LOG_FIELDS,
 )
 
 SNAPSHOT_SENT = sometimes(
     "a snapshot is sent",
-    lambda world: any(s.transfers for s in servers(world)),
-    reads=(*LOG, "transfers"),
+    lambda state: any(server.transfers for server in servers(state)),
+    reads=(*LOG_FIELDS, "transfers"),
 )
 
 SAFETY: tuple[Property, ...] = (STATE_IS_FOLD, LOG_IS_BOUNDED)

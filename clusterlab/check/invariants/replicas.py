@@ -22,24 +22,24 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import freeze
 from clusterlab.replay.changes import abbreviate
 
-A_REPLICA = NodePrecondition("a node with a `replica_state` method", has_replica_state)
+HAS_REPLICA_STATE = NodePrecondition("a node with a `replica_state` method", has_replica_state)
 
-Memory: TypeAlias = tuple[dict[Any, Any], Any]
+AgreementRecord: TypeAlias = tuple[dict[Any, Any], Any]
 """A ghost's value: the first value seen for each key, and the first conflict or None."""
 
 
-def _agreement(note: str, split: Callable[[NodeId, Any], tuple[Any, Any]]) -> Ghost:
+def _agreement_ghost(note: str, split: Callable[[NodeId, Any], tuple[Any, Any]]) -> Ghost:
     """Return a ghost that records a conflict if two notes give one key different values."""
 
-    def fold(memory: Memory, node: NodeId, name: str, data: Any) -> Memory:
-        known, conflict = memory
+    def fold(record: AgreementRecord, node: NodeId, name: str, data: Any) -> AgreementRecord:
+        known, conflict = record
         if name != note or conflict is not None:
-            return memory
+            return record
         key, value = split(node, data)
         key = key if _is_hashable(key) else freeze(key)
         if key not in known:
             return {**known, key: value}, None
-        return memory if known[key] == value else (known, (node, data, known[key]))
+        return record if known[key] == value else (known, (node, data, known[key]))
 
     return Ghost(({}, None), fold)
 
@@ -56,65 +56,65 @@ def _in_group(group: Any) -> str:
     return "" if group is None else f" of group {group}"
 
 
-def _both(first: Any, second: Any) -> tuple[str, str]:
+def _format_pair(first: Any, second: Any) -> tuple[str, str]:
     """Format two commands, in full if their short forms look the same."""
     short = abbreviate(first, exact=True), abbreviate(second, exact=True)
     return short if short[0] != short[1] else (repr(first), repr(second))
 
 
-_LEADERS = _agreement(BECAME_LEADER, lambda node, data: (data, node))
-_ENTRIES = _agreement(STORED_ENTRY, lambda _, data: (data[:-1], data[-1]))
-_COMMITTED = _agreement(COMMITTED_ENTRY, lambda _, data: (data[:-1], data[-1]))
+_LEADERS = _agreement_ghost(BECAME_LEADER, lambda node, data: (data, node))
+_ENTRIES = _agreement_ghost(STORED_ENTRY, lambda _, data: (data[:-1], data[-1]))
+_COMMITTED = _agreement_ghost(COMMITTED_ENTRY, lambda _, data: (data[:-1], data[-1]))
 _LOST = Ghost(None, lambda lost, node, name, data: (node, data) if name == LOST_ENTRY else lost)
 
 
-@always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), preconditions=(A_REPLICA,))
-def ONE_LEADER_PER_EPOCH(world: GlobalState) -> PredicateResult:
+@always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), preconditions=(HAS_REPLICA_STATE,))
+def ONE_LEADER_PER_EPOCH(state: GlobalState) -> PredicateResult:
     """At most one node is ever the leader of an epoch."""
-    if world.ghost[1] is None:
+    if state.ghost[1] is None:
         return True
-    node, (group, epoch), first = world.ghost[1]
+    node, (group, epoch), first = state.ghost[1]
     return (
         f"{node} became the leader{_in_group(group)} in epoch {epoch}, but {first} was already "
         "elected in that epoch"
     )
 
 
-@always("LogsMatch", ghost=_ENTRIES, reads=(), preconditions=(A_REPLICA,))
-def LOGS_MATCH(world: GlobalState) -> PredicateResult:
+@always("LogsMatch", ghost=_ENTRIES, reads=(), preconditions=(HAS_REPLICA_STATE,))
+def LOGS_MATCH(state: GlobalState) -> PredicateResult:
     """Entries with the same index and epoch have the same command.
 
     Raft also guarantees that all earlier entries match. Multi-Paxos doesn't, so that isn't checked.
     """
-    if world.ghost[1] is None:
+    if state.ghost[1] is None:
         return True
-    node, (group, index, epoch, command), first = world.ghost[1]
-    new, old = _both(command, first)
+    node, (group, index, epoch, command), first = state.ghost[1]
+    new, old = _format_pair(command, first)
     return (
         f"{node} stored {new} at index {index}{_in_group(group)} with epoch {epoch}, but {old} was "
         "stored earlier with the same index and epoch"
     )
 
 
-@always("CommittedEntriesStay", ghost=_LOST, reads=(), preconditions=(A_REPLICA,))
-def COMMITTED_ENTRIES_STAY(world: GlobalState) -> PredicateResult:
+@always("CommittedEntriesStay", ghost=_LOST, reads=(), preconditions=(HAS_REPLICA_STATE,))
+def COMMITTED_ENTRIES_STAY(state: GlobalState) -> PredicateResult:
     """A running node never changes or removes a committed entry, except by compacting its log."""
-    if world.ghost is None:
+    if state.ghost is None:
         return True
-    node, (index, command, replacements) = world.ghost
+    node, (index, command, replacements) = state.ghost
     if not replacements:
         return f"{node} removed its committed entry {index}, {abbreviate(command, exact=True)}"
-    old, new = _both(command, replacements[0])
+    old, new = _format_pair(command, replacements[0])
     return f"{node} replaced its committed entry {index}, {old}, with {new}"
 
 
-@always("ReplicasAgree", ghost=_COMMITTED, reads=(), preconditions=(A_REPLICA,))
-def REPLICAS_AGREE(world: GlobalState) -> PredicateResult:
+@always("ReplicasAgree", ghost=_COMMITTED, reads=(), preconditions=(HAS_REPLICA_STATE,))
+def REPLICAS_AGREE(state: GlobalState) -> PredicateResult:
     """All replicas commit, and therefore apply, the same command at each index."""
-    if world.ghost[1] is None:
+    if state.ghost[1] is None:
         return True
-    node, (group, index, command), first = world.ghost[1]
-    new, old = _both(command, first)
+    node, (group, index, command), first = state.ghost[1]
+    new, old = _format_pair(command, first)
     return (
         f"{node} committed {new} at index {index}{_in_group(group)}, but {old} was committed "
         "earlier at that index"

@@ -48,19 +48,19 @@ WRITES = Ghost((frozenset[Write](), frozenset[Write](), frozenset(), ""), _track
 
 
 @always("ReadsAreFresh", ghost=WRITES, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def READS_ARE_FRESH(world: GlobalState) -> PredicateResult:
+def READS_ARE_FRESH(state: GlobalState) -> PredicateResult:
     """A read never returns a value that had been overwritten before the read began."""
-    return str(world.ghost[3]) or True
+    return str(state.ghost[3]) or True
 
 
 @always("CurrentReplicasAreFresh", ghost=WRITES, reads=("versions", "chunks"))
-def CURRENT_REPLICAS_ARE_FRESH(world: GlobalState) -> PredicateResult:
+def CURRENT_REPLICAS_ARE_FRESH(state: GlobalState) -> PredicateResult:
     """A replica that has missed an acknowledged write has an older version than its chunk."""
-    for meta in world.having("versions", "racks"):
-        for server in world.having("chunks"):
+    for meta in state.having("versions", "racks"):
+        for server in state.having("chunks"):
             for chunk, replica in sorted(server.chunks.items()):
                 is_current = replica.version >= meta.versions.get(chunk, 0)
-                if is_current and (chunk.removesuffix(".0"), replica.data) in world.ghost[1]:
+                if is_current and (chunk.removesuffix(".0"), replica.data) in state.ghost[1]:
                     return (
                         f"{server.id} has missed an acknowledged write to {chunk} and still has "
                         f"{replica.data!r}, but its version {replica.version} counts as up to date"
@@ -69,10 +69,10 @@ def CURRENT_REPLICAS_ARE_FRESH(world: GlobalState) -> PredicateResult:
 
 
 @eventually("ChunksAreReplicated", within_ms=10_000)
-def CHUNKS_ARE_REPLICATED(world: GlobalState) -> PredicateResult:
+def CHUNKS_ARE_REPLICATED(state: GlobalState) -> PredicateResult:
     """After the faults stop, each chunk has enough current replicas, and not just in one rack."""
-    live = [server for server in world.having("chunks") if server.id in world.up]
-    for meta in world.having("versions", "racks"):
+    live = [server for server in state.having("chunks") if server.id in state.up]
+    for meta in state.having("versions", "racks"):
         wanted = min(meta.replicas, len(live))
         for chunk, version in sorted(meta.versions.items()):
             racks = [server.rack for server in live if server.version_of(chunk) >= version]
@@ -84,16 +84,16 @@ def CHUNKS_ARE_REPLICATED(world: GlobalState) -> PredicateResult:
 
 
 @always("BlocksAreIntact", reads=("block",))
-def BLOCKS_ARE_INTACT(world: GlobalState) -> PredicateResult:
+def BLOCKS_ARE_INTACT(state: GlobalState) -> PredicateResult:
     """A rebuilt block is identical to the block that was lost."""
-    for server in world.having("block", "original"):
+    for server in state.having("block", "original"):
         if server.block not in (None, server.original):
             return f"{server.id} now has {server.block!r} instead of {server.original!r}"
     return True
 
 
 @eventually("StripeIsRepaired", within_ms=5_000)
-def STRIPE_IS_REPAIRED(world: GlobalState) -> PredicateResult:
+def STRIPE_IS_REPAIRED(state: GlobalState) -> PredicateResult:
     """After the faults stop, every server has its block again."""
-    empty = [server.id for server in world.having("block", "original") if server.block is None]
+    empty = [server.id for server in state.having("block", "original") if server.block is None]
     return f"these servers still have no block: {', '.join(empty)}" if empty else True

@@ -12,9 +12,9 @@ from clusterlab.check.properties import PredicateResult, always
 
 
 @always("AllOrNone", reads=("kept", "booked"))
-def ALL_OR_NONE(world: GlobalState) -> PredicateResult:
+def ALL_OR_NONE(state: GlobalState) -> PredicateResult:
     """No transaction is committed at one node and aborted at another."""
-    participants = world.having("kept", "booked")
+    participants = state.having("kept", "booked")
     for node in participants:
         for other in participants:
             if lacking := node.booked - other.booked - other.kept:
@@ -26,11 +26,11 @@ def ALL_OR_NONE(world: GlobalState) -> PredicateResult:
 
 
 @always("SagaIsAtomic", reads=("sagas", "taken", "booked"))
-def SAGA_IS_ATOMIC(world: GlobalState) -> PredicateResult:
+def SAGA_IS_ATOMIC(global_state: GlobalState) -> PredicateResult:
     """Once a saga has ended, its trip is booked with all services or with none."""
-    for orchestrator in world.having("sagas"):
+    for orchestrator in global_state.having("sagas"):
         for trip, state in orchestrator.sagas.items():
-            for service in world.having("taken", "booked"):
+            for service in global_state.having("taken", "booked"):
                 if state == ("canceled" if trip in service.booked else "booked"):
                     has = "still has a" if trip in service.booked else "has no"
                     return f"the trip {trip} is {state}, but {service.id} {has} booking for it"
@@ -38,9 +38,9 @@ def SAGA_IS_ATOMIC(world: GlobalState) -> PredicateResult:
 
 
 @always("PlacesAddUp", reads=("taken", "booked"))
-def PLACES_ADD_UP(world: GlobalState) -> PredicateResult:
+def PLACES_ADD_UP(state: GlobalState) -> PredicateResult:
     """Each service has sold exactly as many places as it has bookings."""
-    for service in world.having("taken", "booked"):
+    for service in state.having("taken", "booked"):
         if service.taken != len(service.booked):
             return (
                 f"{service.id} counts {service.taken} places as sold, but has "

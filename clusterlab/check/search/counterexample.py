@@ -32,7 +32,7 @@ def apply_move(sim: Simulation, host: Host, move: Move) -> None:
         case "kill":
             sim._apply(Kill(host.id))
         case "corrupt":
-            sim._apply(CorruptDisk(host.id, *(move.bit or ("",))))
+            sim._apply(CorruptDisk(host.id, *(move.corruption or ("",))))
         case "restart":
             sim._apply(Restart(host.id, "lose" if move.disk == "lose" else "keep"))
         case "fire" if isinstance(move.msg, Timer):
@@ -116,7 +116,7 @@ class ScriptedSimulation(Simulation):
     def _send_event(self, envelope: Envelope, move: Move) -> int | None:
         """Return the event that sent this message, or a new `duplicate` event for a redelivery."""
         pending_sends = self._sent.get(envelope)
-        if pending_sends and not move.copy:
+        if pending_sends and not move.is_duplicate:
             return pending_sends.pop(0)
         data: SendData = {"dst": envelope.dst, "msg": envelope.msg, "delay_ms": 0.0}
         return self._log(envelope.src, "duplicate", data, self._last_sent.get(envelope))

@@ -105,10 +105,10 @@ class CachedPredicate:
         result = self._results.get(key)
         if result is not None:
             return result
-        world = self.global_state(fields)
-        result = call_user_code(self.prop.name, self.prop.predicate, world)
+        state = self.global_state(fields)
+        result = call_user_code(self.prop.name, self.prop.predicate, state)
         is_satisfied(self.prop.name, result)
-        if world.messages_were_read and self.prop.messages is None:
+        if state.messages_were_read and self.prop.messages is None:
             if self.reads is not None:
                 raise ScenarioError(
                     f"Property {self.prop.name} inspects messages, but declares only fields in "

@@ -37,16 +37,17 @@ class Move(NamedTuple):
     """If the node crashes during this step, the number of effects that it completes first."""
     disk: str | None = None
     """For a restart, whether the node keeps its disk: `keep` or `lose`."""
-    copy: bool = False
+    is_duplicate: bool = False
     """Whether this move delivers a duplicate and leaves the original message in flight."""
     groups: tuple[tuple[NodeId, ...], ...] = ()
     """For a partition, the groups of nodes that can still communicate."""
 
-    bit: tuple[str, int] | None = None
+    corruption: tuple[str, int] | None = None
     """For disk corruption, the field and the index of the item in which a bit flips."""
 
     def __str__(self) -> str:
         """Describe the move, for example `n1 -> n2 RequestVote(term=1)`."""
+        flipped = " ".join(map(str, self.corruption or ()))
         text = {
             "start": f"{self.node} starts",
             "deliver": f"{self.src} -> {self.node} {self.msg!r}",
@@ -59,9 +60,9 @@ class Move(NamedTuple):
             "tick": "the clocks tick",
             "partition": f"a partition: {' | '.join(', '.join(group) for group in self.groups)}",
             "heal": "the network heals",
-            "corrupt": f"a bit flips in {' '.join(map(str, self.bit or ()))} on {self.node}'s disk",
+            "corrupt": f"a bit flips in {flipped} on {self.node}'s disk",
         }[self.kind]
-        if self.copy:
+        if self.is_duplicate:
             text += " (a duplicate)"
         if self.choices:
             text += f" (choosing option {', '.join(str(i + 1) for i in self.choices)})"
@@ -90,16 +91,16 @@ class ImpossibleMoveError(ScenarioError):
         )
 
 
-def fires(node: NodeId, timer: Timer) -> Move:
+def timer_move(node: NodeId, timer: Timer) -> Move:
     """Return the move in which a timer fires."""
     return Move("fire", node, None, timer)
 
 
-def arrives(src: NodeId, dst: NodeId, msg: Message) -> Move:
+def delivery_move(src: NodeId, dst: NodeId, msg: Message) -> Move:
     """Return the move in which a message is delivered."""
     return Move("deliver", dst, src, msg)
 
 
-def asked(client: NodeId, operation: Message) -> Move:
+def invoke_move(client: NodeId, operation: Message) -> Move:
     """Return the move in which an operation is submitted to a client."""
     return Move("invoke", client, WORLD, operation)

@@ -90,7 +90,14 @@ class ProgressReporter:
             sys.stderr.flush()
 
 
-@aliases(hygiene="determinism_problems")
+@aliases(
+    hygiene="determinism_problems",
+    bytes_a_state="bytes_per_state",
+    never="unreached",
+    reduced="reductions",
+    was_to_be_shared="parallel_requested",
+    unchecked="vacuous_checks",
+)
 @dataclass
 class Report(Result):
     """The result of `explore`. Print it for a summary, or use it in an `if` or `assert`.
@@ -122,11 +129,11 @@ class Report(Result):
     """The number of distinct states of individual nodes, summed over all nodes."""
     handler_calls: int = 0
     """The number of times a handler ran. All other steps came from the cache."""
-    bytes_a_state: float = 0.0
+    bytes_per_state: float = 0.0
     """The memory used by the state table and the frontier, in bytes per state."""
     not_covered: tuple[str, ...] = ()
     """Behavior that the search didn't cover because of its limits and budgets."""
-    never: tuple[str, ...] = ()
+    unreached: tuple[str, ...] = ()
     """The `sometimes` conditions that no state satisfied.
 
     If there are any such conditions, the check is vacuous.
@@ -136,15 +143,15 @@ class Report(Result):
     interrupted: bool = False
     determinism_problems: tuple[str, ...] = ()
     """Problems found by the determinism check, which may have made the search miss states."""
-    reduced: tuple[str, ...] = ()
+    reductions: tuple[str, ...] = ()
     """Descriptions of the state-space reductions that were applied."""
     nodes: tuple[Node, ...] = field(default=(), repr=False)
     """The nodes in their initial state."""
     graph: StateGraph | None = field(default=None, repr=False)
     """The state graph, if `keep_graph` was set."""
-    was_to_be_shared: bool = False
+    parallel_requested: bool = False
     """Whether the caller passed `workers` or `address`, which `explore` ignores."""
-    unchecked: tuple[str, ...] = ()
+    vacuous_checks: tuple[str, ...] = ()
     """The properties that had nothing to check, with reasons. They also make the check vacuous."""
 
     def story(self) -> Story:
@@ -179,7 +186,7 @@ class Report(Result):
     @builtins.property  # the `property` field shadows the built-in
     def ok(self) -> bool:
         """Whether the search finished and found nothing wrong, or reached its goal."""
-        violation = self.never or self.unchecked or self.determinism_problems
+        violation = self.unreached or self.vacuous_checks or self.determinism_problems
         return (self.verdict == "holds" and not violation) or self.verdict == "reached"
 
     @builtins.property
@@ -199,7 +206,7 @@ class Report(Result):
     @builtins.property
     def vacuous(self) -> bool:
         """Whether the check passed only because an expected condition never occurred."""
-        return self.verdict == "holds" and bool(self.never or self.unchecked)
+        return self.verdict == "holds" and bool(self.unreached or self.vacuous_checks)
 
     @builtins.property
     def states_per_s(self) -> float:
@@ -228,7 +235,7 @@ class Report(Result):
         lines.append(
             f"Explored {self.states:,} states and {self.transitions:,} transitions to depth "
             f"{self.depth} in {self.seconds:.2f} s ({self.states_per_s:,.0f} states/s, "
-            f"{self.transitions_per_s:,.0f} transitions/s, {self.bytes_a_state:.0f} bytes per "
+            f"{self.transitions_per_s:,.0f} transitions/s, {self.bytes_per_state:.0f} bytes per "
             f"state, {self.local_states:,} local node states, {self.handler_calls:,} handler "
             "calls)."
         )
@@ -237,11 +244,11 @@ class Report(Result):
                 f"{name} (depth {index})" for name, index in self.reached.items()
             )
             lines.append(f"Conditions reached: {conditions}.")
-        if self.never:
-            lines.append(f"Conditions never reached: {', '.join(self.never)}.")
-        lines += [f"Reduction: {line}." for line in self.reduced]
+        if self.unreached:
+            lines.append(f"Conditions never reached: {', '.join(self.unreached)}.")
+        lines += [f"Reduction: {line}." for line in self.reductions]
         lines += [f"Not covered: {line}." for line in self.not_covered]
-        if self.was_to_be_shared:
+        if self.parallel_requested:
             lines.append(
                 "The search ran in one process, because a parallel search would be slower."
             )
@@ -252,15 +259,15 @@ class Report(Result):
             return f"VIOLATED: {self.property}: {self.explanation}"
         if self.verdict == "not finished":
             return f"NOT FINISHED: {self.explanation}."
-        if self.unchecked:
+        if self.vacuous_checks:
             return (
-                f"VACUOUS: nothing was violated, but {'; '.join(self.unchecked)}. Allow more "
+                f"VACUOUS: nothing was violated, but {'; '.join(self.vacuous_checks)}. Allow more "
                 "timers or add operations to `invoke`, or remove the property."
             )
         if self.vacuous:
             return (
                 "VACUOUS: nothing was violated, but these conditions were never reached: "
-                f"{', '.join(self.never)}. Allow more timers or add operations to `invoke`, so "
+                f"{', '.join(self.unreached)}. Allow more timers or add operations to `invoke`, so "
                 "that the protocol can make progress."
             )
         return {

@@ -209,7 +209,7 @@ class TransitionTables:
                     for enabled in self._step_moves(
                         i, cell, cell, message_id, budget, ("duplicates",)
                     ):
-                        yield enabled._replace(move=enabled.move._replace(copy=True))
+                        yield enabled._replace(move=enabled.move._replace(is_duplicate=True))
                 yield from self._drop_moves(i, cell, message_id, budget, ("losses",))
 
     def _request_moves(self, i: int, cell: Cell, budget: int) -> Iterator[EnabledMove]:

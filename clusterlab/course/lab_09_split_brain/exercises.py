@@ -8,7 +8,7 @@ from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.primary_backup import (
     FENCING,
     ONE_WRITER_PER_EPOCH,
-    TERMS_OF_OFFICE,
+    PROMOTIONS,
 )
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
@@ -120,13 +120,13 @@ FENCING_TOKEN = Exercise(
 # --- the witness ---------------------------------------------------------------------------------
 
 
-def _servers(world: GlobalState) -> list[NodeView]:
-    return [node for node in world.nodes if hasattr(node, "vouched")]
+def _servers(state: GlobalState) -> list[NodeView]:
+    return [node for node in state.nodes if hasattr(node, "vouched")]
 
 
-def _no_write_is_lost(world: GlobalState) -> PredicateResult:
-    for later in _servers(world):
-        for earlier in _servers(world):
+def _no_write_is_lost(state: GlobalState) -> PredicateResult:
+    for later in _servers(state):
+        for earlier in _servers(state):
             if later.role != PRIMARY or later.epoch <= earlier.epoch:
                 continue
             if later.log[: earlier.committed] != earlier.log[: earlier.committed]:
@@ -261,7 +261,7 @@ WITNESS = Exercise(
                     NOTHING_IS_LOST,
                     ONE_WRITER_PER_EPOCH,
                     sometimes(
-                        "a second epoch begins", lambda w: len(w.ghost) > 1, ghost=TERMS_OF_OFFICE
+                        "a second epoch begins", lambda w: len(w.ghost) > 1, ghost=PROMOTIONS
                     ),
                 ),
                 bounds=Bounds(constraint=up_to(2)),

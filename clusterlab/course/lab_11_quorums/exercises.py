@@ -255,9 +255,9 @@ READ_REPAIR = Exercise(
                     linearizable(KeyValue()),
                     sometimes(
                         "both reads complete",
-                        lambda world: (
+                        lambda state: (
                             len(
-                                [op for op in history(world.ghost).ok() if isinstance(op.call, Get)]
+                                [op for op in history(state.ghost).ok() if isinstance(op.call, Get)]
                             )
                             == 2
                         ),
@@ -361,15 +361,15 @@ def one_cart(answer: Answer, *names: NodeId) -> list[Node]:
     return [*answer.group(1, r=1, w=1, read_repair=False), *shoppers]
 
 
-def _carts(world: GlobalState) -> tuple[Version, ...]:
-    (server,) = world.having("versions", "jobs")
+def _carts(state: GlobalState) -> tuple[Version, ...]:
+    (server,) = state.having("versions", "jobs")
     versions: tuple[Version, ...] = server.versions.get("cart", ())
     return versions
 
 
-def _no_item_is_lost(world: GlobalState) -> PredicateResult:
-    items = merge_carts(version.value for version in _carts(world))
-    for op in history(world.ghost).ok():
+def _no_item_is_lost(state: GlobalState) -> PredicateResult:
+    items = merge_carts(version.value for version in _carts(state))
+    for op in history(state.ghost).ok():
         if isinstance(op.call, Put) and op.call.value not in items:
             return (
                 f"{op.client}'s write of {op.call.value!r} was acknowledged, but the cart contains "
@@ -378,8 +378,8 @@ def _no_item_is_lost(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _no_version_returns(world: GlobalState) -> PredicateResult:
-    for old, new in product(_carts(world), repeat=2):
+def _no_version_returns(state: GlobalState) -> PredicateResult:
+    for old, new in product(_carts(state), repeat=2):
         if old.vector != new.vector and _supersedes(new, old):
             carts = [f"the cart with {' and '.join(version.value)}" for version in (old, new)]
             return f"{carts[0]} is still stored, although {carts[1]} superseded it"
@@ -390,10 +390,10 @@ NOTHING_IS_LOST = always("NothingIsLost", _no_item_is_lost, ghost=HISTORY)
 """Every acknowledged item is in at least one sibling."""
 NOTHING_COMES_BACK = always("NothingComesBack", _no_version_returns)
 """No superseded version is still stored."""
-TWO_SIBLINGS = sometimes("the cart has two siblings", lambda world: len(_carts(world)) == 2)
+TWO_SIBLINGS = sometimes("the cart has two siblings", lambda state: len(_carts(state)) == 2)
 SIBLINGS_MERGED = sometimes(
     "one merged cart replaces the siblings",
-    lambda world: [len(version.value) for version in _carts(world)] == [3],
+    lambda state: [len(version.value) for version in _carts(state)] == [3],
 )
 
 CART_BOUNDS = Bounds(network="multiset", timers=no_timers(), ticks=0)

@@ -95,14 +95,14 @@ def replicas_and_clients(answer: Answer) -> list[Node]:
     return [*answer.group(2), *clients]
 
 
-def _stores(world: GlobalState) -> tuple[NodeView, ...]:
-    return world.having("payload", "written")
+def _stores(state: GlobalState) -> tuple[NodeView, ...]:
+    return state.having("payload", "written")
 
 
-def _converged(world: GlobalState) -> PredicateResult:
-    if world.messages:
+def _converged(state: GlobalState) -> PredicateResult:
+    if state.messages:
         return True
-    first, second = _stores(world)
+    first, second = _stores(state)
     return first.payload == second.payload or (
         f"no messages are in flight, but {first.id} holds {_values(first)} and {second.id} holds "
         f"{_values(second)}"
@@ -113,8 +113,8 @@ CONVERGED = always("ReplicasConverge", _converged)
 """The replicas are equal once all messages have been delivered."""
 
 
-def _no_write_is_lost(world: GlobalState) -> PredicateResult:
-    for store in _stores(world):
+def _no_write_is_lost(state: GlobalState) -> PredicateResult:
+    for store in _stores(state):
         seen: dict[NodeId, int] = {}
         for _, versions in store.payload:
             for version in versions:
@@ -134,8 +134,8 @@ NO_WRITE_IS_LOST = always("NoWriteIsLost", _no_write_is_lost)
 """A replica keeps each write that it acknowledged until a later write supersedes it."""
 
 
-def _no_version_returns(world: GlobalState) -> PredicateResult:
-    for store in _stores(world):
+def _no_version_returns(state: GlobalState) -> PredicateResult:
+    for store in _stores(state):
         for key, versions in store.payload:
             for old in versions:
                 for new in versions:
@@ -152,8 +152,8 @@ NOTHING_COMES_BACK = always("NothingComesBack", _no_version_returns)
 
 SIBLINGS = sometimes(
     "both replicas hold the concurrent writes as siblings",
-    lambda world: all(
-        any(len(versions) > 1 for _, versions in store.payload) for store in _stores(world)
+    lambda state: all(
+        any(len(versions) > 1 for _, versions in store.payload) for store in _stores(state)
     ),
 )
 

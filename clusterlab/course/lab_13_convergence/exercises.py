@@ -73,9 +73,9 @@ ExpectedValue: TypeAlias = Callable[[Collection[Update]], Any]
 """A function that computes a replica's expected value from the updates it has received."""
 
 
-def _seen_by(world: GlobalState, replica: NodeView) -> list[Update]:
+def _seen_by(state: GlobalState, replica: NodeView) -> list[Update]:
     return [
-        update for update in sorted(world.ghost) if update.number <= replica.seen.get(update.who, 0)
+        update for update in sorted(state.ghost) if update.number <= replica.seen.get(update.who, 0)
     ]
 
 
@@ -93,9 +93,9 @@ def _format_value(value: Any) -> str:
 def _value_matches_updates(right: ExpectedValue) -> Property:
     """Return the invariant that each replica's value matches the updates it has received."""
 
-    def check(world: GlobalState) -> PredicateResult:
-        for replica in world.nodes:
-            seen = _seen_by(world, replica)
+    def check(state: GlobalState) -> PredicateResult:
+        for replica in state.nodes:
+            seen = _seen_by(state, replica)
             if replica.shown != (wanted := right(seen)):
                 received = (
                     f"has received {_describe_updates(seen)}" if seen else "has received no updates"
@@ -111,8 +111,8 @@ def _value_matches_updates(right: ExpectedValue) -> Property:
 
 
 def _all_updates_delivered(count: int) -> Property:
-    def check(world: GlobalState) -> bool:
-        return all(sum(replica.seen.values()) == count for replica in world.nodes)
+    def check(state: GlobalState) -> bool:
+        return all(sum(replica.seen.values()) == count for replica in state.nodes)
 
     return sometimes("all replicas have seen all updates", check)
 

@@ -47,9 +47,9 @@ ACCEPTORS = FIVE_ACCEPTORS[:3]
 def _can_be_chosen(learner: Any) -> Any:
     """Return the property that, in some run, a majority accepts the same ballot."""
 
-    def chosen(world: GlobalState) -> bool:
+    def chosen(state: GlobalState) -> bool:
         voters: dict[Any, set[NodeId]] = {}
-        for src, dst, msg in world.messages:
+        for src, dst, msg in state.messages:
             if dst == learner.id and isinstance(msg, Accepted):
                 voters.setdefault(msg.ballot, set()).add(src)
         return any(learner.has_quorum(who) for who in voters.values())

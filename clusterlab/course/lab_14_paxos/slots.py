@@ -8,7 +8,7 @@ from typing import Any
 from clusterlab.check.invariants import multi_paxos as promises
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
-from clusterlab.check.search.moves import arrives, asked, fires
+from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, restart
 from clusterlab.core.spec import Put
@@ -51,13 +51,13 @@ def _proposes(*commands: Any) -> Any:
 
 _N1_BALLOT = Ballot(1, "n1")
 CHOSEN = (
-    fires("n1", ElectionTimeout()),
-    arrives("n1", "n2", Prepare(_N1_BALLOT, 1)),
-    arrives("n2", "n1", Promise(_N1_BALLOT, 1, ())),
-    asked("c1", RED.operation),
-    arrives("c1", "n1", Request(1, RED.operation)),
-    arrives("n1", "n2", Accept(_N1_BALLOT, 1, (RED,), 0)),
-    arrives("n2", "n1", Accepted(_N1_BALLOT, 1)),
+    timer_move("n1", ElectionTimeout()),
+    delivery_move("n1", "n2", Prepare(_N1_BALLOT, 1)),
+    delivery_move("n2", "n1", Promise(_N1_BALLOT, 1, ())),
+    invoke_move("c1", RED.operation),
+    delivery_move("c1", "n1", Request(1, RED.operation)),
+    delivery_move("n1", "n2", Accept(_N1_BALLOT, 1, (RED,), 0)),
+    delivery_move("n2", "n1", Accepted(_N1_BALLOT, 1)),
 )
 """Steps in which n1 becomes leader and gets a command chosen for slot 1. n3 isn't told."""
 

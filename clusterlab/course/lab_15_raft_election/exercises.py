@@ -7,7 +7,7 @@ from itertools import product
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
-from clusterlab.check.search.moves import arrives
+from clusterlab.check.search.moves import delivery_move
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.spec import Put
@@ -43,8 +43,8 @@ IDLE_HINT = "A server that never votes is safe but useless. When must it grant i
 
 COMMITTED = (
     *elect("n1", "n2", 1),
-    arrives("n1", "n2", AppendEntries(1, 0, 0, (Entry(1),), 0)),
-    arrives("n2", "n1", AppendReply(1, True, 1)),
+    delivery_move("n1", "n2", AppendEntries(1, 0, 0, (Entry(1),), 0)),
+    delivery_move("n2", "n1", AppendReply(1, True, 1)),
 )
 """n1 leads term 1 and has committed its no-op entry. n2 has the entry, but n3 doesn't."""
 

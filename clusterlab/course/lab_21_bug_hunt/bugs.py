@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Invocation, Model, ModelFactory
-from clusterlab.check.search.moves import Move, arrives, asked, fires
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import Node, NodeId
 from clusterlab.course.lab_21_bug_hunt.hunting import Bug
 from clusterlab.course.planted_bugs import paxos
@@ -124,7 +124,10 @@ ELECTING = {
 """The models used to check a repaired server. Each one starts from the initial state."""
 
 ANOTHER_LEADER = rafts(3, (2, 2), (0, 1), bounds=Bounds(after=(*LED, *elect("n2", "n3", 2))))
-ALL_VOTED = (arrives("n1", "n3", RequestVote(1, 0, 0)), arrives("n3", "n1", VoteReply(1, True)))
+ALL_VOTED = (
+    delivery_move("n1", "n3", RequestVote(1, 0, 0)),
+    delivery_move("n3", "n1", VoteReply(1, True)),
+)
 COPIES = (
     Bug(
         "a server accepts entries from a deposed leader",
@@ -208,8 +211,8 @@ RETURNS = (
             bounds=Bounds(
                 after=(
                     *snapshots.COMMITS_FIRST,
-                    fires("n1", HeartbeatDue()),
-                    arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
+                    timer_move("n1", HeartbeatDue()),
+                    delivery_move("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
                     *elect("n2", "n3", 2, (1, 1)),
                 )
             ),
@@ -254,14 +257,14 @@ def two_proposals(role: type[Node]) -> Model:
 
 
 def _ballot(
-    proposer: NodeId, asked: Mapping[NodeId, Proposal | None], value: str, accepts: NodeId
+    proposer: NodeId, invoke_move: Mapping[NodeId, Proposal | None], value: str, accepts: NodeId
 ) -> Iterator[Move]:
     """Yield the moves of a ballot that gets two promises and one acceptance."""
     ballot = Ballot(1, proposer)
-    for acceptor, reported in asked.items():
-        yield arrives(proposer, acceptor, Prepare(ballot))
-        yield arrives(acceptor, proposer, Promise(ballot, reported))
-    yield arrives(proposer, accepts, Accept(ballot, value))
+    for acceptor, reported in invoke_move.items():
+        yield delivery_move(proposer, acceptor, Prepare(ballot))
+        yield delivery_move(acceptor, proposer, Promise(ballot, reported))
+    yield delivery_move(proposer, accepts, Accept(ballot, value))
 
 
 _X, _Y = Proposal(Ballot(1, "p1"), "x"), Proposal(Ballot(1, "p2"), "y")
@@ -274,7 +277,7 @@ def four_ballots(role: type[Node]) -> Model:
         invoke=wishes(4),
         bounds=Bounds(
             after=(
-                *(asked(proposer, request) for proposer, request in wishes(4)),
+                *(invoke_move(proposer, request) for proposer, request in wishes(4)),
                 *_ballot("p1", {"a1": None, "a2": None}, "x", "a1"),
                 *_ballot("p2", {"a2": None, "a3": None}, "y", "a2"),
                 *_ballot("p3", {"a1": _X, "a3": None}, "x", "a3"),

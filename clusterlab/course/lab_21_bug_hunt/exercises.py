@@ -146,8 +146,8 @@ class Runs(dict[str, Run]):
 # --- writing properties --------------------------------------------------------------------------
 
 
-def _is_on_a_majority(world: GlobalState) -> PredicateResult:
-    servers = world.having("log", "commit_index")
+def _is_on_a_majority(state: GlobalState) -> PredicateResult:
+    servers = state.having("log", "commit_index")
     for server in servers:
         committed = server.log[: server.commit_index]
         holders = [one.id for one in servers if one.log[: len(committed)] == committed]
@@ -161,7 +161,7 @@ def _is_on_a_majority(world: GlobalState) -> PredicateResult:
 
 LEADERS = PropertyHunt(
     "21/leaders",
-    "def holds(world): ...  # False if two leaders exist when only one is allowed",
+    "def holds(state): ...  # False if two leaders exist when only one is allowed",
     MORE_THAN_ONE_LEADER,
     bugs.ELECTIONS,
     models.CORRECT,
@@ -169,7 +169,7 @@ LEADERS = PropertyHunt(
 )
 COPIES = PropertyHunt(
     "21/copies",
-    "def holds(world): ...  # False if a committed entry could still be lost",
+    "def holds(state): ...  # False if a committed entry could still be lost",
     always("CommittedIsOnAMajority", _is_on_a_majority),
     bugs.COPIES,
     models.CORRECT,
@@ -177,7 +177,7 @@ COPIES = PropertyHunt(
 )
 COMMITTED = PropertyHunt(
     "21/committed",
-    "def holds(world): ...  # False if a leader is missing a previously committed entry",
+    "def holds(state): ...  # False if a leader is missing a previously committed entry",
     LEADER_COMPLETENESS,
     bugs.COMMITS,
     models.CORRECT,
@@ -206,7 +206,7 @@ RETURNS = PropertyHunt(
 
 CHOSEN = PropertyHunt(
     "21/chosen",
-    "def holds(world): ...  # False if two different values have been chosen",
+    "def holds(state): ...  # False if two different values have been chosen",
     CHOSEN_AGREEMENT,
     bugs.CHOICES,
     ((bugs.four_ballots, Acceptor),),

@@ -67,9 +67,9 @@ class Bug:
 def _of_worlds(holds: Holds) -> Property:
     """Wrap a learner's function as an invariant that sees the servers but not the clients."""
 
-    def ask(world: GlobalState) -> PredicateResult:
-        servers = {name: node for name, node in world.items() if not hasattr(node, "workload")}
-        return holds(GlobalState(servers, world.up, lambda: world.messages))
+    def ask(state: GlobalState) -> PredicateResult:
+        servers = {name: node for name, node in state.items() if not hasattr(node, "workload")}
+        return holds(GlobalState(servers, state.up, lambda: state.messages))
 
     return always(_name(holds), ask)
 

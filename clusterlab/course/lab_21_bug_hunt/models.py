@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import ModelFactory
-from clusterlab.check.search.moves import Move, arrives, fires
+from clusterlab.check.search.moves import Move, delivery_move, timer_move
 from clusterlab.core.node import NodeId
 from clusterlab.course.lab_21_bug_hunt import bugs
 from clusterlab.course.lab_21_bug_hunt.bugs import LED, rafts
@@ -28,10 +28,10 @@ from clusterlab.protocols.raft import (
 
 def _elected(candidate: NodeId, voters: Iterable[NodeId], term: int = 1) -> Iterator[Move]:
     """Yield the moves that make a server with an empty log, in term 0, the leader of `term`."""
-    yield from (fires(candidate, ElectionTimeout()) for _ in range(term))
+    yield from (timer_move(candidate, ElectionTimeout()) for _ in range(term))
     for voter in voters:
-        yield arrives(candidate, voter, RequestVote(term, 0, 0))
-        yield arrives(voter, candidate, VoteReply(term, True))
+        yield delivery_move(candidate, voter, RequestVote(term, 0, 0))
+        yield delivery_move(voter, candidate, VoteReply(term, True))
 
 
 def _committed(*followers: NodeId) -> Iterator[Move]:
@@ -108,13 +108,13 @@ TOO_FEW_COPIES = (
         _exactly(
             5,
             *_elected("n1", ("n2", "n3")),
-            fires("n1", HeartbeatDue()),
+            timer_move("n1", HeartbeatDue()),
             *gets("n2", "n1", FIRST, 1),
             *gets("n3", "n1", FIRST, 1),
-            fires("n1", HeartbeatDue()),
-            arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
+            timer_move("n1", HeartbeatDue()),
+            delivery_move("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
             Move("kill", "n1"),
-            arrives("n1", "n3", AppendEntries(1, 0, 0, (), 0)),  # the first heartbeat, late
+            delivery_move("n1", "n3", AppendEntries(1, 0, 0, (), 0)),  # the first heartbeat, late
         ),
     ),
 )

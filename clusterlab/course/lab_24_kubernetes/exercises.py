@@ -43,14 +43,14 @@ def _two_controllers(answer: Answer) -> list[Node]:
     return [store, answer("k1", api=API), answer("k2", api=API)]
 
 
-def _no_unwanted_pods(world: GlobalState) -> bool | str:
-    unknown = {*(world[API].pods or ())} - {*_desired(world[API].wanted), *world[API].first}
+def _no_unwanted_pods(state: GlobalState) -> bool | str:
+    unknown = {*(state[API].pods or ())} - {*_desired(state[API].wanted), *state[API].first}
     return f"The desired state doesn't include {', '.join(sorted(unknown))}" if unknown else True
 
 
-def _deletes_no_desired_pod(world: GlobalState) -> bool | str:
-    ended = {item.msg.pod for item in world.messages if isinstance(item.msg, Delete)}
-    wrong = ended & {*_desired(world[API].wanted)}
+def _deletes_no_desired_pod(state: GlobalState) -> bool | str:
+    ended = {item.msg.pod for item in state.messages if isinstance(item.msg, Delete)}
+    wrong = ended & {*_desired(state[API].wanted)}
     return (
         f"The controller deletes {', '.join(sorted(wrong))}, which the desired state includes"
         if wrong
@@ -58,10 +58,10 @@ def _deletes_no_desired_pod(world: GlobalState) -> bool | str:
     )
 
 
-def _converges(world: GlobalState) -> bool | str:
+def _converges(state: GlobalState) -> bool | str:
     """Require that the pods match the desired state whenever no pod request is in flight."""
-    found, desired = world[API].pods, _desired(world[API].wanted)
-    if found == desired or any(type(item.msg).__name__ in POD_MESSAGES for item in world.messages):
+    found, desired = state[API].pods, _desired(state[API].wanted)
+    if found == desired or any(type(item.msg).__name__ in POD_MESSAGES for item in state.messages):
         return True
     actual = ", ".join(found or ()) or "no pods"
     return (

@@ -97,7 +97,7 @@ FIRST_COMMITTER = Exercise(
                 _two_writers(answer),
                 properties=(
                     isolated("snapshot-isolation"),
-                    sometimes("both transactions commit", lambda world: world["db"].commits == 2),
+                    sometimes("both transactions commit", lambda state: state["db"].commits == 2),
                 ),
                 bounds=Bounds(
                     timers={"NextStatement": 4, "AnswerOverdue": 0, "GiveUp": 0}, network="fifo"

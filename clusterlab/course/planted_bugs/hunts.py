@@ -266,7 +266,7 @@ def told(
     if report.interrupted:
         raise KeyboardInterrupt
     if report.verdict != "violated":
-        _check_happened(report.never)
+        _check_happened(report.unreached)
     if report.trace is not None:
         check_replay(report.trace, nodes)
     where = f" after a prefix of {prefix} moves" if prefix else ""
@@ -351,14 +351,14 @@ def by_seeds(
 
         def forward(now: SeedProgress) -> None:
             if progress is not None:
-                progress(f"{now.seeds:,} of {now.of:,} seeds")
+                progress(f"{now.seeds:,} of {now.seeds_max:,} seeds")
 
         report = fuzz_model(model, seeds, until_violation=True, progress=forward)
         if report.interrupted:
             raise KeyboardInterrupt
         run, broken, explanation = None, None, ""
         if report.run is None:
-            _check_happened(report.never)
+            _check_happened(report.unreached)
         else:
             run = _with_fewer_faults(model, report.run, shrink_tries)
             broken, explanation = run.violations[0].property, run.violations[0].explanation

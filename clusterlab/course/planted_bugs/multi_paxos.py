@@ -14,7 +14,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import sometimes
-from clusterlab.check.search.moves import Move, arrives, fires
+from clusterlab.check.search.moves import Move, delivery_move, timer_move
 from clusterlab.core.node import WORLD, Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Read, Register, Write
@@ -45,10 +45,10 @@ def elect(candidate: NodeId, voter: NodeId, round_: int, sent: tuple[int, ...] =
     """Return the moves in which `voter` elects `candidate` in this round. All logs are empty."""
     ballot = Ballot(round_, candidate)
     return [
-        fires(candidate, ElectionTimeout()),
-        arrives(candidate, voter, Prepare(ballot, 1)),
-        arrives(voter, candidate, Promise(ballot, 1, ())),
-        *(arrives(candidate, voter, Heartbeat(ballot, 0, at_ms)) for at_ms in sent),
+        timer_move(candidate, ElectionTimeout()),
+        delivery_move(candidate, voter, Prepare(ballot, 1)),
+        delivery_move(voter, candidate, Promise(ballot, 1, ())),
+        *(delivery_move(candidate, voter, Heartbeat(ballot, 0, at_ms)) for at_ms in sent),
     ]
 
 
@@ -78,7 +78,7 @@ def stays_small(node: NodeView) -> bool:
 
 WRITE_ANSWERED = sometimes(
     "the write is answered",
-    lambda world: len(history(world.ghost).ok()) > 0,
+    lambda state: len(history(state.ghost).ok()) > 0,
     ghost=HISTORY,
     reads=(),
 )

@@ -91,10 +91,10 @@ def would_agree(learner: Learner) -> Property:
     passes them to a learner.
     """
 
-    def one_value(world: GlobalState) -> PredicateResult:
+    def one_value(state: GlobalState) -> PredicateResult:
         informed: Node = learner
         values: list[Any] = []
-        for envelope in world.messages:
+        for envelope in state.messages:
             if envelope.dst == learner.id:
                 informed, effects = step(informed, Deliver(envelope.src, envelope.msg))
                 values += [e.data.value for e in effects if isinstance(e, Note)]

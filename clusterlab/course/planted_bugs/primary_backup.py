@@ -139,9 +139,9 @@ class PicksTheFirst(Controller):
         return next(node for node in self.members if node in self.ends)
 
 
-def _items_stay(world: GlobalState) -> PredicateResult:
-    stored = {item for node in world.having("items") for item in node.items}
-    for client, operation in sorted(world.ghost.acked, key=repr):
+def _items_stay(state: GlobalState) -> PredicateResult:
+    stored = {item for node in state.having("items") for item in node.items}
+    for client, operation in sorted(state.ghost.acked, key=repr):
         if operation.item not in stored:
             return f"{client}'s {operation.item!r} was acknowledged, but no server has it"
     return True
@@ -182,9 +182,9 @@ def views_up_to(number: int) -> Any:
     return bound
 
 
-def reads_too_early(world: GlobalState) -> bool:
+def reads_too_early(state: GlobalState) -> bool:
     """Prune runs in which c1 starts its read before c2's write has completed."""
-    writer, reader = world["c2"], world["c1"]
+    writer, reader = state["c2"], state["c1"]
     return bool(reader.reserved and (writer.operation is not None or not writer.reserved))
 
 

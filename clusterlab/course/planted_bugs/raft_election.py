@@ -22,7 +22,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Ghost, PredicateResult, always, always_step
-from clusterlab.check.search.moves import arrives, asked, fires
+from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
 from clusterlab.core.faults import Link
 from clusterlab.core.node import Node, NodeId, volatile
 from clusterlab.course.planted_bugs.hunts import (
@@ -57,16 +57,18 @@ from clusterlab.protocols.raft.prevote import PreVote
 from clusterlab.protocols.raft.production import ProductionRaft
 
 
-def _vote_is_repeated(world: GlobalState) -> PredicateResult:
-    messages = world.messages
-    asked = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
-    for candidate, voter_id, term in sorted(asked):
-        voter = world[voter_id]
+def _vote_is_repeated(state: GlobalState) -> PredicateResult:
+    messages = state.messages
+    invoke_move = {(src, dst, m.term) for src, dst, m in messages if isinstance(m, RequestVote)}
+    for candidate, voter_id, term in sorted(invoke_move):
+        voter = state[voter_id]
         if voter.current_term != term or voter.voted_for != candidate:
             continue
         # A rejection carries only the voter's term. Ignore a rejection that could be explained by
         # the voter's log or by an earlier request.
-        if voter.log or any((candidate, voter_id, earlier) in asked for earlier in range(term)):
+        if voter.log or any(
+            (candidate, voter_id, earlier) in invoke_move for earlier in range(term)
+        ):
             continue
         if Envelope(voter_id, candidate, VoteReply(term, False)) in messages:
             return f"{voter_id} voted for {candidate} in term {term} but also rejected its request"
@@ -88,9 +90,9 @@ network keeps every message, so the invariant can tell whether a rejection had a
 R8_PREFIX = (
     # n1 leads term 1 and has an unreplicated write, so its log is the longest.
     *elect("n1", "n2", 1),
-    asked("c1", WISH),
-    arrives("c1", "n1", Request(1, WISH)),
-    fires("n1", HeartbeatDue()),
+    invoke_move("c1", WISH),
+    delivery_move("c1", "n1", Request(1, WISH)),
+    timer_move("n1", HeartbeatDue()),
     # n2 leads term 2, so its last log entry has the highest term.
     *elect("n2", "n3", 2),
 )
@@ -99,11 +101,11 @@ FIRST = (Entry(1),)
 R9_PREFIX = (
     # n1 leads term 1. Every server has n1's no-op entry, and n1's second entry is in flight.
     *elect("n1", "n2", 1),
-    arrives("n1", "n2", AppendEntries(1, 0, 0, FIRST, 0)),
-    arrives("n1", "n3", AppendEntries(1, 0, 0, FIRST, 0)),
-    arrives("n2", "n1", AppendReply(1, True, 1)),
-    asked("c1", WISH),
-    arrives("c1", "n1", Request(1, WISH)),
+    delivery_move("n1", "n2", AppendEntries(1, 0, 0, FIRST, 0)),
+    delivery_move("n1", "n3", AppendEntries(1, 0, 0, FIRST, 0)),
+    delivery_move("n2", "n1", AppendReply(1, True, 1)),
+    invoke_move("c1", WISH),
+    delivery_move("c1", "n1", Request(1, WISH)),
 )
 
 COMPLETE = (LEADER_COMPLETENESS, LEADER_ELECTED, ENTRY_COMMITTED)
@@ -253,8 +255,8 @@ def one_client(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
     return [Client("c1", servers=servers, workload=counting_writes(), every_ms=20, **timeouts)]
 
 
-def _terms_stand_still(world: GlobalState) -> PredicateResult:
-    for server in servers_of(world):
+def _terms_stand_still(state: GlobalState) -> PredicateResult:
+    for server in servers_of(state):
         if server.current_term > TERM_MAX:
             return f"{server.id} has reached term {server.current_term}, so leadership isn't stable"
     return True
@@ -268,10 +270,10 @@ def _remember_info(ghost: int, _node: NodeId, name: str, data: Any) -> int:
     return ghost + (name == "return" and data[0] == "info")
 
 
-def _nobody_gave_up(world: GlobalState) -> PredicateResult:
-    if not world.ghost:
+def _nobody_gave_up(state: GlobalState) -> PredicateResult:
+    if not state.ghost:
         return True
-    leaders = [server.id for server in servers_of(world) if server.role == LEADER]
+    leaders = [server.id for server in servers_of(state) if server.role == LEADER]
     return f"a client got no reply for {PATIENCE_MS} ms (leader: {' and '.join(leaders) or 'none'})"
 
 

@@ -11,11 +11,11 @@ from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState
 from clusterlab.check.invariants.raft import ELECTION_SAFETY, LEADER_COMPLETENESS, LEADER_ELECTED
-from clusterlab.check.invariants.raft_logs import LOG, last_index, last_term
+from clusterlab.check.invariants.raft_logs import LOG_FIELDS, last_index, last_term
 from clusterlab.check.invariants.raft_membership import COMMITTED_HELD_BY_QUORUM
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.properties import PredicateResult, always
-from clusterlab.check.search.moves import Move, arrives, asked, fires
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import majority
 from clusterlab.course.planted_bugs.hunts import bug, by_model, raft_bug
@@ -42,12 +42,12 @@ from clusterlab.protocols.raft.configuration import Configuration
 from clusterlab.protocols.raft.membership import AddServer, Membership, RemoveServer
 
 
-def _refuses_without_reason(world: GlobalState) -> PredicateResult:
-    messages = world.messages
+def _refuses_without_reason(state: GlobalState) -> PredicateResult:
+    messages = state.messages
     for src, dst, m in messages:
         if not isinstance(m, RequestVote):
             continue
-        voter = world[dst]
+        voter = state[dst]
         behind = (m.last_log_term, m.last_log_index) < (last_term(voter), last_index(voter))
         if voter.current_term != m.term or voter.voted_for is not None or behind:
             continue
@@ -59,7 +59,7 @@ def _refuses_without_reason(world: GlobalState) -> PredicateResult:
 VOTES_WHEN_ASKED = always(
     "VotesWhenAsked",
     _refuses_without_reason,
-    reads=(*LOG, "voted_for"),
+    reads=(*LOG_FIELDS, "voted_for"),
     messages=("RequestVote", "VoteReply"),
 )
 """§4.1: "it is the caller's configuration that is used in reaching consensus".
@@ -69,7 +69,10 @@ A candidate may need the vote of a server that doesn't yet know that it is a vot
 
 
 def _votes(candidate: NodeId, voter: NodeId, m: RequestVote) -> list[Move]:
-    return [arrives(candidate, voter, m), arrives(voter, candidate, VoteReply(m.term, True))]
+    return [
+        delivery_move(candidate, voter, m),
+        delivery_move(voter, candidate, VoteReply(m.term, True)),
+    ]
 
 
 TWO_REMOVALS = (("n1", RemoveServer("n4")), ("n2", RemoveServer("n1")))
@@ -77,13 +80,13 @@ R34_PREFIX = (
     # n1 leads term 1 and tries to remove n4. Only n1's log has that change.
     *elect("n1", "n2", 1),
     *_votes("n1", "n3", RequestVote(1, 0, 0)),
-    asked(*TWO_REMOVALS[0]),
+    invoke_move(*TWO_REMOVALS[0]),
     # n3 and n4 elect n2 in term 2, and n2 tries to remove n1.
     *elect("n2", "n3", 2),
     *_votes("n2", "n4", RequestVote(2, 0, 0)),
     *gets("n4", "n2", AppendEntries(2, 0, 0, (Entry(2),), 0), 1),
-    asked(*TWO_REMOVALS[1]),
-    arrives("n2", "n1", RequestVote(2, 0, 0)),
+    invoke_move(*TWO_REMOVALS[1]),
+    delivery_move("n2", "n1", RequestVote(2, 0, 0)),
 )
 
 SECOND = (Entry(2),)
@@ -94,20 +97,20 @@ R36_PREFIX = (
     *_votes("n1", "n3", RequestVote(1, 0, 0)),
     *gets("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
     *gets("n3", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
-    asked(*TWO_REMOVALS[0]),
+    invoke_move(*TWO_REMOVALS[0]),
     # n2 leads term 2 and overwrites n1's change.
     *elect("n2", "n3", 2, (1, 1)),
     *_votes("n2", "n4", RequestVote(2, 1, 1)),
-    arrives("n2", "n1", RequestVote(2, 1, 1)),
+    delivery_move("n2", "n1", RequestVote(2, 1, 1)),
     *gets("n1", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
     *gets("n3", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
     # n2 removes n1. Only n2 and n4 have that change.
-    asked(*TWO_REMOVALS[1]),
+    invoke_move(*TWO_REMOVALS[1]),
     *gets("n4", "n2", AppendEntries(2, 1, 1, SECOND, 0), 0, ok=False),
     *gets("n4", "n2", AppendEntries(2, 0, 0, NOOP + SECOND + THIRD, 2), 3),
     # n1 requests n3's vote. Together, n1 and n3 are a majority of the overwritten configuration.
-    fires("n1", ElectionTimeout()),
-    arrives("n1", "n3", RequestVote(3, 2, 2)),
+    timer_move("n1", ElectionTimeout()),
+    delivery_move("n1", "n3", RequestVote(3, 2, 2)),
 )
 
 R38_WISH = ("n1", AddServer("n3"))
@@ -116,10 +119,10 @@ R38_PREFIX = (
     # change that adds it.
     *elect("n1", "n2", 1),
     *gets("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
-    asked(*R38_WISH),
-    fires("n1", HeartbeatDue()),
+    invoke_move(*R38_WISH),
+    timer_move("n1", HeartbeatDue()),
     *catches_up("n3"),
-    arrives(
+    delivery_move(
         "n1",
         "n2",
         AppendEntries(1, 1, 1, (Entry(1, Command("n1", 2, Configuration(("n1", "n2", "n3")))),), 1),

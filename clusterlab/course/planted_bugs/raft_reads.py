@@ -11,7 +11,7 @@ from random import Random
 from typing import Any, TypeAlias
 
 from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, linearizable
-from clusterlab.check.invariants.raft_membership import LEASE_IS_PROMISED, LEASED_ALONE
+from clusterlab.check.invariants.raft_membership import LEASE_IS_EXCLUSIVE, LEASE_IS_PROMISED
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -195,7 +195,7 @@ class VotesWhenAsked(LeasedRaft):
         super().on_message(src, m)
 
 
-@bug("R52", LEASE_SOURCE, LEASED_ALONE, HANDED_OVER)
+@bug("R52", LEASE_SOURCE, LEASE_IS_EXCLUSIVE, HANDED_OVER)
 class CountsOldAnswers(LeasedRaft):
     """A leader counts replies to an earlier heartbeat round toward the current one."""
 

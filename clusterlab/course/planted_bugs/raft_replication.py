@@ -37,8 +37,8 @@ from clusterlab.protocols.raft.async_disk import AsyncDisk
 from clusterlab.protocols.raft.disk_queue import DiskQueue, WriteDone
 
 
-def _what_counts_is_committed(world: GlobalState) -> PredicateResult:
-    everyone = servers_of(world)
+def _what_counts_is_committed(state: GlobalState) -> PredicateResult:
+    everyone = servers_of(state)
     for leader in everyone:
         if leader.role != LEADER:
             continue

@@ -14,7 +14,7 @@ from clusterlab.check.invariants.raft import (
 from clusterlab.check.invariants.raft_snapshots import SNAPSHOT_TAKEN, STATE_IS_FOLD
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
-from clusterlab.check.search.moves import Move, arrives, asked, fires
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Counter
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, checked_bug, raft_bug
@@ -45,13 +45,13 @@ def replicate(leader: NodeId, follower: NodeId, m: AppendEntries) -> list[Move]:
     """Return the moves in which `follower` receives and acknowledges entries."""
     last = m.prev_log_index + len(m.entries)
     reply = AppendReply(m.term, True, last)
-    return [arrives(leader, follower, m), arrives(follower, leader, reply)]
+    return [delivery_move(leader, follower, m), delivery_move(follower, leader, reply)]
 
 
 FIRST = AppendEntries(1, 0, 0, (Entry(1),), 0)
 """The no-op entry that the leader of term 1 sends to a follower with an empty log."""
 
-ASKED = (asked("c1", WISH), arrives("c1", "n1", Request(1, WISH)))
+ASKED = (invoke_move("c1", WISH), delivery_move("c1", "n1", Request(1, WISH)))
 PUT = Entry(1, Command("c1", 1, WISH))
 
 COMMITS_FIRST = (*elect("n1", "n2", 1), *replicate("n1", "n2", FIRST))
@@ -64,9 +64,9 @@ def hears_of(index: int) -> tuple[Move, ...]:
     n1 then sends a snapshot that covers the entries up to `index`.
     """
     return (
-        *(fires("n1", HeartbeatDue()), fires("n1", HeartbeatDue())),
-        arrives("n1", "n3", AppendEntries(1, index, 1, (), index)),
-        arrives("n3", "n1", AppendReply(1, False, 0)),
+        *(timer_move("n1", HeartbeatDue()), timer_move("n1", HeartbeatDue())),
+        delivery_move("n1", "n3", AppendEntries(1, index, 1, (), index)),
+        delivery_move("n3", "n1", AppendReply(1, False, 0)),
     )
 
 
@@ -77,9 +77,9 @@ LATE = (
 """n3's log is empty. A snapshot is in flight to n3, and newer entries will follow."""
 CONTRADICTED = (
     *elect("n3", "n1", 1),
-    asked("c1", WISH),
-    arrives("c1", "n3", Request(1, WISH)),
-    fires("n3", HeartbeatDue()),
+    invoke_move("c1", WISH),
+    delivery_move("c1", "n3", Request(1, WISH)),
+    timer_move("n3", HeartbeatDue()),
     *elect("n1", "n2", 2),
     *replicate("n1", "n2", AppendEntries(2, 0, 0, (Entry(2),), 0)),
 )
@@ -141,8 +141,8 @@ class SendsEntriesThatAreGone(Snapshots):
     bounds=Bounds(
         after=(
             *COMMITS_FIRST,
-            fires("n1", HeartbeatDue()),
-            arrives("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
+            timer_move("n1", HeartbeatDue()),
+            delivery_move("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
             *elect("n2", "n3", 2, (1, 1)),
         )
     ),

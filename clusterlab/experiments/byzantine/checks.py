@@ -20,12 +20,12 @@ from clusterlab.sim import Simulation
 
 ALL_DECIDE = sometimes(
     "all loyal generals decide",
-    lambda world: all(general.decision for general in world.having("decision")),
+    lambda state: all(general.decision for general in state.having("decision")),
     reads=("decision",),
 )
 A_REQUEST_IS_PREPARED = sometimes(
     "a replica prepares a request",
-    lambda world: any(replica.prepared for replica in world.having("prepared")),
+    lambda state: any(replica.prepared for replica in state.having("prepared")),
     reads=("prepared",),
 )
 

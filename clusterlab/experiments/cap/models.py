@@ -9,7 +9,7 @@ from clusterlab.check.invariants.clients import ALL_ANSWERED, LINEARIZABLE, line
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always
-from clusterlab.check.search.moves import arrives, asked
+from clusterlab.check.search.moves import delivery_move, invoke_move
 from clusterlab.core.message import Message
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
@@ -73,15 +73,15 @@ def no_timers(abandon: int = 0) -> dict[str, int]:
     return {**dict.fromkeys(names, 0), "Abandon": abandon}
 
 
-def one_after_the_other(world: GlobalState) -> bool:
+def one_after_the_other(state: GlobalState) -> bool:
     """Prune states in which two reads overlap, or a read starts before the write.
 
     Overlapping reads are allowed to return different values, and a read that finishes before the
     write starts never finds a value.
     """
-    writer, *readers = world.having("operation", "workload")
-    asked = [reader for reader in readers if reader.reserved > 0]
-    if asked and writer.reserved == 0:
+    writer, *readers = state.having("operation", "workload")
+    invoke_move = [reader for reader in readers if reader.reserved > 0]
+    if invoke_move and writer.reserved == 0:
         return True
     # The readers are interchangeable, so it is enough to start them in name order.
     return any(
@@ -90,20 +90,20 @@ def one_after_the_other(world: GlobalState) -> bool:
     )
 
 
-def reads_late(world: GlobalState) -> bool:
+def reads_late(state: GlobalState) -> bool:
     """Prune states in which the read starts before the write is acknowledged."""
-    writer, reader = world.having("operation", "workload")
+    writer, reader = state.having("operation", "workload")
     return reader.reserved > 0 and (writer.reserved == 0 or writer.operation is not None)
 
 
-def _settled(world: GlobalState) -> PredicateResult:
-    stores = world.having("versions", "jobs")
+def _settled(state: GlobalState) -> PredicateResult:
+    stores = state.having("versions", "jobs")
     if any(len(store.versions.get("x", ())) == 0 or store.jobs for store in stores):
         return True
-    writers = world.having("operation", "workload")
+    writers = state.having("operation", "workload")
     if any(writer.operation is not None or writer.reserved == 0 for writer in writers):
         return True
-    if world.messages:
+    if state.messages:
         return True
     one, other = (store.versions["x"][0].value for store in stores)
     return one == other or (
@@ -130,11 +130,11 @@ WRITE = (1, 1)
 """The ID of a coordinator's first operation in its first incarnation."""
 
 HALF_WRITTEN = (
-    asked("c1", Put("x", 1)),
-    arrives("c1", "n1", Request(1, Put("x", 1))),
-    arrives("n1", "n1", Fetch(WRITE, "x")),
-    arrives("n1", "n1", Fetched(WRITE, ())),
-    arrives("n1", "n1", ReplicaWrite(WRITE, "x", (Version(1, (1, "c1", 1)),))),
+    invoke_move("c1", Put("x", 1)),
+    delivery_move("c1", "n1", Request(1, Put("x", 1))),
+    delivery_move("n1", "n1", Fetch(WRITE, "x")),
+    delivery_move("n1", "n1", Fetched(WRITE, ())),
+    delivery_move("n1", "n1", ReplicaWrite(WRITE, "x", (Version(1, (1, "c1", 1)),))),
 )
 """Moves after which the new value has reached n1 and is in flight to n2."""
 
@@ -181,9 +181,9 @@ def two_reads(node: type[AtomicStore], breaks: str | None = None) -> BoundedMode
     )
 
 
-def overlaps(world: GlobalState) -> bool:
+def overlaps(state: GlobalState) -> bool:
     """Prune states in which the two writes overlap, because either order is then valid."""
-    first, second = world["c2"], world["c1"]
+    first, second = state["c2"], state["c1"]
     return bool(second.reserved and (first.operation is not None or not first.reserved))
 
 

@@ -84,23 +84,23 @@ def causal_order(past: Past) -> CausalOrder:
     return CausalOrder(events, tuple(ancestors(at) for at in range(len(events))))
 
 
-def _causes(world: GlobalState) -> Iterator[tuple[Happened, Happened]]:
+def _causes(state: GlobalState) -> Iterator[tuple[Happened, Happened]]:
     """Yield every pair of events in which the first happened before the second."""
-    events, before = causal_order(world.ghost)
+    events, before = causal_order(state.ghost)
     for effect, causes in zip(events, before, strict=True):
         yield from ((events[at], effect) for at in sorted(causes))
 
 
-def _numbers_rise(world: GlobalState) -> PredicateResult:
-    for cause, effect in _causes(world):
+def _numbers_rise(state: GlobalState) -> PredicateResult:
+    for cause, effect in _causes(state):
         if not cause.time < effect.time:
             detail = f"“{cause}” happened before “{effect}”"
             return f"{detail}, but their timestamps are {cause.time} and {effect.time}"
     return True
 
 
-def _counts_tell(world: GlobalState) -> PredicateResult:
-    events, before = causal_order(world.ghost)
+def _counts_tell(state: GlobalState) -> PredicateResult:
+    events, before = causal_order(state.ghost)
     for at, event in enumerate(events):
         for place, other in enumerate(events):
             by_clock, actual = _is_below(event.time, other.time), at in before[place]
@@ -111,12 +111,12 @@ def _counts_tell(world: GlobalState) -> PredicateResult:
     return True
 
 
-def _effects_have_more(world: GlobalState) -> PredicateResult:
+def _effects_have_more(state: GlobalState) -> PredicateResult:
     """Check that every effect has a higher vector clock than its cause.
 
     The converse isn't checked, because it may not hold after a crash.
     """
-    for cause, effect in _causes(world):
+    for cause, effect in _causes(state):
         if not _is_below(cause.time, effect.time):
             detail = f"“{cause}” happened before “{effect}”, but the vector clocks say otherwise"
             return f"{detail}: {format_vector(cause.time)} and {format_vector(effect.time)}"
@@ -127,10 +127,10 @@ def _is_below(first: Vector, second: Vector) -> bool:
     return descends(second, first) and not descends(first, second)
 
 
-def _keeps_what_nobody_replaced(world: GlobalState) -> PredicateResult:
-    events, before = causal_order(world.ghost)
+def _keeps_what_nobody_replaced(state: GlobalState) -> PredicateResult:
+    events, before = causal_order(state.ghost)
     writes = {event.value: at for at, event in enumerate(events) if event.what == "writes"}
-    for node in world.nodes:
+    for node in state.nodes:
         known = {event.value for event in events if event.node == node.id}
         kept = {version.value for version in node.kept.get(KEY, ())}
         for value in sorted(known):

@@ -27,8 +27,8 @@ def small_ring(member: type[Ring], size: int = 3) -> list[Node]:
     return list(member.group(size, vector_size=size, rounds=ROUNDS, timeout_ms=None))
 
 
-def _is_over(world: GlobalState) -> bool:
-    return all(member.round > ROUNDS for member in world.nodes)
+def _is_over(state: GlobalState) -> bool:
+    return all(member.round > ROUNDS for member in state.nodes)
 
 
 def ring_model(nodes: Nodes) -> Model:
@@ -50,13 +50,13 @@ def ring(member: type[Ring], *, breaks: str | None = None) -> BoundedModel:
 JOBS = tuple(Job(number, machines=2) for number in (1, 2, 3))
 
 
-def _goes_on(world: GlobalState) -> bool | str:
+def _goes_on(state: GlobalState) -> bool | str:
     """Return a description of the deadlock, or True if there is no deadlock."""
-    scheduler = world["scheduler"]
-    held = {name: world[name] for name in scheduler.machines}
+    scheduler = state["scheduler"]
+    held = {name: state[name] for name in scheduler.machines}
     if (
         len(scheduler.ended) == len(JOBS)
-        or world.messages
+        or state.messages
         or not scheduler.busy
         or any(machine.run and not machine.waits for machine in held.values())
     ):
@@ -74,7 +74,7 @@ def gang_model(nodes: Nodes) -> Model:
         properties=(
             always(GOES_ON, _goes_on),
             sometimes(
-                "all jobs are done", lambda world: len(world["scheduler"].ended) == len(JOBS)
+                "all jobs are done", lambda state: len(state["scheduler"].ended) == len(JOBS)
             ),
         ),
         bounds=Bounds(

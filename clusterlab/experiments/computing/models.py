@@ -27,28 +27,28 @@ TOLD = Ghost(None, _answer)
 RIGHT = count_words(" ".join(TEXTS))
 
 
-def _counts_once(world: GlobalState) -> bool | str:
-    if world.ghost in (None, RIGHT):
+def _counts_once(state: GlobalState) -> bool | str:
+    if state.ghost in (None, RIGHT):
         return True
-    result = dict(world.ghost)
+    result = dict(state.ghost)
     wrong = next(word for word, _ in RIGHT if result.get(word) != dict(RIGHT)[word])
     expected = f"“{wrong}” appears {dict(RIGHT)[wrong]} times in the text"
     return f"{expected}, but {result.get(wrong, 0)} times in the result"
 
 
-def _goes_on(world: GlobalState) -> bool | str:
+def _goes_on(state: GlobalState) -> bool | str:
     """Return an explanation if the job is stuck although every crash has been detected.
 
     Otherwise return True.
     """
-    leader = world["leader"]
-    workers = [node for node in leader.workers if node in world.up]
+    leader = state["leader"]
+    workers = [node for node in leader.workers if node in state.up]
     if (
         not leader.jobs
         or not (set(workers) - leader.silent)
-        or (set(leader.workers) - world.up) - leader.silent
-        or any(world[node].working for node in workers)
-        or any(type(sent.msg).__name__ in SAID for sent in world.messages)
+        or (set(leader.workers) - state.up) - leader.silent
+        or any(state[node].working for node in workers)
+        or any(type(sent.msg).__name__ in SAID for sent in state.messages)
     ):
         return True
     idle = ", ".join(sorted(set(workers) - leader.silent))
@@ -60,7 +60,7 @@ PROPERTIES = (
     always(GOES_ON, _goes_on, messages=SAID),
     sometimes(
         "a job finishes after a crash",
-        lambda world: len(world.up) < len(world) and world.ghost is not None,
+        lambda state: len(state.up) < len(state) and state.ghost is not None,
         ghost=TOLD,
     ),
 )

@@ -7,8 +7,8 @@ from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.cluster import BaseCluster
 
 
-def _equal(world: GlobalState) -> PredicateResult:
-    for one, other in combinations(world.nodes, 2):
+def _equal(state: GlobalState) -> PredicateResult:
+    for one, other in combinations(state.nodes, 2):
         if one.seen == other.seen and one.payload != other.payload:
             for name, mine, theirs in zip(one.shares, one.payload, other.payload, strict=True):
                 if mine != theirs:

@@ -29,25 +29,25 @@ def _remember(results: Told, node: NodeId, name: str, data: Any) -> Told:
 WHAT_CUSTOMERS_HEARD = Ghost(frozenset(), _remember)
 
 
-def _made(world: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
+def _made(state: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
     """For each payment, yield the shop, the amount and how many times the payment was applied."""
-    for bank in world.having("taken"):
+    for bank in state.having("taken"):
         for shop, total in sorted(bank.taken.items()):
             for place, digit in enumerate(reversed(str(total))):
                 if digit != "0":
                     yield shop, 10**place, int(digit)
 
 
-def _once(world: GlobalState) -> PredicateResult:
-    for shop, amount, times in _made(world):
+def _once(state: GlobalState) -> PredicateResult:
+    for shop, amount, times in _made(state):
         if times > 1:
             return f"a customer of {shop} was charged {times} times for one payment of {amount}"
     return True
 
 
-def _as_told(world: GlobalState) -> PredicateResult:
-    made = {(shop, amount) for shop, amount, _ in _made(world)}
-    for shop, outcome, amount in sorted(world.ghost):
+def _as_told(state: GlobalState) -> PredicateResult:
+    made = {(shop, amount) for shop, amount, _ in _made(state)}
+    for shop, outcome, amount in sorted(state.ghost):
         if outcome == "ok" and (shop, amount) not in made:
             return (
                 f"{shop} reported that the payment of {amount} succeeded, but the customer wasn't "
@@ -69,7 +69,7 @@ def everybody_pays(customers: int) -> Any:
     """Return the property that, in some run, every customer's payment is confirmed."""
     return sometimes(
         "every customer's payment is confirmed",
-        lambda world: sum(outcome == "ok" for _, outcome, _ in world.ghost) == customers,
+        lambda state: sum(outcome == "ok" for _, outcome, _ in state.ghost) == customers,
         ghost=WHAT_CUSTOMERS_HEARD,
         reads=(),
     )

@@ -74,12 +74,12 @@ def _never_back(before: NodeView, after: NodeView) -> PredicateResult:
 NO_OLD_NEWS = always_step("OldNewsChangesNothing", _never_back)
 IS_ACCUSED = sometimes(
     "a member is suspected",
-    lambda world: any(news.state == SUSPECT for news in world["n2"].known.values()),
+    lambda state: any(news.state == SUSPECT for news in state["n2"].known.values()),
     reads=("known",),
 )
 DEFENDS_ITSELF = sometimes(
     "the suspected member refutes the suspicion",
-    lambda world: world["n2"].known["n3"].incarnation > 0,
+    lambda state: state["n2"].known["n3"].incarnation > 0,
     reads=("known",),
 )
 

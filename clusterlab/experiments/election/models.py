@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY, TERMS_OF_OFFICE
+from clusterlab.check.invariants.primary_backup import LEASES_DISJOINT, ONE_PRIMARY, PROMOTIONS
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model, Nodes
@@ -13,34 +13,34 @@ from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
 
 SOMEBODY_LEADS = sometimes(
-    "a leader is elected", lambda world: bool(world.ghost), ghost=TERMS_OF_OFFICE, reads=()
+    "a leader is elected", lambda state: bool(state.ghost), ghost=PROMOTIONS, reads=()
 )
 TWO_HAVE_LED = sometimes(
     "a second server becomes leader",
-    lambda world: len({node for _, node in world.ghost}) > 1,
-    ghost=TERMS_OF_OFFICE,
+    lambda state: len({node for _, node in state.ghost}) > 1,
+    ghost=PROMOTIONS,
     reads=(),
 )
 
 
-def too_early(world: GlobalState) -> bool:
+def too_early(state: GlobalState) -> bool:
     """Return whether a server became leader before a higher-ranked server's reply could arrive.
 
     The model checker lets any timer fire at any moment, but the bully algorithm assumes a
     synchronous system, in which every running server replies within the timeout.
     """
-    for envelope in world.messages:
+    for envelope in state.messages:
         asked = type(envelope.msg).__name__ == "Election"
         below, above = (envelope.src, envelope.dst) if asked else (envelope.dst, envelope.src)
-        if above in world.up and above > below and world[below].role == "leader":
+        if above in state.up and above > below and state[below].role == "leader":
             return True
     return False
 
 
-def _highest_leads(world: GlobalState) -> PredicateResult:
-    up = [node for node in world.nodes if node.id in world.up]
+def _highest_leads(state: GlobalState) -> PredicateResult:
+    up = [node for node in state.nodes if node.id in state.up]
     for node in up[:-1]:
-        if node.role == "leader" and not too_early(world):
+        if node.role == "leader" and not too_early(state):
             return (
                 f"{node.id} is the leader, although {up[-1].id} has a higher ID, is up and has "
                 "replied"

@@ -19,8 +19,8 @@ from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replication import Asynchronous, Store
 
 
-def _one_store_serves(world: GlobalState) -> PredicateResult:
-    serving = [node.id for node in world.having("role", "standbys") if node.role == PRIMARY]
+def _one_store_serves(state: GlobalState) -> PredicateResult:
+    serving = [node.id for node in state.having("role", "standbys") if node.role == PRIMARY]
     return len(serving) <= 1 or f"{' and '.join(serving)} are both acting as primary"
 
 
@@ -39,11 +39,11 @@ def pair_and_client(store: type[Store]) -> list[Node]:
     return servers_and_client(2, store)
 
 
-def replaced_before_it_answered(world: GlobalState) -> bool:
+def replaced_before_it_answered(state: GlobalState) -> bool:
     """Prune states in which the primary is replaced while running, or crashes before replying."""
-    client = world["c1"]
+    client = state["c1"]
     waits = client.reserved == 0 or client.operation is not None
-    return bool("n1" in world.up and world["m"].epoch > 1) or bool(waits and "n1" not in world.up)
+    return bool("n1" in state.up and state["m"].epoch > 1) or bool(waits and "n1" not in state.up)
 
 
 def primary_crash_model(nodes: Nodes) -> Model:
@@ -75,10 +75,10 @@ def death_of_the_leader(
     )
 
 
-def _copies_agree(world: GlobalState) -> PredicateResult:
-    for leader in world.having("copied", "log"):
+def _copies_agree(state: GlobalState) -> PredicateResult:
+    for leader in state.having("copied", "log"):
         for name, length in leader.copied.items():
-            copy = world[name]
+            copy = state[name]
             if leader.role != PRIMARY or copy.epoch != leader.epoch:
                 continue
             if copy.log[:length] != leader.log[:length]:
@@ -94,14 +94,14 @@ COPIES_AGREE = always("CopiesAgree", _copies_agree, reads=("role", "epoch", "log
 
 CAUGHT_UP = sometimes(
     "the old leader has caught up",
-    lambda world: world["n2"].role == PRIMARY and "n1" in world["n2"].standbys,
+    lambda state: state["n2"].role == PRIMARY and "n1" in state["n2"].standbys,
     reads=("role", "standbys"),
 )
 
 
-def returned_before_another_served(world: GlobalState) -> bool:
+def returned_before_another_served(state: GlobalState) -> bool:
     """Prune states in which the old primary is up while its successor is still taking over."""
-    return bool("n1" in world.up and world["m"].epoch > 1 and world["n2"].role != PRIMARY)
+    return bool("n1" in state.up and state["m"].epoch > 1 and state["n2"].role != PRIMARY)
 
 
 def return_of_the_leader(store: type[Store]) -> BoundedModel:

@@ -82,16 +82,16 @@ def ballots(node: type[Proposer], breaks: str | None = None) -> BoundedModel:
 
 ACCEPTED = sometimes(
     "an acceptor accepts",
-    lambda world: any(node.accepted is not None for node in world.having("promised", "accepted")),
+    lambda state: any(node.accepted is not None for node in state.having("promised", "accepted")),
     reads=("promised", "accepted"),
 )
 
 
-def _somebody_succeeds(world: GlobalState) -> PredicateResult:
-    (acceptor,) = world.having("promised", "accepted")
+def _somebody_succeeds(state: GlobalState) -> PredicateResult:
+    (acceptor,) = state.having("promised", "accepted")
     proposed = [
         node.proposed
-        for node in world.having("user_request", "ballot")
+        for node in state.having("user_request", "ballot")
         if node.proposed is not None
     ]
     late = [node for node in proposed if node.ballot.round > 1 and node.ballot < acceptor.promised]

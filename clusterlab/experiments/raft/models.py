@@ -17,7 +17,7 @@ from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, always, always_step
-from clusterlab.check.search.moves import Move, arrives, asked, fires
+from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
 from clusterlab.check.search.tables import Restarts
 from clusterlab.core.faults import Damaged
 from clusterlab.core.node import Node, NodeId, restart
@@ -87,9 +87,9 @@ def elect(
     `last` is the index and term of the candidate's last log entry.
     """
     return [
-        fires(candidate, raft.ElectionTimeout()),
-        arrives(candidate, voter, raft.RequestVote(term, *last)),
-        arrives(voter, candidate, raft.VoteReply(term, True)),
+        timer_move(candidate, raft.ElectionTimeout()),
+        delivery_move(candidate, voter, raft.RequestVote(term, *last)),
+        delivery_move(voter, candidate, raft.VoteReply(term, True)),
     ]
 
 
@@ -98,7 +98,7 @@ def gets(
 ) -> list[Move]:
     """Return the moves that deliver an AppendEntries to a follower and deliver its reply."""
     reply = raft.AppendReply(m.term, ok, match)
-    return [arrives(leader, follower, m), arrives(follower, leader, reply)]
+    return [delivery_move(leader, follower, m), delivery_move(follower, leader, reply)]
 
 
 # --- models for the experiments ------------------------------------------------------------------
@@ -121,8 +121,8 @@ def failover(node: type[raft.Raft]) -> BoundedModel:
     )
 
 
-def _somebody_can_win(world: GlobalState) -> PredicateResult:
-    everyone = world.having("current_term", "voted_for")
+def _somebody_can_win(state: GlobalState) -> PredicateResult:
+    everyone = state.having("current_term", "voted_for")
     term = max(server.current_term for server in everyone)
     votes = [server.voted_for for server in everyone if server.current_term == term]
     given = [vote for vote in votes if vote is not None]
@@ -199,9 +199,9 @@ def undisturbed(node: type[raft.Raft]) -> BoundedModel:
             properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
             bounds=Bounds(
                 after=(
-                    fires("n1", raft.ElectionTimeout()),
-                    arrives("n1", "n2", RequestPreVote(1, 0, 0)),
-                    arrives("n2", "n1", PreVoteReply(0, 1, granted=True)),
+                    timer_move("n1", raft.ElectionTimeout()),
+                    delivery_move("n1", "n2", RequestPreVote(1, 0, 0)),
+                    delivery_move("n2", "n1", PreVoteReply(0, 1, granted=True)),
                     *elect("n1", "n2", 1)[1:],
                     *ALL_HEAR,
                 ),
@@ -217,7 +217,7 @@ FIGURE_8 = (
     *elect("n1", "n2", 1),
     # (b) n2 is the leader of term 2, with a different entry at the same index.
     *elect("n2", "n3", 2),
-    arrives("n2", "n1", raft.RequestVote(2, 0, 0)),
+    delivery_move("n2", "n1", raft.RequestVote(2, 0, 0)),
     # (c) n1 is the leader of term 3. It replicates its term-1 entry to n3, so the entry is now on a
     # majority.
     *elect("n1", "n3", 3, (1, 1)),
@@ -255,7 +255,7 @@ def stays_small(node: NodeView) -> bool:
     return node.server is None or node.server in node.servers
 
 
-def asks_too_early(world: GlobalState) -> bool:
+def asks_too_early(state: GlobalState) -> bool:
     """Prune states in which the read or the leader change comes too early.
 
     These are the states in which c2 reads, or n2 is deposed, before c1's write is acknowledged.
@@ -264,12 +264,12 @@ def asks_too_early(world: GlobalState) -> bool:
     reply that is in flight when its server is deposed could just as well have arrived earlier.
     Pruning these states therefore doesn't hide any violations.
     """
-    writer, reader = world["c1"], world["c2"]
+    writer, reader = state["c1"], state["c2"]
     waits = writer.operation is not None
     begun = waits or writer.reserved > 0
     if reader.reserved > 0 and (waits or not begun):
         return True
-    return waits and world["n2"].role != invariants.LEADER
+    return waits and state["n2"].role != invariants.LEADER
 
 
 def reads(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
@@ -317,8 +317,8 @@ def deaths(disk: Restarts, breaks: str | None = None) -> BoundedModel:
 ACKNOWLEDGED = raft.Entry(1)
 
 
-def _leaders_have_it(world: GlobalState) -> PredicateResult:
-    for server in world.having("role", "log"):
+def _leaders_have_it(state: GlobalState) -> PredicateResult:
+    for server in state.having("role", "log"):
         if server.role == invariants.LEADER and server.log[:1] != (ACKNOWLEDGED,):
             return (
                 f"{server.id} is the leader, but lacks an entry that two of the three servers "
@@ -381,8 +381,8 @@ SWAP_PREFIX = (
     # n1 is the leader. It appends the new configuration once n4 and n5 have caught up.
     *elect("n1", "n2", 1),
     *gets("n2", "n1", FIRST, 1),
-    asked(*SWAP),
-    fires("n1", raft.HeartbeatDue()),
+    invoke_move(*SWAP),
+    timer_move("n1", raft.HeartbeatDue()),
     *catches_up("n4"),
     *catches_up("n5"),
     # n2 and n3 haven't seen the change. They are a majority of the three original servers, so they

@@ -42,18 +42,18 @@ def one_slot(server: Any, *plan: Move) -> list[Node]:
     ]
 
 
-def _is_served(world: GlobalState) -> PredicateResult:
+def _is_served(state: GlobalState) -> PredicateResult:
     """Return an explanation if the mover is stuck or done but no server is serving the slot.
 
     Otherwise return True.
     """
-    (mover,) = world.having("plan")
-    if mover.id not in world.up or mover.id in {end for m in world.messages for end in m[:2]}:
+    (mover,) = state.having("plan")
+    if mover.id not in state.up or mover.id in {end for m in state.messages for end in m[:2]}:
         return True
     if mover.done < len(mover.plan):
         return "the mover is waiting for a reply that will never come, so slot 0 stays unavailable"
     owner = mover.plan[-1].dst
-    return 0 in world[owner].serving or f"the mover has finished, but {owner} isn't serving slot 0"
+    return 0 in state[owner].serving or f"the mover has finished, but {owner} isn't serving slot 0"
 
 
 SOMEBODY_SERVES = always(

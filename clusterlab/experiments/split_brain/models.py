@@ -32,27 +32,27 @@ WRITE = (("c1", WISH),)
 
 ACKED = sometimes(
     "a write is acknowledged",
-    lambda world: bool(world.ghost.acked),
+    lambda state: bool(state.ghost.acked),
     ghost=invariants.ACKNOWLEDGED,
     reads=(),
 )
 TWO_SERVED = sometimes(
     "a second server becomes primary",
-    lambda world: len({node for _, node in world.ghost}) > 1,
-    ghost=invariants.TERMS_OF_OFFICE,
+    lambda state: len({node for _, node in state.ghost}) > 1,
+    ghost=invariants.PROMOTIONS,
     reads=(),
 )
 
 TWO_GRANTS = sometimes(
     "the lock is granted again",
-    lambda world: len(world.ghost) > 1,
+    lambda state: len(state.ghost) > 1,
     ghost=invariants.GRANTS_GROW.ghost,
     reads=(),
 )
 
 
-def _readable(world: GlobalState) -> PredicateResult:
-    for disk in world.having("blocks"):
+def _readable(state: GlobalState) -> PredicateResult:
+    for disk in state.having("blocks"):
         if broken := corrupted_positions(disk.blocks):
             return f"the two halves of record {broken[0]} on {disk.id} come from different writes"
     return True
@@ -104,9 +104,9 @@ def managed(manager: type[Stonith]) -> list[Node]:
     return ManagedServer.with_disk(manager("m"), PowerSwitch("pdu"))
 
 
-def has_power_or_is_dead(world: GlobalState) -> bool:
+def has_power_or_is_dead(state: GlobalState) -> bool:
     """Prune states in which a server is running although its power is off."""
-    return any(node in world.up for node in world["pdu"].off)
+    return any(node in state.up for node in state["pdu"].off)
 
 
 def in_epoch_1(size: int, replica: type[Replica], controller: type[Controller]) -> list[Node]:
@@ -131,10 +131,10 @@ def three_replicas(controller: type[Controller]) -> list[Node]:
     return in_epoch_1(3, Replica, controller)
 
 
-def replaced_too_early(world: GlobalState) -> bool:
+def replaced_too_early(state: GlobalState) -> bool:
     """Prune states in which the leader is replaced before a write is acknowledged."""
-    client = world["c1"]
-    return world["m"].epoch > 1 and (client.reserved == 0 or client.operation is not None)
+    client = state["c1"]
+    return state["m"].epoch > 1 and (client.reserved == 0 or client.operation is not None)
 
 
 CLIENT_RESTS = dict.fromkeys(("AnswerOverdue", "TryAgain", "GiveUp"), 0)

@@ -24,8 +24,8 @@ ROUNDS = 20
 
 
 @always("RightSums", reads=("sums", "round"))
-def SUMS_ARE_CORRECT(world: GlobalState) -> PredicateResult:
-    members = world.having("sums", "numbers")
+def SUMS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
+    members = state.having("sums", "numbers")
     for member in members:
         times = member.round - 1  # each round adds every member's numbers once more
         sums = tuple(
@@ -40,8 +40,8 @@ def SUMS_ARE_CORRECT(world: GlobalState) -> PredicateResult:
 
 
 @eventually("EveryRoundEnds", within_ms=4 * CONVERGES_MS)
-def ALL_ROUNDS_FINISH(world: GlobalState) -> PredicateResult:
-    rounds = {member.id: member.round for member in world.having("sums", "numbers")}
+def ALL_ROUNDS_FINISH(state: GlobalState) -> PredicateResult:
+    rounds = {member.id: member.round for member in state.having("sums", "numbers")}
     behind = [name for name, number in rounds.items() if number <= ROUNDS]
     return (
         (
@@ -74,8 +74,8 @@ CHECKPOINTS_ARE_KEPT = always_step(
 
 
 @eventually("JobsGetOn", within_ms=CONVERGES_MS)
-def JOBS_MAKE_PROGRESS(world: GlobalState) -> PredicateResult:
-    return all(job.saved_ms >= CONVERGES_MS / 5 for job in world.having("saved_ms"))
+def JOBS_MAKE_PROGRESS(state: GlobalState) -> PredicateResult:
+    return all(job.saved_ms >= CONVERGES_MS / 5 for job in state.having("saved_ms"))
 
 
 def _checkpointed_jobs(node: type[Any], count: int) -> list[Node]:
@@ -100,8 +100,8 @@ JOBS = (
 
 
 @eventually("EveryJobEnds", within_ms=2 * CONVERGES_MS)
-def ALL_JOBS_FINISH(world: GlobalState) -> PredicateResult:
-    for scheduler in world.having("ended", "runs"):
+def ALL_JOBS_FINISH(state: GlobalState) -> PredicateResult:
+    for scheduler in state.having("ended", "runs"):
         left = {job.number for job in JOBS} - scheduler.ended.keys()
         if left:
             return f"these jobs have not finished: {', '.join(map(str, sorted(left)))}"
@@ -109,8 +109,8 @@ def ALL_JOBS_FINISH(world: GlobalState) -> PredicateResult:
 
 
 @always("NoJobAfterItsEnd", reads=("ended", "runs"))
-def NO_JOB_RUNS_AGAIN(world: GlobalState) -> PredicateResult:
-    for scheduler in world.having("ended", "runs"):
+def NO_JOB_RUNS_AGAIN(state: GlobalState) -> PredicateResult:
+    for scheduler in state.having("ended", "runs"):
         again = {run.job.number for run in scheduler.runs.values()} & scheduler.ended.keys()
         if again:
             return f"job {min(again)} has finished, but was assigned machines again"

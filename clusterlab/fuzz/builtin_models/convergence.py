@@ -8,7 +8,7 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import crdt
 from clusterlab.check.invariants.clients import HISTORY, history
-from clusterlab.check.invariants.quorums import in_read_quorums
+from clusterlab.check.invariants.quorums import read_quorum_values
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
@@ -89,8 +89,8 @@ def _add_item(draw: int) -> Message:
     return AddItem(f"{ITEMS[draw % len(ITEMS)]} {draw // 10 % 7}")
 
 
-def _items_are_kept(world: GlobalState, *, again: bool) -> PredicateResult:
-    operations = history(world.ghost)
+def _items_are_kept(state: GlobalState, *, again: bool) -> PredicateResult:
+    operations = history(state.ghost)
     removes = [op for op in operations if isinstance(op.call, RemoveItem)]
     for add in operations.ok():
         if not isinstance(add.call, AddItem):
@@ -98,7 +98,7 @@ def _items_are_kept(world: GlobalState, *, again: bool) -> PredicateResult:
         item = add.call.item
         if any(op.call.item == item and not (again and _before(op, add)) for op in removes):  # type: ignore[attr-defined]
             continue
-        for replica in world.nodes:
+        for replica in state.nodes:
             held = getattr(replica, "shown", None) or getattr(replica, "items", None) or ()
             if hasattr(replica, "merge") and item not in held:
                 return (
@@ -172,12 +172,12 @@ def _decrement(draw: int) -> Message:
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
-def COUNTED_ONCE(world: GlobalState) -> PredicateResult:
+def COUNTED_ONCE(state: GlobalState) -> PredicateResult:
     """Eventually, each replica counts every acknowledged increment exactly once."""
-    adds = [op for op in history(world.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
+    adds = [op for op in history(state.ghost) if isinstance(op.call, Add) and op.outcome != "fail"]
     least = sum(op.call.amount for op in adds if op.outcome == "ok")  # type: ignore[attr-defined]
     most = sum(op.call.amount for op in adds)  # type: ignore[attr-defined]
-    for replica in world.having("shown"):
+    for replica in state.having("shown"):
         shown = replica.shown or 0
         if not min(least, most) <= shown <= max(least, most):
             return (
@@ -201,7 +201,7 @@ def counter_models(node: type[Any], size: int) -> Models:
 
 NEVER_BELOW_ZERO = always(
     "NeverBelowZero",
-    lambda world: all((node.shown or 0) >= 0 for node in world.having("shown")),
+    lambda state: all((node.shown or 0) >= 0 for node in state.having("shown")),
     reads=("shown",),
 )
 
@@ -220,9 +220,9 @@ def stock_model(node: type[Any], size: int) -> Model:
 
 
 @always("ClockCondition")
-def CLOCK_CONDITION(world: GlobalState) -> PredicateResult:
+def CLOCK_CONDITION(state: GlobalState) -> PredicateResult:
     """Lamport 1978: a replica's clock is never behind the timestamp of a write that it has seen."""
-    for replica in world.having("kept", "current_timestamp", "is_superseded"):
+    for replica in state.having("kept", "current_timestamp", "is_superseded"):
         for written in (version for versions in replica.kept.values() for version in versions):
             mine = type(written)(written.key, None, replica.current_timestamp(), replica.id)
             if replica.is_superseded(mine, written):
@@ -234,8 +234,8 @@ def CLOCK_CONDITION(world: GlobalState) -> PredicateResult:
 
 
 @eventually("KeepsTheSame", within_ms=CONVERGES_MS)
-def REPLICAS_CONVERGE(world: GlobalState) -> PredicateResult:
-    kept = [replica.kept for replica in world.having("kept")]
+def REPLICAS_CONVERGE(global_state: GlobalState) -> PredicateResult:
+    kept = [replica.kept for replica in global_state.having("kept")]
     return all(state == kept[0] for state in kept)
 
 
@@ -255,11 +255,11 @@ def clock_model(node: type[Any], size: int) -> Model:
 
 
 @always("TrueOrder", ghost=HISTORY, reads=("kept",), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def REAL_TIME_ORDER(world: GlobalState) -> PredicateResult:
+def REAL_TIME_ORDER(state: GlobalState) -> PredicateResult:
     """Timestamps respect the real-time order of non-overlapping writes (Corbett et al. 2012)."""
-    puts = history(world.ghost).operations
+    puts = history(state.ghost).operations
     by_value = {put.call.value: put for put in puts}  # type: ignore[attr-defined]
-    for replica in world.having("kept"):
+    for replica in state.having("kept"):
         for held in (by_value[version.value] for kept in replica.kept.values() for version in kept):
             later = (put for put in puts if put.client == replica.id and _before(held, put))
             for put in later:
@@ -291,10 +291,10 @@ def _put_in_cart(draw: int) -> Message:
 @eventually(
     "CartsKeep", within_ms=CONVERGES_MS, ghost=HISTORY, preconditions=(HAS_SUCCESSFUL_OPERATION,)
 )
-def CART_ITEMS_ARE_KEPT(world: GlobalState) -> PredicateResult:
-    for place in in_read_quorums(world):
+def CART_ITEMS_ARE_KEPT(state: GlobalState) -> PredicateResult:
+    for place in read_quorum_values(state):
         held = {item for cart in place.get("cart", ()) for item in cart}
-        for put in history(world.ghost).ok():
+        for put in history(state.ghost).ok():
             if put.call.value not in held:  # type: ignore[attr-defined]
                 return f"{put.client}'s {put.call!r} was acknowledged, but is missing from the cart"
     return True

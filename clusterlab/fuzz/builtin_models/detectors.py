@@ -33,9 +33,9 @@ def failure_detector_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("TheHighestLeads", within_ms=CONVERGES_MS)
-def HIGHEST_LEADS(world: GlobalState) -> PredicateResult:
+def HIGHEST_LEADS(state: GlobalState) -> PredicateResult:
     """Eventually, all healthy nodes follow the healthy node with the highest ID."""
-    servers = [node for node in world.having("role", "leader") if node.id in world.up]
+    servers = [node for node in state.having("role", "leader") if node.id in state.up]
     highest = servers[-1]
     for server in servers:
         if server.leader not in (highest.id, getattr(highest, "number", None)):
@@ -57,18 +57,18 @@ def highest_id_election_model(node: type[Any], size: int) -> Model:
     )
 
 
-def _leaders(world: GlobalState) -> list[str]:
-    return [node.id for node in world.having("role", "deadline_ms") if node.role == LEADER]
+def _leaders(state: GlobalState) -> list[str]:
+    return [node.id for node in state.having("role", "deadline_ms") if node.role == LEADER]
 
 
 @always("OneLeads", reads=("role",))
-def AT_MOST_ONE_LEADER(world: GlobalState) -> PredicateResult:
+def AT_MOST_ONE_LEADER(state: GlobalState) -> PredicateResult:
     """No two nodes consider themselves leader at the same time, each by its own clock."""
-    leading = [name for name in _leaders(world) if name in world.up]
+    leading = [name for name in _leaders(state) if name in state.up]
     return len(leading) <= 1 or f"{' and '.join(leading)} are leader at the same time"
 
 
-LEADER_EXISTS = eventually("SomebodyLeads", lambda world: bool(_leaders(world)), CONVERGES_MS)
+LEADER_EXISTS = eventually("SomebodyLeads", lambda state: bool(_leaders(state)), CONVERGES_MS)
 LEASE_MS, DEADLINE_MS = 150, 100
 
 

@@ -40,16 +40,16 @@ from clusterlab.protocols.view_service import ViewServer
 
 FAILOVER_HAPPENS = sometimes(
     "another one takes over",
-    lambda world: len({node for _, node in world.ghost}) > 1,
-    ghost=invariants.TERMS_OF_OFFICE,
+    lambda state: len({node for _, node in state.ghost}) > 1,
+    ghost=invariants.PROMOTIONS,
     reads=(),
 )
 
 NEW_EPOCH_AFTER_RESTART = always(
     "AnEpochALife",
-    lambda world: len(set(world.ghost)) == len(world.ghost),
-    lambda world: f"{world.ghost[-1][1]} became primary twice in epoch {world.ghost[-1][0]}",
-    ghost=invariants.TERMS_OF_OFFICE,
+    lambda state: len(set(state.ghost)) == len(state.ghost),
+    lambda state: f"{state.ghost[-1][1]} became primary twice in epoch {state.ghost[-1][0]}",
+    ghost=invariants.PROMOTIONS,
     reads=(),
 )
 """A restarted primary needs a new epoch, or its stale writes would pass the fencing check."""
@@ -96,9 +96,11 @@ def witness_models(node: type[Any], _: None) -> Models:
     )
 
 
-def _has_one_primary(field: str, world: GlobalState) -> PredicateResult:
-    serving = [node.id for node in world.having("role", field) if node.role == invariants.SERVING]
-    serving = [name for name in serving if name in world.up]
+def _has_one_primary(field: str, state: GlobalState) -> PredicateResult:
+    serving = [
+        node.id for node in state.having("role", field) if node.role == invariants.PRIMARY_ROLE
+    ]
+    serving = [name for name in serving if name in state.up]
     return len(serving) <= 1 or f"{' and '.join(serving)} are primary at the same time"
 
 
@@ -200,9 +202,9 @@ def discovery_model(node: type[Any], size: int) -> Model:
 
 
 @always("OneHolder", reads=("token", "session"))
-def ONE_HOLDER(world: GlobalState) -> PredicateResult:
+def ONE_HOLDER(state: GlobalState) -> PredicateResult:
     """No two nodes consider themselves the lease holder at once, each by its own clock."""
-    holding = [n.id for n in world.having("token", "session") if n.token and n.id in world.up]
+    holding = [n.id for n in state.having("token", "session") if n.token and n.id in state.up]
     return len(holding) <= 1 or f"{' and '.join(holding)} hold the lock at the same time"
 
 

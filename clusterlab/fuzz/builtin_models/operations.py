@@ -43,9 +43,9 @@ def _balanced_servers(node: type[Any], count: int, **options: Any) -> list[Node]
 
 
 @always("SessionsLast", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def SESSIONS_SURVIVE(world: GlobalState) -> PredicateResult:
+def SESSIONS_SURVIVE(state: GlobalState) -> PredicateResult:
     """A visit's count is higher than that of every earlier completed visit by the same user."""
-    visits = history(world.ghost).ok()
+    visits = history(state.ghost).ok()
     for later in visits:
         for earlier in visits:
             known = earlier.call.key == later.call.key and later.value <= earlier.value  # type: ignore[attr-defined]
@@ -79,8 +79,8 @@ def web_session_model(node: type[Any], size: int) -> Model:
 
 
 @always("EverybodyReadsTheNewFormat", reads=("runs", "errors"))
-def SESSIONS_ARE_READABLE(world: GlobalState) -> PredicateResult:
-    for server in world.having("runs", "errors"):
+def SESSIONS_ARE_READABLE(state: GlobalState) -> PredicateResult:
+    for server in state.having("runs", "errors"):
         if server.errors:
             return f"{server.id} runs {server.runs}, and received a session that it can't read"
     return True
@@ -153,8 +153,8 @@ class Machine(Node):
 
 
 @always("RespectsCauses", reads=("merged",))
-def CAUSAL_ORDER(world: GlobalState) -> PredicateResult:
-    for collector in world.having("merged"):
+def CAUSAL_ORDER(state: GlobalState) -> PredicateResult:
+    for collector in state.having("merged"):
         lines: dict[NodeId, int] = {}
         sent: set[int | None] = {None}
         for line in collector.merged:
@@ -166,9 +166,9 @@ def CAUSAL_ORDER(world: GlobalState) -> PredicateResult:
 
 
 @eventually("EveryLineIsMerged", within_ms=CONVERGES_MS)
-def ALL_MERGED(world: GlobalState) -> PredicateResult:
-    merged = sum(len(collector.merged) for collector in world.having("merged"))
-    written = sum(machine.lines for machine in world.having("lines", "members"))
+def ALL_MERGED(state: GlobalState) -> PredicateResult:
+    merged = sum(len(collector.merged) for collector in state.having("merged"))
+    written = sum(machine.lines for machine in state.having("lines", "members"))
     return merged == written >= LINES or f"only {merged} of {written} lines have been merged"
 
 
@@ -188,8 +188,8 @@ def log_collector_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("PodsAsWanted", within_ms=CONVERGES_MS, stays=True)
-def PODS_CONVERGE(world: GlobalState) -> PredicateResult:
-    (api,) = world.having("pods", "wanted")
+def PODS_CONVERGE(state: GlobalState) -> PredicateResult:
+    (api,) = state.having("pods", "wanted")
     names = tuple(f"web-{number}" for number in range(api.wanted))
     return api.pods == names or f"the pods are {api.pods}, but should be {names}"
 

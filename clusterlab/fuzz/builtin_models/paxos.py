@@ -37,14 +37,14 @@ class Decision(Register):
 
 
 @eventually("Decides", within_ms=CONVERGES_MS)
-def DECIDES(world: GlobalState) -> PredicateResult:
+def DECIDES(state: GlobalState) -> PredicateResult:
     """Every proposer eventually learns the chosen value.
 
     A server with nothing to propose is exempt. If it misses the decision during a partition, no
     later message will inform it.
     """
-    for node in world.having("user_request", "chosen"):
-        if node.id in world.up and node.user_request is not None and node.chosen is None:
+    for node in state.having("user_request", "chosen"):
+        if node.id in state.up and node.user_request is not None and node.chosen is None:
             return f"{node.id} has a proposal, but has not learned the chosen value"
     return True
 
@@ -76,9 +76,9 @@ def paxos_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("CaughtUp", within_ms=CONVERGES_MS)
-def CAUGHT_UP(world: GlobalState) -> PredicateResult:
+def CAUGHT_UP(state: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have executed the leader's whole log."""
-    replicas = [node for node in slot_invariants.replicas(world) if node.id in world.up]
+    replicas = [node for node in slot_invariants.replicas(state) if node.id in state.up]
     leader = only_leader(replicas)
     if isinstance(leader, str):
         return leader

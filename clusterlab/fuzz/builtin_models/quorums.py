@@ -11,11 +11,16 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import crdt
-from clusterlab.check.invariants.clients import HISTORY, Kept, acknowledged_is_kept, deleted_stays
+from clusterlab.check.invariants.clients import (
+    HISTORY,
+    StoredValues,
+    acknowledged_writes_survive,
+    deletes_are_permanent,
+)
 from clusterlab.check.invariants.quorums import (
     REGULARITY,
     VECTORS_DIFFER,
-    in_read_quorums,
+    read_quorum_values,
     values_of,
 )
 from clusterlab.check.model.faults import Faults
@@ -84,9 +89,9 @@ def quorum_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("Regularity", ghost=HISTORY, stays=True, preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def REGULARITY_AT_END(world: GlobalState) -> PredicateResult:
+def REGULARITY_AT_END(state: GlobalState) -> PredicateResult:
     """The same as REGULARITY, but checked only at the end because it reads the whole history."""
-    return REGULARITY.predicate(world)
+    return REGULARITY.predicate(state)
 
 
 @target("cassandra", CassandraNode, sizes=(3, 5))
@@ -96,7 +101,7 @@ def cassandra_model(node: type[Any], size: int) -> Model:
     return Model(
         partial(node.group, size, write="QUORUM", read="QUORUM", **times),
         clients=non_retrying_clients,
-        properties=(REGULARITY_AT_END, acknowledged_is_kept(in_read_quorums), ANSWERED),
+        properties=(REGULARITY_AT_END, acknowledged_writes_survive(read_quorum_values), ANSWERED),
         determinism_ignore=("restart",),
         faults=Faults(clock_ratio=1.0),
     )
@@ -109,16 +114,16 @@ GRACE_MS = 2_500
 
 
 @eventually("TombstonesGo", within_ms=6 * GRACE_MS)
-def TOMBSTONES_ARE_COLLECTED(world: GlobalState) -> PredicateResult:
+def TOMBSTONES_ARE_COLLECTED(state: GlobalState) -> PredicateResult:
     """All tombstones are eventually garbage-collected."""
-    for server in world.having("versions", "grace_ms"):
+    for server in state.having("versions", "grace_ms"):
         for key, versions in server.versions.items():
             if all(version.value is None for version in versions):
                 return f"{server.id} still keeps a tombstone of {key!r}"
     return True
 
 
-DELETES_ARE_KEPT = deleted_stays(in_read_quorums)
+DELETES_ARE_KEPT = deletes_are_permanent(read_quorum_values)
 
 
 @target("deletes", DeletingStore)
@@ -137,9 +142,9 @@ def tombstone_model(node: type[Any], size: int) -> Model:
 # --- stores that keep siblings -------------------------------------------------------------------
 
 
-def _values_in_cluster(world: GlobalState) -> list[dict[str, list[Any]]]:
+def _values_in_cluster(state: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key across all servers, including hints."""
-    servers = world.having("versions", "hints")
+    servers = state.having("versions", "hints")
     keys = {key for server in servers for key in server.versions}
     keys |= {key for server in servers for _, key in server.hints}
     return [
@@ -169,28 +174,28 @@ def dynamo_models(node: type[Any], size: int | None) -> Models:
     """
     disk_loss = Faults(restarts="either", lost_disks=1, clock_ratio=1.0)
 
-    def model(servers: int, kept: Kept, **options: Any) -> Model:
+    def model(servers: int, kept: StoredValues, **options: Any) -> Model:
         return Model(
             partial(node.group, size or servers, order="vector", **options),
             clients=non_retrying_clients,
-            properties=(acknowledged_is_kept(kept, stays=True), VECTORS_DIFFER, ANSWERED),
+            properties=(acknowledged_writes_survive(kept, stays=True), VECTORS_DIFFER, ANSWERED),
             features=(("hinted hand-off", "HandOff"),) if "sloppy" in options else (),
             determinism_ignore=("restart",),
             faults=disk_loss if "synchronize_ms" in options else Faults(),
         )
 
     return (
-        model(3, in_read_quorums),
+        model(3, read_quorum_values),
         model(5, _values_in_cluster, sloppy=True),
         model(3, _values_in_cluster, synchronize_ms=300),
     )
 
 
-def _values_per_replica(world: GlobalState) -> list[dict[str, list[Any]]]:
+def _values_per_replica(state: GlobalState) -> list[dict[str, list[Any]]]:
     """The values of each key at each replica."""
     return [
         {key: [version.value for version in versions] for key, versions in replica.payload}
-        for replica in world.having("payload")
+        for replica in state.having("payload")
     ]
 
 
@@ -208,7 +213,7 @@ def convergent_store_models(node: type[Any], size: int | None) -> Models:
     whole = Model(
         partial(node.group, size or 3),
         clients=non_retrying_clients,
-        properties=(*laws, acknowledged_is_kept(_values_per_replica), ANSWERED),
+        properties=(*laws, acknowledged_writes_survive(_values_per_replica), ANSWERED),
     )
     losing = Model(
         partial(node.group, size or 5),

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants import raft as invariants
 from clusterlab.check.invariants import raft_membership, raft_snapshots
-from clusterlab.check.invariants.raft_logs import differ_at, last_index
+from clusterlab.check.invariants.raft_logs import first_difference, last_index
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import PredicateResult, eventually, sometimes
@@ -56,7 +56,7 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResul
             return (
                 f"{server.id} believes that the leader is {server.leader_id}, but it is {leader.id}"
             )
-        if differ_at(server, leader, last) is not None or server.commit_index < last:
+        if first_difference(server, leader, last) is not None or server.commit_index < last:
             return (
                 f"{server.id} has not caught up: it has committed {server.commit_index} entries, "
                 f"and the leader {leader.id} has {last}"
@@ -65,9 +65,9 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResul
 
 
 @eventually("Converges", within_ms=CONVERGES_MS)
-def CONVERGES(world: GlobalState) -> PredicateResult:
+def CONVERGES(state: GlobalState) -> PredicateResult:
     """All healthy members agree on a leader and have committed the leader's whole log."""
-    servers = [node for node in world.having("current_term", "log") if node.id in world.up]
+    servers = [node for node in state.having("current_term", "log") if node.id in state.up]
     leader = only_leader(servers)
     return leader if isinstance(leader, str) else _all_follow(leader, servers)
 
@@ -202,7 +202,7 @@ LEASE_BOUND = 1.25
 def lease_read_model(node: type[Any], size: int | None) -> Model:
     """Return a model with lease-based reads."""
     model = read_model(node, size, clock_rate_bound=LEASE_BOUND)
-    lease_invariants = (raft_membership.LEASED_ALONE, raft_membership.LEASE_IS_PROMISED)
+    lease_invariants = (raft_membership.LEASE_IS_EXCLUSIVE, raft_membership.LEASE_IS_PROMISED)
     properties = (*model.properties, *lease_invariants)
     return replace(
         model,
@@ -215,12 +215,12 @@ def lease_read_model(node: type[Any], size: int | None) -> Model:
 
 
 @eventually("MembersConverge", within_ms=2 * CONVERGES_MS)
-def MEMBERS_CONVERGE(world: GlobalState) -> PredicateResult:
+def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
     """The current members agree on a leader and have committed the leader's whole log."""
-    leader = only_leader(world.having("current_term", "config"))
+    leader = only_leader(state.having("current_term", "config"))
     if isinstance(leader, str):
         return leader
-    return _all_follow(leader, (world[name] for name in leader.config.servers))
+    return _all_follow(leader, (state[name] for name in leader.config.servers))
 
 
 MembershipChanges: TypeAlias = Callable[[tuple[NodeId, ...]], Iterable[AdminOperation]]
@@ -260,7 +260,7 @@ def with_membership_changes(
 
 CORRUPTION_DETECTED = sometimes(
     "a server misses a part of its log",
-    lambda world: any(server.lost[1] for server in world.having("lost", "log")),
+    lambda state: any(server.lost[1] for server in state.having("lost", "log")),
     reads=("lost", "log"),
 )
 

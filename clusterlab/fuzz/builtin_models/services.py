@@ -58,9 +58,9 @@ def _slot_clients(servers: tuple[NodeId, ...], seed: int) -> list[Node]:
 
 
 @always("OneServesASlot", reads=("serving",))
-def ONE_OWNER_PER_SLOT(world: GlobalState) -> PredicateResult:
+def ONE_OWNER_PER_SLOT(state: GlobalState) -> PredicateResult:
     served: dict[int, NodeId] = {}
-    for server in world.having("serving"):
+    for server in state.having("serving"):
         for slot in server.serving:
             if slot in served:
                 return f"{served[slot]} and {server.id} both serve slot {slot}"
@@ -69,8 +69,8 @@ def ONE_OWNER_PER_SLOT(world: GlobalState) -> PredicateResult:
 
 
 @eventually("AllSlotsMoved", within_ms=CONVERGES_MS)
-def ALL_MOVED(world: GlobalState) -> PredicateResult:
-    return any(mover.done == len(mover.plan) for mover in world.having("plan", "done"))
+def ALL_MOVED(state: GlobalState) -> PredicateResult:
+    return any(mover.done == len(mover.plan) for mover in state.having("plan", "done"))
 
 
 def _with_movers(node: type[Any], size: int) -> list[Node]:
@@ -98,12 +98,12 @@ def slot_migration_model(node: type[Any], size: int) -> Model:
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
-def SERVICE_RECOVERS(world: GlobalState) -> PredicateResult:
+def SERVICE_RECOVERS(state: GlobalState) -> PredicateResult:
     """Requests that are submitted after the faults stop succeed."""
-    for user in world.having("by_hand"):
+    for user in state.having("by_hand"):
         if user.by_hand:
             return f"{user.id} is still waiting for {user.by_hand}"
-    for client, outcome in {op.client: op.outcome for op in history(world.ghost)}.items():
+    for client, outcome in {op.client: op.outcome for op in history(state.ghost)}.items():
         if outcome != "ok":
             return f"{client}'s last operation ended with the outcome {outcome}"
     return True
@@ -113,9 +113,9 @@ TEXTS = ("to be or not to be", "a rose is a rose is a rose", "no news is good ne
 
 
 @always("RightCounts", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def COUNTS_ARE_CORRECT(world: GlobalState) -> PredicateResult:
+def COUNTS_ARE_CORRECT(state: GlobalState) -> PredicateResult:
     """Every word count that a client receives is correct."""
-    for op in history(world.ghost).ok():
+    for op in history(state.ghost).ok():
         if op.value != count_words(op.call.key):  # type: ignore[attr-defined]
             return f"{op.client}'s {op.call!r} returned the wrong counts: {op.value}"
     return True
@@ -154,8 +154,8 @@ def users(to: NodeId, kind: type[Users] = Users, *, keys: int = 5, requests_max:
 
 
 @eventually("WhoIsWellGetsWork", within_ms=CONVERGES_MS)
-def ALL_SERVERS_IN_SERVICE(world: GlobalState) -> PredicateResult:
-    for balancer in world.having("up", "in_flight"):
+def ALL_SERVERS_IN_SERVICE(state: GlobalState) -> PredicateResult:
+    for balancer in state.having("up", "in_flight"):
         if set(balancer.up) != set(balancer.servers):
             return (
                 f"{balancer.id} has not returned all servers to service; it is using: "
@@ -188,9 +188,9 @@ def balancer_models(node: type[Any], size: int) -> Models:
 
 
 @always("AnswersAreWhole", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def REPLIES_ARE_COMPLETE(world: GlobalState) -> PredicateResult:
+def REPLIES_ARE_COMPLETE(state: GlobalState) -> PredicateResult:
     """Without a deadline, every reply includes the results from all servers."""
-    for op in history(world.ghost).ok():
+    for op in history(state.ghost).ok():
         came, count = op.value
         if came < count:
             return f"the reply to {op.call!r} has only {came} of {count} parts"
@@ -222,18 +222,18 @@ def _record_charge(ghost: tuple[Any, ...], _: NodeId, name: str, data: Any) -> t
 
 
 @always("MadeOnce", ghost=Ghost((), _record_charge), reads=())
-def CHARGED_ONCE(world: GlobalState) -> PredicateResult:
-    made = world.ghost
+def CHARGED_ONCE(state: GlobalState) -> PredicateResult:
+    made = state.ghost
     return len(set(made)) == len(made) or f"{made[-1][0]}'s payment {made[-1][1]} was charged twice"
 
 
 @eventually("AllPaid", within_ms=CONVERGES_MS)
-def ALL_PAID(world: GlobalState) -> PredicateResult:
-    for shop in world.having("waiting", "customers"):
+def ALL_PAID(state: GlobalState) -> PredicateResult:
+    for shop in state.having("waiting", "customers"):
         if shop.waiting or shop.customers < shop.sales:
             return f"{shop.id} is still waiting for payments {sorted(shop.waiting)}"
-    (bank,) = world.having("taken")
-    owed = {shop.id: shop.last * shop.price for shop in world.having("waiting", "customers")}
+    (bank,) = state.having("taken")
+    owed = {shop.id: shop.last * shop.price for shop in state.having("waiting", "customers")}
     return bank.taken == owed or f"{bank.id} charged {bank.taken}, but should have charged {owed}"
 
 
@@ -250,9 +250,9 @@ def payment_model(node: type[Any], size: int) -> Model:
 
 
 @always("SnapshotIsWhole", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
-def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> PredicateResult:
-    accounts = sum("members" in dir(node) for node in world.nodes)
-    for operation in history(world.ghost).ok():
+def SNAPSHOT_IS_CONSISTENT(state: GlobalState) -> PredicateResult:
+    accounts = sum("members" in dir(node) for node in state.nodes)
+    for operation in history(state.ghost).ok():
         if operation.value != 100 * accounts:
             return f"a snapshot shows a total of {operation.value} instead of {100 * accounts}"
     return True
@@ -264,8 +264,8 @@ def SNAPSHOT_IS_CONSISTENT(world: GlobalState) -> PredicateResult:
     ghost=HISTORY,
     preconditions=(HAS_SUCCESSFUL_OPERATION,),
 )
-def SNAPSHOT_COMPLETES(world: GlobalState) -> PredicateResult:
-    return history(world.ghost).operations[-1].outcome == "ok"
+def SNAPSHOT_COMPLETES(state: GlobalState) -> PredicateResult:
+    return history(state.ghost).operations[-1].outcome == "ok"
 
 
 @target("snapshot", Account)
@@ -283,8 +283,8 @@ def global_snapshot_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("NobodyIsInDoubt", within_ms=CONVERGES_MS)
-def NOBODY_IS_IN_DOUBT(world: GlobalState) -> PredicateResult:
-    for participant in world.having("kept"):
+def NOBODY_IS_IN_DOUBT(state: GlobalState) -> PredicateResult:
+    for participant in state.having("kept"):
         if participant.kept:
             return f"{participant.id} is in doubt about {', '.join(sorted(participant.kept))}"
     return True
@@ -304,25 +304,25 @@ def two_phase_commit_model(node: type[Any], size: int) -> Model:
 
 
 @always("OneOfAName", reads=("running",))
-def ONE_POD_PER_NAME(world: GlobalState) -> PredicateResult:
+def ONE_POD_PER_NAME(state: GlobalState) -> PredicateResult:
     """A StatefulSet runs at most one pod of each name at a time."""
     runs: dict[str, NodeId] = {}
-    for host in world.having("running"):
+    for host in state.having("running"):
         for name, _, _ in host.running.values():
-            if name in runs and name.startswith("db-") and host.id in world.up:
+            if name in runs and name.startswith("db-") and host.id in state.up:
                 return f"{runs[name]} and {host.id} both run {name}"
             runs[name] = host.id
     return True
 
 
 def _is_in_desired_state(
-    desired: Callable[[NodeView], dict[str, tuple[int, int]]], world: GlobalState
+    desired: Callable[[NodeView], dict[str, tuple[int, int]]], state: GlobalState
 ) -> PredicateResult:
-    (manager,) = world.having("units", "hosts")
+    (manager,) = state.having("units", "hosts")
     for name, (count, version) in desired(manager).items():
         ready = sum(
             runs == version and unit.startswith(name) and is_ready
-            for host in world.having("running")
+            for host in state.having("running")
             for unit, runs, is_ready in host.running.values()
         )
         if ready != count:

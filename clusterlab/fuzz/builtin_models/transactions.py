@@ -74,13 +74,13 @@ def optimistic_models(node: type[Any], _: None) -> Models:
 
 
 @eventually("LocksAreReleased", within_ms=2 * CONVERGES_MS, stays=True)
-def LOCKS_ARE_RELEASED(world: GlobalState) -> PredicateResult:
+def LOCKS_ARE_RELEASED(state: GlobalState) -> PredicateResult:
     """After the faults stop and the clients finish, no shard holds any locks."""
-    for node in world.having("operation", "begun"):
+    for node in state.having("operation", "begun"):
         if node.operation or node.begun < TRANSACTIONS:
             return f"{node.id} hasn't finished its transactions"
-    for shard in world.having("prepared"):
-        if shard.prepared and shard.id in world.up:
+    for shard in state.having("prepared"):
+        if shard.prepared and shard.id in state.up:
             return f"{shard.id} still holds locks for {sorted(shard.prepared)}"
     return True
 
@@ -121,9 +121,9 @@ def replicated_shard_model(node: type[Any], size: int) -> Model:
 
 
 @eventually("SagasEnd", within_ms=CONVERGES_MS)
-def SAGAS_END(world: GlobalState) -> PredicateResult:
+def SAGAS_END(global_state: GlobalState) -> PredicateResult:
     """Every saga is eventually completed or compensated."""
-    for orchestrator in world.having("sagas"):
+    for orchestrator in global_state.having("sagas"):
         for trip, state in orchestrator.sagas.items():
             if state not in ("booked", "canceled"):
                 return f"{orchestrator.id} is still {state} the trip {trip}"

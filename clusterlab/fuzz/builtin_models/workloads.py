@@ -15,9 +15,9 @@ CONVERGES_MS = 5_000
 
 
 @eventually("EveryClientIsAnswered", within_ms=CONVERGES_MS)
-def ANSWERED(world: GlobalState) -> PredicateResult:
+def ANSWERED(state: GlobalState) -> PredicateResult:
     """At some point after the faults stop, no client is waiting for a reply."""
-    waiting = [node.id for node in world.having("operation", "workload") if node.operation]
+    waiting = [node.id for node in state.having("operation", "workload") if node.operation]
     return f"these clients are still waiting for a reply: {', '.join(waiting)}" if waiting else True
 
 

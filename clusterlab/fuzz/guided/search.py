@@ -21,7 +21,7 @@ from clusterlab.fuzz.guided.seeds import (
     branched,
     branches_of,
 )
-from clusterlab.fuzz.run import SeedVerdict
+from clusterlab.fuzz.run import SeedResult
 
 FEEDBACK_LAG = 16
 """A seed doesn't depend on the latest runs, so that the number of workers doesn't affect it."""
@@ -48,15 +48,15 @@ class GuidedSeeds:
         self._end = time.monotonic() + seconds
         self._first = abs(first)
         self._random = Random(f"search {first}")
-        self._finished: deque[SeedVerdict] = deque()
+        self._finished: deque[SeedResult] = deque()
         self._visits: Counter[Hashable] = Counter()
         self._branch_points: dict[
             Hashable, tuple[int, int]
         ] = {}  # state -> a seed and its position
 
-    def record_result(self, verdict: SeedVerdict) -> None:
+    def record_result(self, result: SeedResult) -> None:
         """Record the result of the oldest unfinished run."""
-        self._finished.append(verdict)
+        self._finished.append(result)
 
     def __iter__(self) -> Iterator[int]:
         random_seeds, roots = count(self._first), count(self._first)
@@ -73,13 +73,13 @@ class GuidedSeeds:
             else:
                 yield -(next(roots) % (BRANCH_BASE - 1) + 1)
 
-    def _count_states(self, verdict: SeedVerdict) -> None:
-        branches = branches_of(verdict.seed)
-        for state, position in verdict.states.items():
+    def _count_states(self, result: SeedResult) -> None:
+        branches = branches_of(result.seed)
+        for state, position in result.abstract_states.items():
             self._visits[state] += 1
             is_earlier = position < self._branch_points.get(state, (0, BRANCH_POSITION_MAX))[1]
             if is_earlier and sum(old.position < position for old in branches) < BRANCHES_MAX:
-                self._branch_points[state] = verdict.seed, position
+                self._branch_points[state] = result.seed, position
 
     def _branch(self) -> int:
         states = list(self._branch_points)

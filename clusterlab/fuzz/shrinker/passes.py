@@ -320,8 +320,8 @@ class Shrinker:
     def simplify_corruption(self) -> None:
         """Move all disk corruption to the last item of its field, if the run still fails."""
         steps = [
-            step._replace(move=step.move._replace(bit=(step.move.bit[0], -1)))
-            if step.move.bit
+            step._replace(move=step.move._replace(corruption=(step.move.corruption[0], -1)))
+            if step.move.corruption
             else step
             for step in self.best.steps
         ]
@@ -382,8 +382,8 @@ def _simpler_moves(move: Move) -> Iterator[Move]:
         yield move._replace(effects=None)
     if move.disk == "lose":
         yield move._replace(disk="keep")
-    if move.copy:
-        yield move._replace(copy=False)
+    if move.is_duplicate:
+        yield move._replace(is_duplicate=False)
     for index, option in enumerate(move.choices):
         if option:
             yield move._replace(choices=(*move.choices[:index], 0, *move.choices[index + 1 :]))

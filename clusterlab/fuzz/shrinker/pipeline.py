@@ -454,7 +454,7 @@ def _search_for_shorter(
     )
     bounds = Bounds(
         network="multiset",
-        duplicates=sum(move.copy for move in path),
+        duplicates=sum(move.is_duplicate for move in path),
         crashes=sum(move.kind == "kill" or move.effects is not None for move in path),
         timers={name: fired[name] for name in shrinker.timers},
         depth_max=len(path) - 1,

@@ -169,7 +169,7 @@ class _StepExtractor:
             case "corrupt_disk":
                 corruption = fault_of(event, CorruptDisk)
                 self._add_step(
-                    event, Move("corrupt", node, bit=(corruption.field, corruption.item))
+                    event, Move("corrupt", node, corruption=(corruption.field, corruption.item))
                 )
 
     def _clock(self, event: AnyEvent) -> int:
@@ -181,7 +181,7 @@ class _StepExtractor:
             earlier = self.last_delivery.get(message_id)
             if earlier is not None:  # the earlier delivery must have been a duplicate
                 step = self.steps[earlier]
-                self.steps[earlier] = step._replace(move=step.move._replace(copy=True))
+                self.steps[earlier] = step._replace(move=step.move._replace(is_duplicate=True))
             self.last_delivery[message_id] = seq
         move = move._replace(choices=self.choices.get(seq, ()))
         self.source[seq] = seq
@@ -289,7 +289,7 @@ class StepReplayer(MonitoredSimulation):
             return
         assert move.src is not None
         assert move.msg is not None
-        if not move.copy:
+        if not move.is_duplicate:
             self.discard(step.message_id)
         self._arrive(host, self._channel(move.src, host.id), move.msg, None)
 

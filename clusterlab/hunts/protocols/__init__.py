@@ -7,8 +7,8 @@ docstring, which must state the guarantee. Each module defines:
 - `MODELS`, the arguments of `explore` for each bounded model.
 - `EXAMPLE`, a run without faults. A planted bug must not change the outcome of this run.
 - `SYNONYMS`, the other names that a student's file may use for each name.
-- `guarantee(world)`, the reference invariant.
-- `outcomes(world)`, the progress made so far. A fix must still be able to make the same progress.
+- `guarantee(state)`, the reference invariant.
+- `outcomes(state)`, the progress made so far. A fix must still be able to make the same progress.
 
 Students' files are graded against this code, so don't change the behavior or the synonyms of a
 protocol that has been released. Add a new protocol instead.

@@ -117,16 +117,16 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    decisions = {node.decision for node in world.nodes}
-    is_unanimous = world["n2"].vote == world["n3"].vote == "yes"
+def guarantee(state: GlobalState) -> bool:
+    decisions = {node.decision for node in state.nodes}
+    is_unanimous = state["n2"].vote == state["n3"].vote == "yes"
     return "commit" not in decisions or (is_unanimous and "abort" not in decisions)
 
 
-def outcomes(world: GlobalState) -> set[str]:
-    votes = {f"{node.id} votes {node.vote}" for node in world.nodes if node.vote}
+def outcomes(state: GlobalState) -> set[str]:
+    votes = {f"{node.id} votes {node.vote}" for node in state.nodes if node.vote}
     return votes | {
         f"{node.id} decides to {node.decision}"
-        for node in world.nodes
+        for node in state.nodes
         if node.decision in ("commit", "abort")
     }

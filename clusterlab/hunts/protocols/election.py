@@ -112,14 +112,14 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    known = {(node.term, node.leader) for node in world.nodes if node.leader}
+def guarantee(state: GlobalState) -> bool:
+    known = {(node.term, node.leader) for node in state.nodes if node.leader}
     return len(known) == len(dict(known))
 
 
-def outcomes(world: GlobalState) -> set[str]:
+def outcomes(state: GlobalState) -> set[str]:
     return {
         f"{node.id} knows that {node.leader} won election {node.term}"
-        for node in world.nodes
+        for node in state.nodes
         if node.leader
     }

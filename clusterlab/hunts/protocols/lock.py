@@ -107,13 +107,13 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    return all(node.id == world["n1"].holder for node in world.nodes if node.stage == "holding")
+def guarantee(state: GlobalState) -> bool:
+    return all(node.id == state["n1"].holder for node in state.nodes if node.stage == "holding")
 
 
-def outcomes(world: GlobalState) -> set[str]:
+def outcomes(state: GlobalState) -> set[str]:
     return {
         f"{node.id} holds the lock for request {node.number}"
-        for node in world.nodes
+        for node in state.nodes
         if node.stage == "holding"
     }

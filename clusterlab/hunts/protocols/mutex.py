@@ -93,14 +93,14 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    return [node.stage for node in world.nodes].count("holding") <= 1
+def guarantee(state: GlobalState) -> bool:
+    return [node.stage for node in state.nodes].count("holding") <= 1
 
 
-def outcomes(world: GlobalState) -> set[str]:
-    waiting = {node.id for node in world.nodes if node.stage == "waiting"}
+def outcomes(state: GlobalState) -> set[str]:
+    waiting = {node.id for node in state.nodes if node.stage == "waiting"}
     return {
         f"{node.id} holds the lock" + " while another server waits" * bool(waiting)
-        for node in world.nodes
+        for node in state.nodes
         if node.stage == "holding"
     }

@@ -117,10 +117,10 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    values = {node.decided for node in world.nodes} - {""}
+def guarantee(state: GlobalState) -> bool:
+    values = {node.decided for node in state.nodes} - {""}
     return len(values) <= 1 and values <= {"n1", "n2"}
 
 
-def outcomes(world: GlobalState) -> set[str]:
-    return {f"{node.id} decides on {node.decided}" for node in world.nodes if node.decided}
+def outcomes(state: GlobalState) -> set[str]:
+    return {f"{node.id} decides on {node.decided}" for node in state.nodes if node.decided}

@@ -107,15 +107,15 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    on_majority = sorted(len(node.log) for node in world.nodes)[1]
+def guarantee(state: GlobalState) -> bool:
+    on_majority = sorted(len(node.log) for node in state.nodes)[1]
     return all(
         TEXT.startswith(node.log) and node.committed <= min(len(node.log), on_majority)
-        for node in world.nodes
+        for node in state.nodes
     )
 
 
-def outcomes(world: GlobalState) -> set[str]:
+def outcomes(state: GlobalState) -> set[str]:
     return {
-        f"{node.id} commits letter {n + 1}" for node in world.nodes for n in range(node.committed)
+        f"{node.id} commits letter {n + 1}" for node in state.nodes for n in range(node.committed)
     }

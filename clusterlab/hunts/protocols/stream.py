@@ -92,11 +92,11 @@ SYNONYMS = {
 }
 
 
-def guarantee(world: GlobalState) -> bool:
-    output = world["n2"].output
-    return TEXT.startswith(output) and len(output) >= world["n1"].base
+def guarantee(state: GlobalState) -> bool:
+    output = state["n2"].output
+    return TEXT.startswith(output) and len(output) >= state["n1"].base
 
 
-def outcomes(world: GlobalState) -> set[str]:
-    counts = {"n2 delivers": len(world["n2"].output), "n1 learns of": world["n1"].base}
+def outcomes(state: GlobalState) -> set[str]:
+    counts = {"n2 delivers": len(state["n2"].output), "n1 learns of": state["n1"].base}
     return {f"{who} letter {n + 1}" for who, count in counts.items() for n in range(count)}

@@ -5,7 +5,7 @@
 - `Traitor` sends only the messages that a person chooses. `be_the_traitor` uses it.
 
 None of them has the fields of the node that it replaces, and none records notes. Invariants that
-select nodes with `world.having(...)` therefore apply only to the honest nodes.
+select nodes with `state.having(...)` therefore apply only to the honest nodes.
 """
 
 from collections.abc import Collection, Iterable, Sequence

@@ -119,7 +119,7 @@ class _HuntChecker:
                         "It is too strict: a correct server violates it.", report
                     )
                 states += report.states
-            self._require_catches_bug(lambda world: is_satisfied("invariant", holds(world)))
+            self._require_catches_bug(lambda state: is_satisfied("invariant", holds(state)))
             if problem := sandbox.nondeterminism():
                 raise _WrongAnswerError(problem)
         return f"catches the bug, and holds in {states:,} states of the correct protocol"
@@ -128,9 +128,9 @@ class _HuntChecker:
         """Search for a run that violates the guarantee without ever violating the invariant."""
         report = search(
             self._buggy.server,
-            lambda world: self._buggy.guarantee(world) or not holds(world),
+            lambda state: self._buggy.guarantee(state) or not holds(state),
             self._exposing_model,
-            prune=lambda world: not holds(world),
+            prune=lambda state: not holds(state),
             states_max=BUGGY_STATES_MAX,
         )
         if report.property == GUARANTEE:
@@ -166,12 +166,12 @@ class _HuntChecker:
         """Check the guarantee in a model, and return the progress made in all of its runs."""
         seen: set[str] = set()
 
-        def holds(world: GlobalState) -> PredicateResult:
+        def holds(state: GlobalState) -> PredicateResult:
             for name, kind in self._correct.observed.items():
-                if any(type(getattr(node, name, None)) is not kind for node in world.nodes):
+                if any(type(getattr(node, name, None)) is not kind for node in state.nodes):
                     return f"`{name}` must stay a field of type {kind.__name__}."
-            seen.update(self._correct.outcomes(world))
-            return self._correct.guarantee(world) or "Your class violates the guarantee."
+            seen.update(self._correct.outcomes(state))
+            return self._correct.guarantee(state) or "Your class violates the guarantee."
 
         report = search(server, holds, model)
         if report.verdict == "violated":

@@ -74,7 +74,7 @@ def check_mixed_cluster(exercise: Exercise, answers: Mapping[str, Source]) -> di
 
         model, report = run_fuzzer(classes)
         if report.run is None:
-            never = ", ".join(report.never)
+            never = ", ".join(report.unreached)
             message = f"No fuzz run reached a state in which {never}." if never else ""
             covered = [*nodes, f"{len(SEEDS)} fuzz runs with random faults"]
             return {"passed": not message, "sentence": message, "covered": covered}

@@ -4,13 +4,13 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from clusterlab.fuzz.guided.seeds import branches_of
-from clusterlab.fuzz.run import SeedVerdict
+from clusterlab.fuzz.run import SeedResult
 from clusterlab.histories.verdict import pluralize
 
 LEADER_CHANGES = (1, 2, 3, 4)
 
 
-class Effort(NamedTuple):
+class SeedTotals(NamedTuple):
     """Totals over all seeds."""
 
     elections: int = 0
@@ -25,18 +25,17 @@ class Effort(NamedTuple):
     """The number of distinct abstract states and handler paths that those seeds reached."""
 
     @classmethod
-    def of(cls, verdicts: Sequence[SeedVerdict]) -> "Effort":
+    def of(cls, results: Sequence[SeedResult]) -> "SeedTotals":
         """Add up the results of the seeds."""
         return cls(
-            elections=sum(verdict.elections for verdict in verdicts),
+            elections=sum(result.elections for result in results),
             leader_changes=tuple(
-                sum(verdict.elections > changes for verdict in verdicts)
-                for changes in LEADER_CHANGES
+                sum(result.elections > changes for result in results) for changes in LEADER_CHANGES
             ),
-            restarts=sum(verdict.fired.get("restart", 0) for verdict in verdicts),
-            guided=sum(verdict.seed < 0 for verdict in verdicts),
-            branched=sum(bool(branches_of(verdict.seed)) for verdict in verdicts),
-            states=len({state for verdict in verdicts for state in verdict.states}),
+            restarts=sum(result.fault_counts.get("restart", 0) for result in results),
+            guided=sum(result.seed < 0 for result in results),
+            branched=sum(bool(branches_of(result.seed)) for result in results),
+            states=len({state for result in results for state in result.abstract_states}),
         )
 
     def lines(self) -> list[str]:
