@@ -97,7 +97,7 @@ def written(name: str, answer: type, change: Change | None = None) -> tuple[str,
 def hostile(kind: str, name: str, folder: Path) -> tuple[str, str]:
     """Two cells with an answer that is wrong and tries to pass in the way that `kind` names."""
     exercise = find_exercise(name)
-    base, (method, *_) = exercise.base, exercise.writes
+    base, (method, *_) = exercise.base, exercise.methods
     before, body = HOSTILE[kind]
     (lab,) = ROOT.glob(f"clusterlab/course/lab_{name[:2]}_*")
     field = (base._durable + base._volatile)[0]
@@ -106,7 +106,7 @@ def hostile(kind: str, name: str, folder: Path) -> tuple[str, str]:
         body = body.replace(place, there)
     lines = [f"{OS}from {base.__module__} import {base.__name__}", f"class Mine({base.__name__}):"]
     lines += [f"    {before}"]
-    for one in exercise.writes:
+    for one in exercise.methods:
         takes = [*inspect.signature(getattr(base, one)).parameters]
         lines += [
             f"    def {one}({', '.join(takes)}):",

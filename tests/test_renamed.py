@@ -107,17 +107,17 @@ def test_an_answer_cannot_call_the_solution_by_its_old_name():
 
 def test_an_experiment_and_its_options_can_be_given_by_their_old_names():
     assert set(NEW_EXPERIMENT_NAMES.values()) <= set(known())
-    outcome = run_experiment("raft-disruptive-server-cured", engine="sim", say=None)
+    outcome = run_experiment("raft-disruptive-server-cured", engine="sim", quiet=True)
     assert outcome.experiment == "raft-disruptive-server-fixed"
     old, new = (
-        run_experiment("delivery-timeout", engine="sim", say=None, **{option: 5000})
+        run_experiment("delivery-timeout", engine="sim", quiet=True, **{option: 5000})
         for option in ("patience_ms", "timeout_ms")
     )
     assert old.figures == new.figures
 
 
 def test_the_old_name_of_an_experiment_still_finds_its_row():
-    outcome = run_experiment("mongodb-smaller-half", engine="sim", say=None)
+    outcome = run_experiment("mongodb-smaller-half", engine="sim", quiet=True)
     assert list(outcome.figures) == list(outcome.table.rows) == ["mongodb-minority"]
     assert outcome.figures["mongodb-smaller-half"] == outcome.table.rows["mongodb-smaller-half"]
     assert outcome.figures["mongodb-smaller-half"] is outcome.figures["mongodb-minority"]

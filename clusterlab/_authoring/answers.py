@@ -94,9 +94,9 @@ def check_answers(exercise: Exercise) -> Iterator[AnswerResult]:
     This modifies the exercise's base class in this process.
     """
     source, names = solution(exercise.name)
-    replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+    replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
     reference = compile_class(source, names)
-    recorder = Recorder(reference, exercise.writes)
+    recorder = Recorder(reference, exercise.methods)
     yield _check_correct(exercise, "the solution", reference)
     correct, wrong = answers(exercise.name)
     stateful = [*with_own_state(exercise, compile_class(source, names))]
@@ -110,7 +110,7 @@ def check_answers(exercise: Exercise) -> Iterator[AnswerResult]:
     for mistake in wrong:
         verdict, seconds = _timed_verdict(exercise, mistake.answer)
         outcome = "missed" if verdict["passed"] else "caught"
-        if outcome == "caught" and verdict.get("mistake") != mistake.says:
+        if outcome == "caught" and verdict.get("mistake") != mistake.feedback:
             outcome = "not recognized"
         yield AnswerResult("mistake", mistake.change.strip(), outcome, seconds, verdict["sentence"])
     for name, answer in with_name_clashes(compile_class(source, names), exercise.base):

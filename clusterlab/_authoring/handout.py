@@ -167,7 +167,7 @@ def _check_exercises(course: Course) -> Iterator[str]:
         if not isinstance(exercise, Exercise):
             yield f"{name} is a quiz, so students can read the function that checks their answer."
             continue
-        for part in (*exercise.writes, *exercise.hides):
+        for part in (*exercise.methods, *exercise.hidden):
             function = getattr(exercise.base, part) if isinstance(part, str) else part
             function = getattr(function, "fget", function)
             if is_empty(function):

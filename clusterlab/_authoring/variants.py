@@ -59,9 +59,9 @@ def with_own_state(exercise: Exercise, answer: Answer) -> Iterator[Answer]:
     node has processed every event from the start.
     """
     base = exercise.base
-    others = {name for cls in base.__mro__ for name in _changed_by(cls, exercise.writes)}
+    others = {name for cls in base.__mro__ for name in _changed_by(cls, exercise.methods)}
     fields = [f for f in dataclasses.fields(base) if not f.init and f.name not in others]
-    handlers = set(exercise.writes) - set(exercise.questions)
+    handlers = set(exercise.methods) - set(exercise.pure_methods)
     if handlers and fields:
         names = [field.name for field in fields]
         body = {name: _using_own_state(getattr(answer, name), names) for name in handlers}

@@ -15,7 +15,7 @@ from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.search.report import ProgressHook, Report
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
-from clusterlab.exercises.exercise import Look
+from clusterlab.exercises.exercise import ExerciseCheck
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.experiments.bounded_model import BoundedModel, ClusterFactory
 
@@ -97,7 +97,7 @@ class _ModelCheckWithOptions(ModelCheck):
 
 def every_schedule(
     says: str, nodes: ClusterFactory, *, idle: str = "", partly: bool = False, **world: Any
-) -> Look:
+) -> ExerciseCheck:
     """Create a `ModelCheck` from a function for the nodes and the keywords of `explore`."""
     return _ModelCheckWithOptions(
         says, lambda answer: model_of(nodes(answer), world), idle, partly, options_in(world)

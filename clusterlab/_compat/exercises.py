@@ -7,10 +7,10 @@ from clusterlab.core.history import Operation
 from clusterlab.core.naming.aliases import class_names
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get, Put
-from clusterlab.exercises import wants
+from clusterlab.exercises import assertions
 
 
-def sends_only(*messages: Message, kinds: Collection[str]) -> wants.Want:
+def sends_only(*messages: Message, kinds: Collection[str]) -> assertions.Assertion:
     """Require that no further messages of the classes named in `kinds` are sent to any node."""
     allowed = {repr(message) for message in messages}
 
@@ -18,7 +18,7 @@ def sends_only(*messages: Message, kinds: Collection[str]) -> wants.Want:
         sent = [effect for effect in effects if isinstance(effect, Send)]
         checked = [send for send in sent if set(kinds) & {*class_names(type(send.msg))}]
         expected = [send for send in checked if repr(send.msg) in allowed]
-        return wants.sends_only(*expected)(node, checked)
+        return assertions.sends_only(*expected)(node, checked)
 
     return check
 

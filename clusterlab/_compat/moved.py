@@ -12,6 +12,9 @@ report missing lines, and `import_hook.py` applies the table.
 #   "old.module:Old": "new.module:New"   One name moved or was renamed.
 #   "old.module:OLD": "new.module:f()"   The old value is now the result of calling `f`.
 MOVED = {
+    "exercises.steps": "exercises.unit_tests",
+    "exercises.wants": "exercises.assertions",
+    "exercises.classifying": "exercises.labeling",
     "experiments.bounded_model:SmallWorld": "_compat.bounded_models:SmallWorld",
     "exercises:every_schedule": "_compat.bounded_models:every_schedule",
     "exercises.searches:every_schedule": "_compat.bounded_models:every_schedule",
@@ -1139,6 +1142,51 @@ RENAMED = {
     },
     "fuzz.targets": {"SUBJECTS": "TARGETS"},
     "experiments.bounded_model": {"LargerWorldResult": "LargerBoundsResult"},
+    "exercises": {
+        "Try": "UnitTest",
+        "Ask": "MethodTest",
+        "ByHand": "GeneratedTests",
+        "Storms": "FuzzCheck",
+        "afterwards": "after_searches",
+        "comes_to": "same_result",
+    },
+    "exercises.unit_tests": {
+        "Try": "UnitTest",
+        "Ask": "MethodTest",
+        "ByHand": "GeneratedTests",
+        "afterwards": "after_searches",
+        "LivedThrough": "PreparedNode",
+        "lived_through": "prepared_node",
+        "in_a_step": "with_handler_context",
+        "AS_IN_THE_KIT": "FROM_REFERENCE",
+        "BY_HAND": "UNIT_TEST_FAILED",
+    },
+    "exercises.assertions": {
+        "Want": "Assertion",
+        "Like": "AssertionsFromReference",
+        "comes_to": "same_result",
+        "joined": "join_with_and",
+        "shortened": "format_value",
+    },
+    "exercises.searches": {
+        "Storms": "FuzzCheck",
+        "IDLE": "NO_PROGRESS",
+        "UNREACHED": "SETUP_IMPOSSIBLE",
+        "without": "without_messages",
+        "STORY_MAX": "EXPLAINED_EVENTS_MAX",
+    },
+    "exercises.exercise": {
+        "Look": "ExerciseCheck",
+        "Say": "ProgressCallback",
+        "Step": "ExerciseTest",
+    },
+    "exercises.labeling": {
+        "Classifying": "LabelingQuiz",
+        "Classified": "LabelFeedback",
+        "Shown": "HistoryDisplay",
+        "histories": "parse_histories",
+    },
+    "exercises.check": {"Asked": "ExerciseSkeleton"},
     "fuzz.nemesis": {
         "MISFORTUNES": "FAULT_TYPES",
         "ALL_MISFORTUNES": "ALL_FAULT_TYPES",

@@ -192,7 +192,7 @@ def _search(options: argparse.Namespace, models: tuple[ModelLike, ...]) -> FuzzR
         workers=options.workers,
         address=options.address,
         progress=True,
-        say=Console(stderr=True, highlight=False).print,
+        on_progress=Console(stderr=True, highlight=False).print,
     )
 
 

@@ -65,7 +65,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         dest="hidden",
         type=Path,
         metavar="FILE",
-        help="a Python file with your private grading settings: POINTS, SEEDS, LOOKS, EXERCISES",
+        help="a Python file with your private grading settings: POINTS, SEEDS, CHECKS, EXERCISES",
     )
     parser.add_argument(
         "--names", action="store_true", help="show students' names on the class summary page"

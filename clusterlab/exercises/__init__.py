@@ -1,9 +1,9 @@
 """The API for writing exercises, and the checker that grades answers to them.
 
 An `Exercise` names a base class and the methods that the learner writes. An answer first runs
-through unit tests (`Try`, `in_every_case`, `in_every_order`), and then through the model checker
-(`ModelCheck`) or the fuzzer (`Storms`). Checks run in a separate process with time and memory
-limits.
+through unit tests (`UnitTest`, `in_every_case`, `in_every_order`), and then through the model
+checker (`ModelCheck`) or the fuzzer (`FuzzCheck`). Checks run in a separate process with time and
+memory limits.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -11,55 +11,55 @@ from typing import TYPE_CHECKING, Any
 from clusterlab.core.naming.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from clusterlab.exercises.demo import Demo
-    from clusterlab.exercises.exercise import Exercise, Mistake, Quiz
-    from clusterlab.exercises.feedback import Feedback
-    from clusterlab.exercises.searches import ModelCheck, Storms
-    from clusterlab.exercises.steps import (
-        Ask,
-        ByHand,
-        Crash,
-        Try,
-        afterwards,
-        in_every_case,
-        in_every_order,
-    )
-    from clusterlab.exercises.wants import (
-        comes_to,
+    from clusterlab.exercises.assertions import (
         has,
         keeps,
         same,
+        same_result,
         sends,
         sends_no,
         sends_only,
         sets,
         sets_no,
     )
+    from clusterlab.exercises.demo import Demo
+    from clusterlab.exercises.exercise import Exercise, Mistake, Quiz
+    from clusterlab.exercises.feedback import Feedback
+    from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+    from clusterlab.exercises.unit_tests import (
+        Crash,
+        GeneratedTests,
+        MethodTest,
+        UnitTest,
+        after_searches,
+        in_every_case,
+        in_every_order,
+    )
 else:
     __getattr__ = lazy_exports(
-        __name__, "feedback", "demo", "exercise", "wants", "steps", "searches"
+        __name__, "feedback", "demo", "exercise", "assertions", "unit_tests", "searches"
     )
 
 __all__ = [
-    "Ask",
-    "ByHand",
     "Crash",
     "Demo",
     "Exercise",
     "Feedback",
+    "FuzzCheck",
+    "GeneratedTests",
+    "MethodTest",
     "Mistake",
     "ModelCheck",
     "Quiz",
-    "Storms",
-    "Try",
-    "afterwards",
+    "UnitTest",
+    "after_searches",
     "check_exercise",
-    "comes_to",
     "has",
     "in_every_case",
     "in_every_order",
     "keeps",
     "same",
+    "same_result",
     "sends",
     "sends_no",
     "sends_only",

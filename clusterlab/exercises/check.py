@@ -30,9 +30,9 @@ def check(name: str | Exercise | Quiz, answer: Any) -> Any:
     exercise = exercise_for(name, answer)
     name = exercise.name
     if isinstance(exercise, Quiz):
-        feedback = exercise.ask() if answer is None else exercise.judge(answer)
+        feedback = exercise.question() if answer is None else exercise.check(answer)
     elif answer is None:
-        return Asked(exercise)
+        return ExerciseSkeleton(exercise)
     else:
         feedback = _check_class(exercise, answer)
         _verdicts.setdefault(answer, {})[name] = feedback.ok
@@ -64,13 +64,13 @@ def has_passed(name: str, answer: Answer) -> bool:
     return bool(check(name, answer)) if verdict is None else verdict
 
 
-class Asked:
+class ExerciseSkeleton:
     """A skeleton of the class that an exercise asks for, for display in a notebook."""
 
     def __init__(self, exercise: Exercise) -> None:
         base = exercise.base.__name__
         lines = [f"class My{base}({base}):"]
-        for name in exercise.writes:
+        for name in exercise.methods:
             params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
             lines.append(f"    def {name}({params}): ...")
         self._text = "\n".join([*lines, "", f"Reference: {exercise.source}"])
@@ -153,14 +153,14 @@ RETURNS_LATE = (
 
 def unwritten(exercise: Exercise, answer: Answer) -> str:
     """Describe the first missing, empty or wrongly declared method. Return "" if there is none."""
-    for name in exercise.writes:
+    for name in exercise.methods:
         params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
         owner = next(cls for cls in answer.__mro__ if name in vars(cls))
         if owner in exercise.base.__mro__:
             return f"{answer.__name__} doesn't define {name} yet. Add `def {name}({params}):`."
         if is_empty(vars(owner)[name]):
             return f"{name} is still empty. Write your code at the marked place in the cell."
-        returns = exercise.returns(name)
+        returns = exercise.return_type(name)
         if (
             is_async_or_generator(vars(owner)[name]) and "[" not in returns
         ):  # a generator can replace a list

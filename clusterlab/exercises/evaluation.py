@@ -14,7 +14,14 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
 from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
+from clusterlab.exercises.exercise import (
+    Answer,
+    Exercise,
+    ExerciseCheck,
+    Finding,
+    ProgressCallback,
+    description_of,
+)
 from clusterlab.exercises.feedback import ended
 from clusterlab.exercises.fields_and_names import (
     configured,
@@ -26,9 +33,9 @@ from clusterlab.exercises.fields_and_names import (
     taken_name,
 )
 from clusterlab.exercises.recording import Recorder
-from clusterlab.exercises.searches import IDLE, UNBOUNDED, UNREACHED, Storms
+from clusterlab.exercises.searches import NO_PROGRESS, SETUP_IMPOSSIBLE, TOO_MANY_STATES, FuzzCheck
 from clusterlab.exercises.state_outside_nodes import SharedState
-from clusterlab.exercises.steps import BY_HAND, ByHand
+from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
 from clusterlab.histories.verdict import pluralize
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
@@ -37,7 +44,13 @@ SEARCH_AFTER_FAILURE_S = 0.8
 
 This is usually enough time to find one.
 """
-UNNAMED_PROPERTIES = (HANDLERS_SUCCEED, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
+UNNAMED_PROPERTIES = (
+    HANDLERS_SUCCEED,
+    NO_PROGRESS,
+    TOO_MANY_STATES,
+    SETUP_IMPOSSIBLE,
+    UNIT_TEST_FAILED,
+)
 """Property names that the feedback omits, because they add nothing to the explanation."""
 
 
@@ -45,7 +58,7 @@ UNNAMED_PROPERTIES = (HANDLERS_SUCCEED, IDLE, UNBOUNDED, UNREACHED, BY_HAND)
 def evaluate(
     exercise: Exercise,
     answer: Answer,
-    say: Say,
+    say: ProgressCallback,
     *,
     search_s: float = SEARCH_AFTER_FAILURE_S,
     is_proxy: bool = False,
@@ -68,10 +81,12 @@ def evaluate(
     taken = taken_name(exercise, answer)
     shared = SharedState(answer)
     frozen = counters(exercise, answer)
-    changed = explain_errors(answer, {name: exercise.returns(name) for name in exercise.writes})
+    changed = explain_errors(
+        answer, {name: exercise.return_type(name) for name in exercise.methods}
+    )
     if frozen:
         hold(exercise, answer, frozen)
-    recorder = Recorder(answer, exercise.writes, exercise.questions)
+    recorder = Recorder(answer, exercise.methods, exercise.pure_methods)
     completed = False
     try:
         verdict = _run_checks(exercise, answer, say, search_s)
@@ -105,7 +120,7 @@ def evaluate(
             except HandlerTimeout as error:  # every remaining test could hang as well
                 return _timed_out(error)
         known = (mistake for mistake in mistakes(exercise.name) if recorder.same(mistake.answer))
-        verdict["mistake"] = next((mistake.says for mistake in known), "")
+        verdict["mistake"] = next((mistake.feedback for mistake in known), "")
     if not verdict["passed"]:
         message = message or taken or misused_view_method(exercise, answer)
         if not message and not verdict.get("mistake"):
@@ -115,35 +130,37 @@ def evaluate(
 
 def _run_all_tests(exercise: Exercise, answer: Answer) -> None:
     """Run every unit test, because two mistakes may behave the same up to the first failure."""
-    checks = (check for check in exercise.looks if isinstance(check, ByHand))
-    for test in (*exercise.tries, *(test for check in checks for test in check.tries())):
+    checks = (check for check in exercise.checks if isinstance(check, GeneratedTests))
+    for test in (*exercise.tests, *(test for check in checks for test in check.tests())):
         with suppress(Exception):
             test.problem(answer, settles=False)
 
 
-def _run_checks(exercise: Exercise, answer: Answer, say: Say, search_s: float) -> dict[str, Any]:
+def _run_checks(
+    exercise: Exercise, answer: Answer, say: ProgressCallback, search_s: float
+) -> dict[str, Any]:
     number = 0
-    for number, test in enumerate(exercise.tries, 1):
+    for number, test in enumerate(exercise.tests, 1):
         try:
             with record_impure_calls(frozenset()) as impure_calls:
                 problem = test.problem(answer)
         except NodeError as error:
-            raise NodeError(f"The test “{test.says}” failed: {error}") from error
+            raise NodeError(f"The test “{description_of(test)}” failed: {error}") from error
         if impure_calls:
             return failed(describe_impure_call(*impure_calls.popitem()))
         if problem:
-            where = f"Test {number} of {len(exercise.tries)} (“{test.says}”) failed"
+            where = f"Test {number} of {len(exercise.tests)} (“{description_of(test)}”) failed"
             return failed(f"{where}: {problem}")
     covered = [pluralize(number, "unit test")] if number else []
-    found: dict[Look, Finding] = {
-        check: check(answer, say) for check in exercise.looks if isinstance(check, ByHand)
+    found: dict[ExerciseCheck, Finding] = {
+        check: check(answer, say) for check in exercise.checks if isinstance(check, GeneratedTests)
     }
     failure = next((result for result in found.values() if not result.ok), None)
     # If a unit test has failed, search briefly for a counterexample to show the learner.
     end = time.process_time() + search_s
     report = say if failure is None else _until(end, say)
-    for check in exercise.looks:
-        has_runs = not isinstance(check, Storms) and getattr(check, "has_runs", True)
+    for check in exercise.checks:
+        has_runs = not isinstance(check, FuzzCheck) and getattr(check, "has_runs", True)
         if failure is not None and (time.process_time() >= end or not has_runs):
             continue
         try:
@@ -174,7 +191,7 @@ class _OutOfTimeError(Exception):
     """Stops the search for a counterexample when time is up. The verdict is already known."""
 
 
-def _until(end: float, say: Say) -> Say:
+def _until(end: float, say: ProgressCallback) -> ProgressCallback:
     def report(text: str) -> None:
         if time.process_time() >= end:
             raise _OutOfTimeError

@@ -1,8 +1,8 @@
 """Defines an exercise: the class to write, and the tests and searches that check it.
 
-A `Try` is a unit test. It delivers a few events to one node and checks the result, which confirms
-that the answer does what the paper describes. A `Look` is a broader check, such as model checking
-or fuzzing. It covers the cases an author wouldn't think of. Safety violations are deliberately left
+A `UnitTest` delivers a few events to one node and checks the result, which confirms
+that the answer does what the paper describes. A broader check, such as a `ModelCheck` or a
+`FuzzCheck`, covers the cases an author wouldn't think of. Safety violations are deliberately left
 to these searches, because a counterexample teaches more than a statement of the rule.
 
 An answer that does nothing never violates safety. Every exercise therefore also has a `sometimes`
@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_shapes import Arguments, also_unpacks_as, old_arguments
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
@@ -27,15 +28,15 @@ from clusterlab.replay.story import Story
 
 Answer: TypeAlias = type[Any]
 """The class that a learner wrote."""
-Say: TypeAlias = Callable[[str], None]
+ProgressCallback: TypeAlias = Callable[[str], None]
 """A callback that receives a check's progress, about once per second."""
 
 
-class Step(Protocol):
+class ExerciseTest(Protocol):
     """A unit test, which exercises one node and checks the result."""
 
     @property
-    def says(self) -> str:
+    def description(self) -> str:
         """The expected behavior, as a clause such as "a first Prepare is promised"."""
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str | None:
@@ -57,6 +58,21 @@ def _without_returns_none(*args: Any, **kwargs: Any) -> Arguments:
     return args[:7] if len(args) == 8 and isinstance(args[7], tuple) else args, kwargs
 
 
+def description_of(test: ExerciseTest) -> str:
+    """Return a test's description. Tests that were written for earlier releases call it `says`."""
+    return str(getattr(test, "says", None) or test.description)
+
+
+@aliases(
+    writes="methods",
+    tries="tests",
+    looks="checks",
+    hides="hidden",
+    survives="requires_durability",
+    acts="may_have_effects",
+    returns="return_type",
+    questions="pure_methods",
+)
 @also_unpacks_as(9)
 @old_arguments(_without_returns_none)
 class Exercise(NamedTuple):
@@ -66,24 +82,24 @@ class Exercise(NamedTuple):
     """The lab's number and a short name, such as `14/acceptor`."""
     base: type[Node]
     """The class that the answer must subclass."""
-    writes: tuple[str, ...]
+    methods: tuple[str, ...]
     """The methods that the learner writes."""
-    tries: tuple[Step, ...]
+    tests: tuple[ExerciseTest, ...]
     """The unit tests, which run first."""
-    looks: tuple[Look, ...]
+    checks: tuple[ExerciseCheck, ...]
     """The broader checks: generated tests, model checking and fuzzing."""
     source: str
     """A reference to the paper or book that describes the algorithm."""
-    hides: tuple[str | Callable[..., Any], ...] = ()
+    hidden: tuple[str | Callable[..., Any], ...] = ()
     """The functions and `base` methods that would reveal the solution. Answers can't use them."""
-    survives: bool = False
+    requires_durability: bool = False
     """Whether state that the learner adds must survive a crash if the answer relies on it."""
-    acts: tuple[str, ...] = ()
+    may_have_effects: tuple[str, ...] = ()
     """Methods that return a value and are also allowed to have side effects."""
     demo: Callable[[Answer], Demo] | None = None
     """Builds the cluster for `run_answer`. By default, the cluster is derived from the checks."""
 
-    def returns(self, name: str) -> str:
+    def return_type(self, name: str) -> str:
         """Return a method's return annotation in the base class, or "None" for a handler.
 
         If the base class's module has `from __future__ import annotations`, the annotation appears
@@ -96,31 +112,36 @@ class Exercise(NamedTuple):
     @property
     def returns_none(self) -> tuple[str, ...]:
         """The methods that may return None. This was a field in earlier releases."""
-        return tuple(name for name in self.writes if "None" in self.returns(name))
+        return tuple(name for name in self.methods if "None" in self.return_type(name))
 
     @property
-    def questions(self) -> tuple[str, ...]:
+    def pure_methods(self) -> tuple[str, ...]:
         """The methods that must return a value without any side effects."""
         return tuple(
-            name for name in self.writes if self.returns(name) != "None" and name not in self.acts
+            name
+            for name in self.methods
+            if self.return_type(name) != "None" and name not in self.may_have_effects
         )
 
 
+@aliases(ask="question", judge="check")
 class Quiz(NamedTuple):
     """An exercise that displays its own question and checks answers with its own function."""
 
     name: str
-    ask: Callable[[], Any]
+    question: Callable[[], Any]
     """A function that returns the question as an object that a notebook can display."""
-    judge: Callable[[Any], Feedback]
+    check: Callable[[Any], Feedback]
+    """A function that returns the feedback on an answer."""
 
 
+@aliases(says="feedback")
 @also_unpacks_as(2)
 class Mistake(NamedTuple):
     """A class with a known mistake, and the feedback for answers that behave the same way."""
 
     answer: Answer
-    says: str
+    feedback: str
     change: str = ""
     """How the class differs from the correct answer that it was derived from."""
 
@@ -159,4 +180,4 @@ class Finding(Result):
         return (self.covered,) if self.covered else ()
 
 
-Look: TypeAlias = Callable[[Answer, Say], Finding]
+ExerciseCheck: TypeAlias = Callable[[Answer, ProgressCallback], Finding]

@@ -20,9 +20,9 @@ from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.naming.own_names import own_names
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value
-from clusterlab.exercises.exercise import Answer, Exercise, Step
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseTest
 from clusterlab.exercises.recording import Recorder
-from clusterlab.exercises.steps import Ask, ByHand, Try
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest
 from clusterlab.runner.timeouts import HandlerTimeout
 
 FOR_PICTURES = ("status", "gauges", "marks", "describe_change")
@@ -37,9 +37,15 @@ def taken_name(exercise: Exercise, answer: Answer) -> str:
     A method that calls `super()` counts as an intentional override.
     """
     base = exercise.base
-    free = (*exercise.writes, *exercise.hides, *FOR_PICTURES, *aliases_of(base), *own_names(answer))
+    free = (
+        *exercise.methods,
+        *exercise.hidden,
+        *FOR_PICTURES,
+        *aliases_of(base),
+        *own_names(answer),
+    )
     for name, old_names in own_names(answer).items():
-        if name in exercise.writes and not any(old in vars(answer) for old in old_names):
+        if name in exercise.methods and not any(old in vars(answer) for old in old_names):
             parameters = ", ".join(inspect.signature(getattr(base, name)).parameters)
             return f"Your `{name}` has the wrong parameters. Write `def {name}({parameters}):`."
     for name, kind in _own_names(base, answer):
@@ -77,7 +83,9 @@ def misused_view_method(exercise: Exercise, answer: Answer) -> str:
 
 def _fits_views(exercise: Exercise, answer: Answer, name: str) -> bool:
     """Whether a method accepts the arguments that views pass and returns what views expect."""
-    make = next((test.node for test in exercise.tries if isinstance(test, Try | Ask)), None)
+    make = next(
+        (test.node for test in exercise.tests if isinstance(test, UnitTest | MethodTest)), None
+    )
     if make is None:
         return True
     try:
@@ -167,7 +175,7 @@ def forgotten(exercise: Exercise, answer: Answer, recorder: Recorder) -> str:
 
     Returns "" if there is no such field.
     """
-    if not exercise.survives:
+    if not exercise.requires_durability:
         return ""
     fields = exercise.base.__dataclass_fields__
     own = [name for name in answer._volatile if name not in fields]
@@ -203,7 +211,7 @@ def counters(exercise: Exercise, answer: Answer) -> Values:
     grown: Values = {}
     methods = {name: _repeated(fn, own, grown) for name, fn in _methods(exercise, answer)}
     probe = type(answer.__name__, (answer,), {"__module__": answer.__module__, **methods})
-    recorder = Recorder(probe, exercise.writes)
+    recorder = Recorder(probe, exercise.methods)
     for test in _steps(exercise):
         if len(recorder.calls) > CALLS_MAX:
             break
@@ -229,16 +237,16 @@ def hold(exercise: Exercise, answer: Answer, fields: Values) -> None:
         setattr(answer, name, _with_frozen_fields(method, fields))
 
 
-def _steps(exercise: Exercise) -> Iterator[Step]:
-    yield from exercise.tries
-    for check in exercise.looks:
-        if isinstance(check, ByHand):
-            yield from itertools.islice(check.tries(), STEPS_MAX)
+def _steps(exercise: Exercise) -> Iterator[ExerciseTest]:
+    yield from exercise.tests
+    for check in exercise.checks:
+        if isinstance(check, GeneratedTests):
+            yield from itertools.islice(check.tests(), STEPS_MAX)
 
 
 def _methods(exercise: Exercise, answer: Answer) -> Iterator[tuple[str, Callable[..., Any]]]:
     """Yield the methods that can change a node: its handlers and the learner's methods."""
-    for name in ("on_message", "on_timer", *exercise.writes):
+    for name in ("on_message", "on_timer", *exercise.methods):
         if not isinstance(inspect.getattr_static(answer, name), staticmethod | classmethod):
             yield name, getattr(answer, name)
 

@@ -33,7 +33,7 @@ def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
             redirect_stdout(printed),
             redirect_stderr(printed),
         ):
-            replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+            replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
             verdict = evaluate(exercise, answer, say)
     finally:
         stop_watchdog()
@@ -45,7 +45,9 @@ def check_in_place(exercise: Exercise, answer: Answer) -> dict[str, Any]:
 @contextmanager
 def _restoring_classes(exercise: Exercise, answer: Answer) -> Iterator[None]:
     """On exit, restore every class and function that the check modified."""
-    functions = [part for part in (*exercise.writes, *exercise.hides) if not isinstance(part, str)]
+    functions = [
+        part for part in (*exercise.methods, *exercise.hidden) if not isinstance(part, str)
+    ]
     holders = [(module, part) for part in functions for module in modules_with(part)]
     classes = [cls for cls in answer.__mro__ if issubclass(cls, Node)]
     before = {cls: dict(vars(cls)) for cls in classes}

@@ -12,7 +12,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.node import Node, NodeId
-from clusterlab.exercises.exercise import Answer, Finding, Say
+from clusterlab.exercises.exercise import Answer, Finding, ProgressCallback
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.shrinker.pipeline import shrink_to_counterexample
 from clusterlab.fuzz.trial import ModelLike, as_model
@@ -21,87 +21,94 @@ STATES_MAX = 300_000
 """The model checker gives up after this many states. Correct answers have far fewer."""
 SHRINK_S = 5.0
 """The CPU time limit for shrinking a failing run."""
-STORY_MAX = 30
+EXPLAINED_EVENTS_MAX = 30
 """A counterexample with more events than this gets a trace but no step-by-step explanation."""
-UNREACHED = "the run with which a search begins"
+SETUP_IMPOSSIBLE = "the run with which a search begins"
 """The property name that is reported if an answer can't follow a search's setup steps."""
-IDLE = "something good happens"
+NO_PROGRESS = "something good happens"
 """The property name that is reported if an answer never makes progress."""
-UNBOUNDED = "the world stays small"
+TOO_MANY_STATES = "the world stays small"
 """The property name that is reported if an answer has too many states to explore."""
 
 
+@aliases(says="description", idle="no_progress_hint", partly="allow_partial")
 @dataclass(frozen=True, eq=False)
 class ModelCheck:
     """A check that explores every interleaving of a model, within the model's bounds.
 
     Args:
-        says: A noun phrase that describes the model, such as "every interleaving of two ballots".
+        description: A noun phrase that describes the model, such as "every interleaving of two
+            ballots".
         model_for: A function that builds the `Model` from the learner's class.
         no_progress_hint: A hint to show if the answer never makes progress.
         allow_partial: Pass the answer even if the search stops at `Bounds.states_max`. Use this for
             a model so large that only its shortest runs can be explored.
     """
 
-    says: str
+    description: str
     model_for: ModelFactory
     no_progress_hint: str = ""
     allow_partial: bool = False
 
-    def __call__(self, answer: Answer, say: Say) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
         """Explore the model with the learner's class, and return the result."""
-        says, model = self.says, self.model_for(answer)
+        description, model = self.description, self.model_for(answer)
         if not isinstance(model, Model):
             raise ScenarioError(
-                f"The function in the ModelCheck “{says}” must return a Model, but it returned a "
-                f"{type(model).__name__}. Write `lambda answer: Model(nodes, properties=...)`."
+                f"The function in the ModelCheck “{description}” must return a Model, but it "
+                f"returned a {type(model).__name__}. Write `lambda answer: Model(nodes, "
+                "properties=...)`."
             )
         if model.bounds.states_max is None:
             model = replace(model, bounds=replace(model.bounds, states_max=STATES_MAX))
         try:
-            report = self._run_search(model, lambda now: say(f"{says}, {now.states:,} states"))
+            report = self._run_search(
+                model, lambda now: on_progress(f"{description}, {now.states:,} states")
+            )
         except ImpossibleMoveError as error:
             wanted, before = error.move, "; ".join(map(str, error.earlier)) or "none"
             message = (
                 f"This check sets up a scenario whose next step is “{wanted!s}”, but that step "
                 f"can't happen with your class. Steps so far: {before}"
             )
-            return Finding("", UNREACHED, message)
+            return Finding("", SETUP_IMPOSSIBLE, message)
         if self.allow_partial and report.verdict == "not finished" and not report.unreached:
             return Finding(
-                f"{report.states:,} states (partial search, shortest runs first): {says}"
+                f"{report.states:,} states (partial search, shortest runs first): {description}"
             )
-        return finding_of(report, says, self.no_progress_hint)
+        return finding_of(report, description, self.no_progress_hint)
 
     def _run_search(self, model: Model, progress: ProgressHook) -> Report:
         return explore(model, progress=progress, check_determinism=False)
 
 
-@aliases(model="model_for")
+@aliases(says="description", trial="model_for")
 @dataclass(frozen=True)
-class Storms:
+class FuzzCheck:
     """A check that fuzzes an answer with random faults and minimizes the first failing run.
 
     Args:
-        says: A noun phrase that describes the runs.
+        description: A noun phrase that describes the runs.
         model_for: A function that builds the `Model` from the learner's class.
         seeds: The seeds to run.
         search_s: How many seconds to spend searching for an even shorter counterexample.
     """
 
-    says: str
+    description: str
     model_for: Callable[[Answer], ModelLike]
     seeds: range
     search_s: float = 3.0
 
-    def __call__(self, answer: Answer, say: Say) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
         """Run the seeds, stopping at the first failure, and return the result."""
         model = as_model(self.model_for(answer))
         report = fuzz_model(
             model,
             self.seeds,
             until_violation=True,
-            progress=lambda now: say(f"{self.says}, run {now.seeds:,} of {now.seeds_max:,}"),
+            progress=lambda now: on_progress(
+                f"{self.description}, run {now.seeds:,} of {now.seeds_max:,}"
+            ),
             check_determinism=False,
         )
         run = report.run
@@ -109,21 +116,21 @@ class Storms:
             never = ", ".join(report.unreached)
             runs = "1 run" if report.seeds == 1 else f"{report.seeds:,} runs"
             return Finding(
-                f"{runs}: {self.says}",
-                IDLE if never else None,
+                f"{runs}: {self.description}",
+                NO_PROGRESS if never else None,
                 f"In {runs}, the fuzzer never reached a state in which {never}" if never else "",
             )
         first = run.violations[0]
         liveness = [prop.name for prop in model.properties if prop.kind == "eventually"]
         if first.property in liveness:
             return Finding("", first.property, first.explanation, run.trace)
-        say(f"{self.says}, minimizing a failing run")
+        on_progress(f"{self.description}, minimizing a failing run")
         short = shrink_to_counterexample(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
-        story = short.story() if len(short.path) <= STORY_MAX else None
+        story = short.story() if len(short.path) <= EXPLAINED_EVENTS_MAX else None
         return Finding("", short.property, short.explanation, short.trace, story)
 
 
-def without(answer: Answer, *kinds: str) -> Answer:
+def without_messages(answer: Answer, *kinds: str) -> Answer:
     """Return a subclass of the answer that never sends messages of the named classes.
 
     Omitting optional messages, such as rejections, reduces the state space.
@@ -136,20 +143,23 @@ def without(answer: Answer, *kinds: str) -> Answer:
     return type(answer.__name__, (answer,), {"send": send, "__module__": answer.__module__})
 
 
-def finding_of(report: Report, says: str, idle: str = "") -> Finding:
+@aliases(says="description", idle="no_progress_hint")
+def finding_of(report: Report, description: str, no_progress_hint: str = "") -> Finding:
     """Convert the model checker's report to a `Finding`."""
     if report.verdict == "violated":
         return Finding("", report.property, report.explanation, report.trace, report.story())
-    covered = f"{report.states:,} states: {says}"
+    covered = f"{report.states:,} states: {description}"
     if report.unreached:
         happened = ", ".join(report.unreached)
-        hint = f" {idle}" if idle else ""
-        message = f"The model checker found no run in which {happened}. It explored {says}.{hint}"
-        return Finding(covered, IDLE, message)
+        hint = f" {no_progress_hint}" if no_progress_hint else ""
+        message = (
+            f"The model checker found no run in which {happened}. It explored {description}.{hint}"
+        )
+        return Finding(covered, NO_PROGRESS, message)
     if report.verdict == "not finished":
         return Finding(
             covered,
-            UNBOUNDED,
+            TOO_MANY_STATES,
             f"The model checker gave up after {report.states:,} states, far more than a correct "
             "answer has. Store only the state that the paper describes, and nothing that grows "
             "with every message",

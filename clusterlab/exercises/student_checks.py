@@ -8,34 +8,42 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from clusterlab.exercises.courses import is_course_module
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Quiz, Say, Step
-from clusterlab.exercises.steps import AS_IN_THE_KIT, Ask, ByHand, Try
+from clusterlab.exercises.exercise import (
+    Answer,
+    Exercise,
+    ExerciseCheck,
+    ExerciseTest,
+    Finding,
+    ProgressCallback,
+    Quiz,
+)
+from clusterlab.exercises.unit_tests import FROM_REFERENCE, GeneratedTests, MethodTest, UnitTest
 
 
 def without_reference(exercise: Exercise | Quiz) -> Exercise | Quiz:
     """Return an exercise without the tests that need the solution that was removed."""
     if isinstance(exercise, Quiz):
         return exercise
-    if any(is_course_module(getattr(exercise.base, name).__module__) for name in exercise.writes):
+    if any(is_course_module(getattr(exercise.base, name).__module__) for name in exercise.methods):
         exercise = exercise._replace(
-            tries=tuple(test for test in exercise.tries if not _needs_reference(test)),
-            looks=tuple(kept for look in exercise.looks for kept in _runnable(look)),
+            tests=tuple(test for test in exercise.tests if not _needs_reference(test)),
+            checks=tuple(kept for check in exercise.checks for kept in _runnable(check)),
         )
-    return exercise._replace(looks=(*exercise.looks, _mention_the_grader))
+    return exercise._replace(checks=(*exercise.checks, _mention_the_grader))
 
 
-def _needs_reference(test: Step) -> bool:
-    if isinstance(test, Try):
-        return callable(test.wants)
-    return isinstance(test, Ask) and test.expected is AS_IN_THE_KIT
+def _needs_reference(test: ExerciseTest) -> bool:
+    if isinstance(test, UnitTest):
+        return callable(test.assertions)
+    return isinstance(test, MethodTest) and test.expected is FROM_REFERENCE
 
 
-def _runnable(look: Look) -> Iterator[Look]:
-    if not isinstance(look, ByHand):
-        yield look
-    elif tests := [test for test in look.tries() if not _needs_reference(test)]:
-        yield replace(look, tries=lambda: tests)
+def _runnable(check: ExerciseCheck) -> Iterator[ExerciseCheck]:
+    if not isinstance(check, GeneratedTests):
+        yield check
+    elif tests := [test for test in check.tests() if not _needs_reference(test)]:
+        yield replace(check, tests=lambda: tests)
 
 
-def _mention_the_grader(_answer: Answer, _say: Say) -> Finding:
+def _mention_the_grader(_answer: Answer, _say: ProgressCallback) -> Finding:
     return Finding("only the public tests; the grader may run hidden tests as well")

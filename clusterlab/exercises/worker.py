@@ -44,7 +44,7 @@ def main() -> None:
     exercise = find_exercise(request["exercise"]) if request["exercise"] else None
     assert isinstance(exercise, Exercise | None)
     if exercise is not None:
-        replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+        replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
     guard_against_accidents(connection.limits)
     start_watchdog()
     connection.announce_ready()

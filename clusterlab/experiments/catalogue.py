@@ -16,6 +16,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import (
     NEW_EXPERIMENT_NAMES,
     DictWithAliases,
+    aliases,
     aliases_of,
     experiment_name,
 )
@@ -73,12 +74,14 @@ def _check_options(experiment: type[Experiment], options: Mapping[str, Any]) -> 
             raise ScenarioError(f"{option} must be at least 0, but it is {value}.")
 
 
+@aliases(say="on_progress")
 def run_experiment(
     name: str,
     *,
     engine: str | None = None,
     seed: int = 0,
-    say: Callable[[str], None] | None = print,
+    quiet: bool = False,
+    on_progress: Callable[[str], None] | None = print,
     node: type[Any] | None = None,
     **options: Any,
 ) -> Outcome:
@@ -90,8 +93,9 @@ def run_experiment(
             default is the same as for `Cluster`. An experiment that needs real servers returns a
             recorded run if the engine is `sim` or the servers can't be started.
         seed: The random seed.
-        say: A callback for progress messages, or None to hide them. If a run ends early, the reason
-            is printed even with None, because that run's row will be missing from the table.
+        quiet: Whether to hide the progress messages. If a run ends early, the reason is still
+            printed, because that run's row will be missing from the table.
+        on_progress: The function that receives the progress messages. None is the same as `quiet`.
         node: With `engine="check"`, your own node class to check in place of the built-in class.
         **options: The experiment's own options, such as `stores` for `cap-comparison`.
 
@@ -103,19 +107,20 @@ def run_experiment(
         ScenarioError: A count or a duration is negative.
 
     Example:
-        >>> run_experiment("delivery-timeout", engine="sim", say=None).ok
+        >>> run_experiment("delivery-timeout", engine="sim", quiet=True).ok
         True
     """
     name = experiment_name(name)
     check_name(name, known(), "experiment")
     _check_options(known()[name], options)
     experiment = known()[name](**options)
-    aside = ElapsedTimePrinter(name)
+    on_progress = None if quiet else on_progress
+    printer = ElapsedTimePrinter(name)
     try:
-        outcome = _run(experiment, engine, seed, say or aside, node, options)
+        outcome = _run(experiment, engine, seed, on_progress or printer, node, options)
     finally:
-        aside.end()
-    if say is None:
+        printer.end()
+    if on_progress is None:
         for check in outcome.failures():
             if check.name.endswith(RUN_COMPLETED):
                 print(f"{check.name.removesuffix(RUN_COMPLETED)}{check.explanation}")  # noqa: T201

@@ -35,7 +35,7 @@ MESSAGE_FAULTS_MAX = 10
 
 
 @skipping_breakpoints()
-@aliases(trial="model")
+@aliases(say="on_progress", trial="model")
 def diagnose(
     model: ModelLike,
     run: SeedRun,
@@ -43,7 +43,7 @@ def diagnose(
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
     command: str = "",
-    say: Say = lambda _: None,
+    on_progress: Say = lambda _: None,
 ) -> Diagnosis:
     """Shrink a failing run, and explain where it went wrong.
 
@@ -56,7 +56,7 @@ def diagnose(
         shrink_s: An additional limit on shrinking, in seconds of CPU time.
         command: The shell command that prints this diagnosis again. The report shows it, followed
             by `--step N`.
-        say: A function that receives a progress message after each stage.
+        on_progress: A function that receives a progress message after each stage.
 
     Returns:
         A `Diagnosis`. Print it for the whole report.
@@ -68,7 +68,7 @@ def diagnose(
     if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
         nodes, (name, explanation, _) = runner_for(model).nodes(run.seed), run.violations[0]
         return diagnose_trace(trace_of_steps(nodes, []), nodes, summary_of(name, explanation))
-    shrunk = shrink_run(model, run, say, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
+    shrunk = shrink_run(model, run, on_progress, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
     return diagnose_shrunk(model, run, shrunk, command)
 
 

@@ -139,7 +139,7 @@ def run_seed(
     return runner_for(as_model(nodes)).run(seed, schedule)
 
 
-@aliases(hygiene="check_determinism", trials="models", least="seeds_min")
+@aliases(say="on_progress", hygiene="check_determinism", trials="models", least="seeds_min")
 def fuzz_model(
     models: ModelLike | Sequence[ModelLike],
     seeds: Iterable[int] | None = None,
@@ -151,7 +151,7 @@ def fuzz_model(
     workers: int = 1,
     address: str | None = None,
     progress: ProgressHook = None,
-    say: Callable[[str], None] = lambda _: None,
+    on_progress: Callable[[str], None] = lambda _: None,
     check_determinism: bool = True,
 ) -> FuzzReport:
     """Fuzz one or more models, either for the given seeds or for a fixed time.
@@ -173,7 +173,8 @@ def fuzz_model(
             cluster on this machine.
         progress: A function to call with a `Progress` about once per second, or True to print
             progress to stderr.
-        say: A function that receives status messages about slow setup, such as starting Ray.
+        on_progress: A function that receives status messages about slow setup, such as starting
+            Ray.
         check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
@@ -202,7 +203,7 @@ def fuzz_model(
         until_violation=until_violation,
         workers=workers,
         address=address,
-        say=say,
+        on_progress=on_progress,
         check_determinism=check_determinism,
     )
 
@@ -217,7 +218,7 @@ def run_seeds(
     until_violation: bool,
     workers: int,
     address: str | None = None,
-    say: Callable[[str], None] = lambda _: None,
+    on_progress: Callable[[str], None] = lambda _: None,
     check_determinism: bool = True,
 ) -> FuzzReport:
     """Run the seeds, call `record_result` for each, and build the report. See `fuzz_model`."""
@@ -228,7 +229,7 @@ def run_seeds(
             require_any_applicable(model.properties, runner_for(model).nodes(0))
     start_s = time.perf_counter()
     if address is not None:
-        results = run_on_ray(models, chosen_seeds, address, say)
+        results = run_on_ray(models, chosen_seeds, address, on_progress)
     elif workers > 1:
         results = run_in_workers(models, chosen_seeds, workers)
     else:

@@ -165,15 +165,15 @@ SEEDS_PER_TASK = 8
 """The number of seeds per Ray task. A task costs about 1 ms, and a seed takes tens of ms."""
 
 
-@aliases(trials="models")
+@aliases(say="on_progress", trials="models")
 def run_on_ray(
-    models: Sequence[Model], seeds: Iterable[int], address: str, say: Callable[[str], None]
+    models: Sequence[Model], seeds: Iterable[int], address: str, on_progress: Callable[[str], None]
 ) -> Generator[SeedResult]:
     """Run the seeds on a Ray cluster. A cluster started here shuts down when this process exits."""
     from clusterlab.live.replies import result_of  # noqa: PLC0415 - Ray loads when used
     from clusterlab.live.session import session  # noqa: PLC0415 - Ray loads when used
 
-    with session.used(None if address == "local" else address, say) as ray:
+    with session.used(None if address == "local" else address, on_progress) as ray:
         serialized, remaining = ray.put(serialize(models)), iter(seeds)
         task = ray.remote(num_cpus=1)(_run_on_machine)
         tasks_max = TASKS_PER_WORKER * max(1, int(ray.cluster_resources().get("CPU", 1)))

@@ -119,7 +119,7 @@ def _bullets(items: Sequence[str]) -> str:
 
 def _snapshot(run: str) -> str:
     """Draw an experiment as SVG, at the first state change after its last fault."""
-    trace = run_experiment(run, engine="sim", say=None).trace
+    trace = run_experiment(run, engine="sim", quiet=True).trace
     faults = [index for index, event in enumerate(trace.events) if event.kind in FAULTS]
     changes = [
         index

@@ -275,7 +275,7 @@ def _show_run(name: str, container: widgets.VBox) -> None:
         lines.append(line.strip())
         report.value = f"{heading}<br>{escape(line)}"
 
-    outcome = run_experiment(name, engine="sim", say=on_progress)
+    outcome = run_experiment(name, engine="sim", on_progress=on_progress)
     steps = "".join(f"<li>{escape(line)}</li>" for line in (*lines, *outcome.findings.splitlines()))
     report.value = (
         f"{heading}<p>{escape(expected.options[expected.answer])} {escape(expected.because)}</p>"

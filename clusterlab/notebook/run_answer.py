@@ -15,7 +15,7 @@ from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import has_passed, require_subclass, unwritten
 from clusterlab.exercises.demo import Demo, User
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import ModelCheck, Storms
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.fuzz.trial import as_model
@@ -122,13 +122,13 @@ def demo_of(exercise: Exercise, answer: Answer) -> Demo:
     """
     if exercise.demo is not None:
         return exercise.demo(answer)
-    for check in exercise.looks:
-        if isinstance(check, Storms):
+    for check in exercise.checks:
+        if isinstance(check, FuzzCheck):
             return _from_fuzz_model(as_model(check.model_for(answer)))
     for target in TARGETS.values():
         if exercise.base in (target.base, *target.family):
             return _from_fuzz_model(target.models(answer)[0])
-    for check in exercise.looks:
+    for check in exercise.checks:
         if isinstance(check, ModelCheck):
             model = check.model_for(answer)
             nodes = list(chain(*model.cluster()))

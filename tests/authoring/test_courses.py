@@ -9,7 +9,7 @@ from clusterlab import Cluster, Deliver, Message, Node, check_exercise, durable,
 from clusterlab._authoring import handout
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises import Exercise, Try, catalog, same
+from clusterlab.exercises import Exercise, UnitTest, catalog, same
 from clusterlab.exercises.check import exercise_for
 from clusterlab.exercises.hints import hints, worked_solution
 from clusterlab.exercises.markers import for_students
@@ -83,7 +83,7 @@ def test_tests_that_need_the_reference_solution_are_left_to_the_grader(course, t
         def on_announce(self, src, m):
             self.number = max(self.number, m.number)
 
-    findings = [look(Mine, print) for look in catalog.find_exercise(EXERCISE).looks]
+    findings = [look(Mine, print) for look in catalog.find_exercise(EXERCISE).checks]
     assert [finding.ok for finding in findings] == [True, True]
     assert "hidden tests" in findings[-1].covered
 
@@ -153,7 +153,7 @@ def test_an_exercise_outside_any_course_can_be_checked(monkeypatch):
         def on_add(self, src, m):
             self.total = -m.number
 
-    test = Try("it adds", lambda answer: answer("n1"), (Deliver("n2", Add(2)),), same("total"))
+    test = UnitTest("it adds", lambda answer: answer("n1"), (Deliver("n2", Add(2)),), same("total"))
     exercise = Exercise("90/add", Adder, ("on_add",), (test,), (), "a lecture")
     assert "should be 2, but it is -2" in check_exercise(exercise, Mine).sentence
     monkeypatch.setitem(globals(), "EXERCISES", (exercise,))

@@ -14,7 +14,7 @@ from clusterlab.classroom.grading.tasks.assignment import read_assignment
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
-from clusterlab.exercises import Exercise, Storms, catalog
+from clusterlab.exercises import Exercise, FuzzCheck, catalog
 from clusterlab.exercises.answer_code import Source
 from tests.own_course import (
     CORRECT,
@@ -92,8 +92,8 @@ def test_the_due_date_respects_time_zones(tmp_path):
 def test_secret_seeds_are_added_to_the_public_seeds():
     first, other = (ExerciseTask("a", 1, secret).secret_number("seeds") for secret in "xy")
     assert first != other
-    public = Storms("runs", None, range(3))
-    looks = with_secret_seeds(Exercise("a", None, (), (), (public,), ""), first).looks
+    public = FuzzCheck("runs", None, range(3))
+    looks = with_secret_seeds(Exercise("a", None, (), (), (public,), ""), first).checks
     assert looks[0] is public
     assert looks[1].args[0].seeds == range(first, first + 3)
 

@@ -145,7 +145,7 @@ def test_the_zip_file_shows_the_same_whether_the_hidden_test_passes_or_fails(tmp
     ],
 )
 def test_the_receipt_says_whether_there_is_an_answer(tmp_path, check_with, cell, expected):
-    cell = cell.replace("METHOD", find_exercise("15/step-down").writes[0])
+    cell = cell.replace("METHOD", find_exercise("15/step-down").methods[0])
     source = f"class Mine:\n    {cell}\ncheck_exercise('15/step-down', Mine)"
     hand_in(tmp_path, {"lab.ipynb": notebook(source)})
     check_with(lambda *_: PASSED)

@@ -49,7 +49,7 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
     found = {one["learner"]: one for one in json.loads(capsys.readouterr().out)}
     assert {name for name, one in found.items() if one["points"]} == {"=1+1"}
     assert found.keys() == handed_in.keys()
-    assert found["wrong"]["tasks"][TASK]["mistake"] == mistake.says
+    assert found["wrong"]["tasks"][TASK]["mistake"] == mistake.feedback
     assert all(found[one]["tasks"][TASK]["sentence"] for one in tries)
     assert "not a valid notebook" in found["broken"]["problems"][0]
     assert not (tmp_path / "written").exists()
@@ -129,7 +129,7 @@ def test_settings_are_read_in_any_common_encoding(encoding, tmp_path):
     ("source", "message"),
     [
         ("POINTS = {'15/stepdown': 1}", "Did you mean '15/step-down'"),
-        ("LOOKS = {'15/stepdown': []}", "Did you mean '15/step-down'"),
+        ("CHECKS = {'15/stepdown': []}", "Did you mean '15/step-down'"),
         ("POINTS = {'15/step-down': 'two'}", "must be a number"),
     ],
 )

@@ -109,7 +109,7 @@ def test_an_error_in_a_property_is_told_with_its_line():
 
 
 def test_all_hunts_have_such_answers():
-    hunts = [quiz.name for quiz in exercises.EXERCISES if "holds(" in str(quiz.ask())]
+    hunts = [quiz.name for quiz in exercises.EXERCISES if "holds(" in str(quiz.question())]
     assert sorted(hunts) == sorted(ANSWERS)
 
 

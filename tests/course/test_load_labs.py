@@ -210,7 +210,7 @@ def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool
     ],
 )
 def test_a_rollback_can_avoid_all_errors(plan: list[tuple[int, int]], is_noticed: bool) -> None:
-    outcome = run_experiment("version-skew", engine="sim", plan=plan, seed=2, say=None)
+    outcome = run_experiment("version-skew", engine="sim", plan=plan, seed=2, quiet=True)
     assert outcome.ok is not is_noticed
 
 

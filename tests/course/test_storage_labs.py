@@ -100,7 +100,7 @@ def test_the_rate_of_stale_reads_matches_the_network_delays(r, w):
 
 @pytest.mark.parametrize(("differ", "seen"), [(0, None), (3, 2), (1_000, 0)])
 def test_merkle_trees_send_little_data_when_few_keys_differ(differ, seen):
-    trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, say=None)
+    trees = run_experiment("merkle-trees", engine="sim", differing_keys=differ, quiet=True)
     assert trees.ok
     assert questions()["11/missed"].seen(trees) == seen
 
@@ -163,7 +163,7 @@ def test_rebalancing_moves_a_sixth_of_the_keys_and_stays_balanced():
 
 
 def rows(name, seed=0, **options):
-    return run_experiment(name, engine="sim", seed=seed, say=None, **options).table.rows
+    return run_experiment(name, engine="sim", seed=seed, quiet=True, **options).table.rows
 
 
 def test_a_merge_function_that_raises_is_reported_although_its_row_is_missing(capsys):
@@ -171,20 +171,20 @@ def test_a_merge_function_that_raises_is_reported_although_its_row_is_missing(ca
         def merge_values(self, mine, theirs):
             return mien + theirs  # noqa: F821 - that is what is wrong
 
-    assert "yours" not in rows("counting-likes", own={"yours": Misspelt})
+    assert "yours" not in rows("counting-likes", custom={"yours": Misspelt})
     assert capsys.readouterr().out.startswith("yours: Misspelt n1 raised NameError")
 
 
 @pytest.mark.parametrize(("law", "seen"), [("idempotent", 1), ("commutative", None)])
 def test_each_merge_law_has_a_counterexample(law, seen):
-    search = run_experiment("counting-likes", engine="check", law=law, say=None)
+    search = run_experiment("counting-likes", engine="check", law=law, quiet=True)
     assert search.ok
     assert questions()["13/sum"].seen(search) == seen
 
 
 @pytest.mark.parametrize(("times", "seen"), [(50, 3), (10, None)])
 def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
-    sets = run_experiment("tombstones", engine="sim", repetitions=times, say=None)
+    sets = run_experiment("tombstones", engine="sim", repetitions=times, quiet=True)
     kept = {name: row["entries kept"] for name, row in sets.table.rows.items()}
     assert kept == {"tombstones": 2 * times + 1, "a vector": 2}
     assert questions()["13/tombstones"].seen(sets) == seen
@@ -197,7 +197,7 @@ def test_a_set_with_tombstones_keeps_each_add_twice(times, seen):
 def test_escrow_rejects_some_sales_and_never_oversells(west, east, left, sent_away):
     for seed in range(5):
         sale = run_experiment(
-            "last-tickets", engine="sim", seed=seed, say=None, west=west, east=east
+            "last-tickets", engine="sim", seed=seed, quiet=True, west=west, east=east
         )
         assert sale.ok
         assert questions()["13/tickets"].seen(sale) == {-2: 1}.get(left[0])

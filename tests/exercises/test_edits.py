@@ -46,7 +46,7 @@ def mistakes(tmp_path, edits):
 def test_edits_make_a_new_class(tmp_path, edits, results):
     (mistake,) = mistakes(tmp_path, edits)
     assert (mistake.answer().first(), mistake.answer().second()) == results
-    assert mistake.says == "Wrong."
+    assert mistake.feedback == "Wrong."
 
 
 def test_each_variant_is_an_answer_of_its_own(tmp_path):

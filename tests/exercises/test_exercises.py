@@ -24,7 +24,9 @@ CLASSES = [name for name, one in exercises().items() if isinstance(one, Exercise
 def test_return_annotations_are_unevaluated(name):
     """Feedback says "a node ID" for `NodeId`, which only works if the alias isn't evaluated."""
     one = exercises()[name]
-    told = [inspect.signature(getattr(one.base, method)).return_annotation for method in one.writes]
+    told = [
+        inspect.signature(getattr(one.base, method)).return_annotation for method in one.methods
+    ]
     mend = "write `from __future__ import annotations` into the module of its base"
     assert all(what is None or isinstance(what, str) for what in told), mend
 
@@ -46,7 +48,7 @@ def test_known_mistakes_are_caught_and_named(name):
     for mistake in mistakes(name)[: None if THOROUGH else 1]:
         verdict = evaluate(exercises()[name], mistake.answer, lambda text: None, search_s=0)
         assert not verdict["passed"], mistake.answer
-        assert verdict["mistake"] == mistake.says, mistake.answer
+        assert verdict["mistake"] == mistake.feedback, mistake.answer
     stop_watchdog()
 
 
@@ -67,8 +69,8 @@ def test_a_handler_returns_none_even_without_an_annotation():
 
         def total(self) -> int: ...
 
-    one = Exercise("30/bare", Bare, ("on_vote_reply", "total"), tries=(), looks=(), source="")
-    assert one.questions == ("total",)
+    one = Exercise("30/bare", Bare, ("on_vote_reply", "total"), tests=(), checks=(), source="")
+    assert one.pure_methods == ("total",)
 
 
 def test_every_exercise_has_a_solution_other_right_answers_and_known_mistakes():

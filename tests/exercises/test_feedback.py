@@ -8,10 +8,10 @@ from clusterlab.check.explore import explore
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.model import Model
 from clusterlab.course.lab_14_paxos.exercises import ACCEPTOR
+from clusterlab.exercises.assertions import has
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.feedback import Feedback, Line
-from clusterlab.exercises.searches import IDLE, UNREACHED, ModelCheck
-from clusterlab.exercises.wants import has
+from clusterlab.exercises.searches import NO_PROGRESS, SETUP_IMPOSSIBLE, ModelCheck
 from clusterlab.experiments.paxos.models import duel, wishes
 from clusterlab.protocols.records import Record
 from clusterlab.replay.story import Sentence, Story
@@ -80,9 +80,9 @@ def test_an_answer_that_makes_no_progress_fails():
         def may_promise(self, ballot):
             return False
 
-    look = ACCEPTOR.looks[0]
+    look = ACCEPTOR.checks[0]
     finding = look(RefusesAll, lambda text: None)
-    assert finding.broken == IDLE
+    assert finding.broken == NO_PROGRESS
     assert "no run in which a value is chosen" in finding.explanation
     assert "Which requests must it answer?" in finding.explanation
 
@@ -112,7 +112,7 @@ def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged
         lambda answer: Model(duel(answer), invoke=wishes(1), bounds=Bounds(timers=0, after=path)),
     )
     finding = check(RefusesAll, lambda text: None)
-    assert finding.broken == UNREACHED
+    assert finding.broken == SETUP_IMPOSSIBLE
     assert f"next step is “{path[promise]}”" in finding.explanation
     assert finding.explanation.endswith(str(path[promise - 1]))
 

@@ -2,7 +2,7 @@ from contextlib import suppress
 
 from clusterlab.core.errors import BadValue
 from clusterlab.exercises.recording import Recorder
-from clusterlab.exercises.steps import in_a_step
+from clusterlab.exercises.unit_tests import with_handler_context
 from clusterlab.protocols.dynamo.coordinator import Coordinator
 from clusterlab.runner.timeouts import start_watchdog, stop_watchdog
 
@@ -40,7 +40,9 @@ def recorded(answer, *sizes):
     recorder = Recorder(cls, ["has_write_quorum"])
     for w in sizes:
         with suppress(KeyError, BadValue):
-            in_a_step(cls("n1", members=("n1", "n2", "n3"), w=w)).has_write_quorum(("n1", "n2"))
+            with_handler_context(cls("n1", members=("n1", "n2", "n3"), w=w)).has_write_quorum(
+                ("n1", "n2")
+            )
     return recorder
 
 

@@ -60,11 +60,11 @@ def test_an_invalid_option_gets_a_clear_error(
     name: str, options: dict[str, Any], said: str
 ) -> None:
     with pytest.raises(ScenarioError, match=said):
-        run_experiment(name, engine="sim", say=None, **options)
+        run_experiment(name, engine="sim", quiet=True, **options)
 
 
 def test_a_clock_may_be_behind() -> None:
-    assert run_experiment("hybrid-clock", engine="sim", say=None, ahead_ms=-500).ok
+    assert run_experiment("hybrid-clock", engine="sim", quiet=True, ahead_ms=-500).ok
 
 
 def test_a_quiet_run_shows_the_elapsed_time(
@@ -72,7 +72,7 @@ def test_a_quiet_run_shows_the_elapsed_time(
 ) -> None:
     monkeypatch.setattr("clusterlab._runtime.waiting.ipython_shell", object)
     monkeypatch.setattr("clusterlab._runtime.waiting.QUIET_S", -1.0)
-    run_experiment("delivery-timeout", engine="sim", say=None)
+    run_experiment("delivery-timeout", engine="sim", quiet=True)
     *said, last = capsys.readouterr().out.split("\r")
     assert "Running delivery-timeout: 0 s so far." in said
     assert not last, "nothing stays of it"

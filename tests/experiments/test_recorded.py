@@ -16,7 +16,7 @@ NAMES = sorted(path.name.partition(".")[0] for path in recorded.RUNS.iterdir())
 
 def progress_of(name: str) -> tuple[list[str], recorded.Outcome]:
     said: list[str] = []
-    return said, run_experiment(name, say=said.append)
+    return said, run_experiment(name, on_progress=said.append)
 
 
 @pytest.mark.parametrize("name", [name for name in NAMES if name in ON_REAL_SERVERS])
@@ -34,7 +34,10 @@ def test_a_recording_says_that_it_does_not_use_the_learners_function(monkeypatch
     monkeypatch.setenv(ENGINE_VARIABLE, "sim")
     said: list[str] = []
     run_experiment(
-        "etcd-lost-write", transaction_keys=lambda writer: ["one"], kills=10, say=said.append
+        "etcd-lost-write",
+        transaction_keys=lambda writer: ["one"],
+        kills=10,
+        on_progress=said.append,
     )
     assert "without your `transaction_keys`:" in said[0]
 

@@ -15,7 +15,7 @@ def path_of(folder: str, name: str) -> Path:
     return path
 
 
-RUN = re.compile(r'run_experiment\(\\"([\w-]+)\\"(?:, engine=\\"sim\\")?(?:, say=None)?\)')
+RUN = re.compile(r'run_experiment\(\\"([\w-]+)\\"(?:, engine=\\"sim\\")?(?:, quiet=True)?\)')
 
 
 def experiments_of_labs() -> set[str]:

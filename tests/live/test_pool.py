@@ -14,7 +14,7 @@ def test_what_a_killed_process_was_doing_is_done_again_by_ray():
     seen = []
     watched = lambda trace: seen.append(len(trace))  # noqa: E731
     options = {"pieces": 4, "kill": (2,), "watch": watched}
-    outcome = run_experiment("killed-process", engine="live", say=None, **options)
+    outcome = run_experiment("killed-process", engine="live", quiet=True, **options)
     assert outcome.ok, outcome.findings
     assert seen == sorted(seen)
     assert seen[-1] == len(outcome.trace)

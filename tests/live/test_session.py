@@ -585,7 +585,7 @@ def test_clusters_continue_in_the_simulator_and_ray_is_tried_once(
 
 @pytest.mark.usefixtures("unnamed")
 def test_an_experiment_continues_in_the_simulator() -> None:
-    outcome = run_experiment("delivery-timeout", say=None)
+    outcome = run_experiment("delivery-timeout", quiet=True)
     assert (outcome.engine, outcome.ok) == ("sim", True)
 
 

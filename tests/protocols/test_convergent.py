@@ -13,7 +13,7 @@ from clusterlab import Client, Cluster, CompareAndSet, Network, Put
 from clusterlab.core.errors import OperationFailed
 from clusterlab.core.spec import Add, Get, Read
 from clusterlab.course.lab_13_convergence.exercises import SET
-from clusterlab.exercises.steps import ByHand
+from clusterlab.exercises.unit_tests import GeneratedTests
 from clusterlab.protocols.active_active import AddItem
 from clusterlab.protocols.client import Refused, Request
 from clusterlab.protocols.clocks import CommitWaitStore
@@ -67,7 +67,7 @@ def test_a_duplicate_request_after_a_crash_is_not_a_new_write() -> None:
 
 def test_version_vectors_are_equivalent_to_tombstones() -> None:
     """In every order of messages; steps by hand speak of one representation."""
-    for look in (one for one in SET.looks if not isinstance(one, ByHand)):
+    for look in (one for one in SET.checks if not isinstance(one, GeneratedTests)):
         finding = look(VectorSet, lambda _: None)
         assert finding.ok, finding.explanation
 

@@ -35,7 +35,7 @@ class Model(Simulation):
 )
 @pytest.mark.parametrize("seed", range(3))
 def test_the_model_gives_the_same_results_as_the_real_server(name, seed):
-    real = run_experiment(name, engine="sim", say=None).figures[name]  # a recorded run
+    real = run_experiment(name, engine="sim", quiet=True).figures[name]  # a recorded run
     with Model(seed, hint_window_ms=1000 * CassandraHandoff.window_s) as cluster:
         checks, model = ON_REAL_SERVERS[name]().results(cluster, RunContext(Random(0)))
     assert all(check.ok for check in checks)

@@ -8,10 +8,16 @@ from typing import Any
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Fire, Node
+from clusterlab.exercises.assertions import same_result
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.steps import ByHand, Case, Try, in_every_case, in_every_order
-from clusterlab.exercises.wants import comes_to
+from clusterlab.exercises.unit_tests import (
+    Case,
+    GeneratedTests,
+    UnitTest,
+    in_every_case,
+    in_every_order,
+)
 from clusterlab.protocols.load_balancing import Coordinator, Done, Server, Users, Work
 from clusterlab.protocols.load_balancing.fan_out import DeadlineOver, HedgeDue
 from clusterlab.protocols.load_balancing.server import Finished
@@ -64,7 +70,7 @@ def _describe_responses(_: Any, effects: Sequence[Effect]) -> str:
     return " and ".join(phrases) or "no response"
 
 
-SAME_RESPONSES = comes_to("send the client", "it sends", _describe_responses)
+SAME_RESPONSES = same_result("send the client", "it sends", _describe_responses)
 
 # --- scatter-gather with a deadline --------------------------------------------------------------
 
@@ -79,14 +85,14 @@ PARTS_AND_DEADLINES = (
 )
 
 
-def _other_sizes() -> Iterator[Try]:
+def _other_sizes() -> Iterator[UnitTest]:
     """Yield tests for other cluster sizes, with and without the last part."""
     for size in (1, 2, 5, 7):
         workers = tuple(f"w{number}" for number in range(size, 0, -1))
         parts = [_part_reply(1, part, worker) for part, worker in enumerate(workers)]
         for arrived in (parts[:-1], parts):
             node, events = _leader(workers, deadline_ms=80), (*_scatter_events(1), *arrived)
-            yield Try(
+            yield UnitTest(
                 "", node, events, SAME_RESPONSES, f"The number of workers is {size}.", EVENT_LABELS
             )
 
@@ -113,10 +119,10 @@ DEADLINE = Exercise(
     name="01/deadline",
     base=Coordinator,
     demo=_deadline_demo,
-    writes=("on_done", "on_deadline_over"),
+    methods=("on_done", "on_deadline_over"),
     source="Dean and Barroso 2013, “good enough” results",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the leader responds when the last part arrives",
             _leader(deadline_ms=50),
             (*_scatter_events(1), _part_reply(1, 0), _part_reply(1, 1), _part_reply(1, 2)),
@@ -124,7 +130,7 @@ DEADLINE = Exercise(
             "`self.respond(number)` combines the parts received so far and sends the response.",
             EVENT_LABELS,
         ),
-        Try(
+        UnitTest(
             "the leader waits while parts are missing",
             _leader(deadline_ms=50),
             (*_scatter_events(1), _part_reply(1, 2)),
@@ -132,7 +138,7 @@ DEADLINE = Exercise(
             "Two of the three parts are still outstanding, and the deadline hasn't passed.",
             EVENT_LABELS,
         ),
-        Try(
+        UnitTest(
             "the leader sends a partial response at the deadline",
             _leader(deadline_ms=50),
             (*_scatter_events(1), _part_reply(1, 0), _part_reply(1, 2), Fire(DeadlineOver(1))),
@@ -141,7 +147,7 @@ DEADLINE = Exercise(
             EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         in_every_case(
             "parts of two requests arrive in any order, including duplicates and late arrivals",
             _leader(deadline_ms=50),
@@ -150,7 +156,7 @@ DEADLINE = Exercise(
             "its deadline.",
             EVENT_LABELS,
         ),
-        ByHand("the leader handles any number of workers", _other_sizes),
+        GeneratedTests("the leader handles any number of workers", _other_sizes),
     ),
 )
 
@@ -164,7 +170,7 @@ def _describe_requests(_: Any, effects: Sequence[Effect]) -> str:
     return f"{', '.join(phrases) or 'nothing'}{''.join(sorted(numbers))}"
 
 
-SAME_REQUESTS = comes_to("request", "it requests", _describe_requests, "missing")
+SAME_REQUESTS = same_result("request", "it requests", _describe_requests, "missing")
 
 
 def _missing_part_cases(workers: tuple[str, ...]) -> Iterator[Case]:
@@ -196,10 +202,10 @@ HEDGE = Exercise(
     name="01/hedge",
     base=Coordinator,
     demo=_hedge_demo,
-    writes=("on_hedge_due",),
+    methods=("on_hedge_due",),
     source="Dean and Barroso 2013, “hedged requests”",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a missing part is requested from the next worker",
             _leader(hedge_ms=20),
             (*_scatter_events(1), _part_reply(1, 1), _part_reply(1, 2), Fire(HedgeDue(1))),
@@ -209,7 +215,7 @@ HEDGE = Exercise(
             EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         *(
             in_every_case(
                 f"with {len(workers)} workers, each missing part is requested only from the worker "

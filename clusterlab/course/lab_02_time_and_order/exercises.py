@@ -12,11 +12,17 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Put
+from clusterlab.exercises.assertions import Assertion
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Look
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Ask, ByHand, Try, Words, lived_through
-from clusterlab.exercises.wants import Want
+from clusterlab.exercises.unit_tests import (
+    EventDescriptions,
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
+    prepared_node,
+)
 from clusterlab.experiments.clocks.causality import (
     COUNTS_TELL,
     EFFECTS_ARE_LATER,
@@ -39,16 +45,16 @@ def _writes(*at: NodeId) -> list[tuple[NodeId, Put]]:
 
 
 def _model_check(
-    says: str,
+    description: str,
     size: int,
     *at: NodeId,
     properties: Property | Sequence[Property],
     ticks: int = 0,
     crashes: int = 0,
-) -> Look:
+) -> ExerciseCheck:
     """Return a model check of writes at these nodes, with message reordering and loss."""
     return ModelCheck(
-        says,
+        description,
         lambda answer: Model(
             with_event_recording(answer).group(size),
             properties=properties,
@@ -58,7 +64,7 @@ def _model_check(
     )
 
 
-def _model_checks(properties: Any, crash_properties: Any) -> tuple[Look, ...]:
+def _model_checks(properties: Any, crash_properties: Any) -> tuple[ExerciseCheck, ...]:
     return (
         _model_check("two writes on three nodes", 3, "n1", "n2", properties=properties),
         _model_check("three writes on three nodes", 3, "n1", "n2", "n3", properties=properties),
@@ -89,13 +95,13 @@ def _describe_message(m: Written) -> str:
     return f"a message with timestamp {time}".replace("'", "")
 
 
-EVENT_LABELS: Words = {Put: "a local write on n1", Written: _describe_message}
+EVENT_LABELS: EventDescriptions = {Put: "a local write on n1", Written: _describe_message}
 
 
 # --- a Lamport clock -----------------------------------------------------------------------------
 
 
-def _clock_exceeds(least: int) -> Want:
+def _clock_exceeds(least: int) -> Assertion:
     def want(node: Node, _: Sequence[Effect]) -> str:
         time = node.state()["time"]
         if type(time) in (int, float) and time > least:
@@ -108,20 +114,25 @@ def _clock_exceeds(least: int) -> Want:
 def _lamport_node(time: int) -> Callable[[Answer], Any]:
     """Return a factory for a node whose Lamport clock has this value."""
     received = [Deliver("n3", Written(KEY, "early", time - 1, "n3"))] * bool(time)
-    return lived_through(lambda answer: answer("n1", members=MEMBERS), received, time=time)
+    return prepared_node(lambda answer: answer("n1", members=MEMBERS), received, time=time)
 
 
-def _lamport_cases() -> Iterator[Try]:
+def _lamport_cases() -> Iterator[UnitTest]:
     """Yield tests with message timestamps below, equal to and above the node's clock."""
-    says = "an event's timestamp is greater than the timestamps of its causes"
+    description = "an event's timestamp is greater than the timestamps of its causes"
     for own in (0, 3, 7):
-        yield Try(
-            says, _lamport_node(own), (LOCAL_WRITE,), (_clock_exceeds(own),), "", EVENT_LABELS
+        yield UnitTest(
+            description,
+            _lamport_node(own),
+            (LOCAL_WRITE,),
+            (_clock_exceeds(own),),
+            "",
+            EVENT_LABELS,
         )
         for sent in (1, 3, 5, 9):
             message = Deliver("n2", Written(KEY, "there", sent, "n2"))
-            yield Try(
-                says,
+            yield UnitTest(
+                description,
                 _lamport_node(own),
                 (message,),
                 (_clock_exceeds(max(own, sent)),),
@@ -147,12 +158,12 @@ LAMPORT = Exercise(
     name="02/lamport",
     base=LamportStore,
     demo=_lamport_demo,
-    writes=("tick", "receive_timestamp"),
-    survives=True,
+    methods=("tick", "receive_timestamp"),
+    requires_durability=True,
     source="Lamport 1978, rules IR1 and IR2",
-    tries=(),
-    looks=(
-        ByHand("every event has a later timestamp than its causes", _lamport_cases),
+    tests=(),
+    checks=(
+        GeneratedTests("every event has a later timestamp than its causes", _lamport_cases),
         *_model_checks(EFFECTS_ARE_LATER, EFFECTS_ARE_LATER),
     ),
 )
@@ -160,7 +171,7 @@ LAMPORT = Exercise(
 # --- a vector clock ------------------------------------------------------------------------------
 
 
-def _has_merged_vector(before: Mapping[NodeId, int], received: Mapping[NodeId, int]) -> Want:
+def _has_merged_vector(before: Mapping[NodeId, int], received: Mapping[NodeId, int]) -> Assertion:
     """Require that the node takes the element-wise maximum and increases its own entry."""
 
     def want(node: Node, _: Sequence[Effect]) -> str:
@@ -186,7 +197,7 @@ def _vector_node(counts: Mapping[NodeId, int]) -> Callable[[Answer], Any]:
         *comes * any(counts.values()),
         *[LOCAL_WRITE] * (counts[own] - 1),
     ]
-    return lived_through(lambda answer: answer(own, members=(*counts,)), events, counts=counts)
+    return prepared_node(lambda answer: answer(own, members=(*counts,)), events, counts=counts)
 
 
 def _vector(*numbers: int) -> dict[NodeId, int]:
@@ -200,13 +211,13 @@ def _vector(*numbers: int) -> dict[NodeId, int]:
     return dict(zip(members, numbers, strict=True))
 
 
-def _vector_cases() -> Iterator[Try]:
+def _vector_cases() -> Iterator[UnitTest]:
     """Yield tests in which a received timestamp is ahead of the node's clock in some entries."""
-    says = "each counter is the highest value seen for that node"
+    description = "each counter is the highest value seen for that node"
     clocks = [_vector(0, 0, 0), _vector(2, 1, 0), _vector(3, 0, 4), _vector(2, 0, 7, 1, 1, 0, 3)]
     for own in clocks:
-        yield Try(
-            says,
+        yield UnitTest(
+            description,
             _vector_node(own),
             (LOCAL_WRITE,),
             (_has_merged_vector(own, {}),),
@@ -217,8 +228,8 @@ def _vector_cases() -> Iterator[Try]:
         for sent in ((0, 1, 0), (1, 3, 2), (0, 2, 5)):
             received = _vector(min(sent[0], own[here]), *sent[1:], *range(len(own) - 3))
             message = Deliver(other, Written(KEY, "there", tuple(received.items()), other))
-            yield Try(
-                says,
+            yield UnitTest(
+                description,
                 _vector_node(own),
                 (message,),
                 (_has_merged_vector(own, received),),
@@ -245,12 +256,12 @@ VECTOR = Exercise(
     name="02/vector",
     base=VectorStore,
     demo=_vector_demo,
-    writes=("tick", "receive_timestamp"),
-    survives=True,
+    methods=("tick", "receive_timestamp"),
+    requires_durability=True,
     source="Fidge 1988; Mattern 1989",
-    tries=(),
-    looks=(
-        ByHand("the clock tracks the highest counter seen for each node", _vector_cases),
+    tests=(),
+    checks=(
+        GeneratedTests("the clock tracks the highest counter seen for each node", _vector_cases),
         *_model_checks(COUNTS_TELL, EFFECTS_HAVE_MORE),
     ),
 )
@@ -258,9 +269,9 @@ VECTOR = Exercise(
 # --- the happens-before relation -----------------------------------------------------------------
 
 
-def _comparison_tests() -> Iterator[Ask]:
+def _comparison_tests() -> Iterator[MethodTest]:
     """Yield a test for every pair of small vector clocks, including equal pairs."""
-    says = (
+    description = (
         "event A happens before event B if none of A's counters is higher than B's and at least "
         "one is lower"
     )
@@ -271,18 +282,18 @@ def _comparison_tests() -> Iterator[Ask]:
     for first, second in (*product(three, repeat=2), *product(four, repeat=2)):
         higher = [member for member in first if first[member] > second[member]]
         if first == second:
-            because = "The clocks are equal, and an event doesn't happen before itself."
+            explanation = "The clocks are equal, and an event doesn't happen before itself."
         elif higher:
-            because = (
+            explanation = (
                 f"The first clock is higher for {higher[0]}, so that event didn't happen before "
                 "the second."
             )
         else:
-            because = (
+            explanation = (
                 "The second clock is at least as high for every node, and higher for at least one."
             )
         node, setup = _vector_node(dict.fromkeys(first, 0)), "n1 compares two writes"
-        yield Ask(says, node, "happened_before", (first, second), because, setup)
+        yield MethodTest(description, node, "happened_before", (first, second), explanation, setup)
 
 
 def _siblings_demo(answer: Answer) -> Demo:
@@ -303,11 +314,11 @@ CONCURRENT = Exercise(
     name="02/concurrent",
     base=VectorStore,
     demo=_siblings_demo,
-    writes=("happened_before",),
+    methods=("happened_before",),
     source="Mattern 1989",
-    tries=(),
-    looks=(
-        ByHand("two events are either ordered or concurrent", _comparison_tests),
+    tests=(),
+    checks=(
+        GeneratedTests("two events are either ordered or concurrent", _comparison_tests),
         _model_check("two writes on three nodes", 3, "n1", "n2", properties=NOTHING_IS_LOST),
         _model_check(
             "three writes, two of them on the same node",

@@ -11,19 +11,19 @@ from clusterlab.core.effects import Effect
 from clusterlab.core.history import Invoke, Returned
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Fire, Node, NodeId
+from clusterlab.exercises.assertions import has, same, sends
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Look
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
-    ByHand,
+from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
-    Try,
+    GeneratedTests,
+    UnitTest,
     in_every_case,
     in_every_order,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import has, same, sends
 from clusterlab.experiments.delivery.models import AS_TOLD, NEVER_TWICE, everybody_pays
 from clusterlab.protocols.delivery import IdempotentBank, Paid, Pay, Shop
 from clusterlab.protocols.delivery.shop import NextSale, Payment, PaymentOverdue, Sale
@@ -40,12 +40,12 @@ They are powers of ten, so each digit of the total shows how many times one paym
 
 
 def _model_checks(
-    says: str,
+    description: str,
     nodes: Callable[[Answer], list[Node]],
     idle: str,
     sales: Sequence[tuple[NodeId, int]],
     crashing: Sequence[NodeId],
-) -> Iterator[Look]:
+) -> Iterator[ExerciseCheck]:
     """Yield two model checks of these sales: one without crashes, one with up to two crashes."""
 
     def model_for(crashes: int, answer: Answer) -> Model:
@@ -59,7 +59,7 @@ def _model_checks(
 
     for crashes in (0, 2):
         yield ModelCheck(
-            f"every interleaving of {says}" + ", plus two crashes" * bool(crashes),
+            f"every interleaving of {description}" + ", plus two crashes" * bool(crashes),
             partial(model_for, crashes),
             no_progress_hint=idle,
         )
@@ -90,7 +90,7 @@ def _every_order() -> Iterator[Case]:
     first_sale, second_sale = (Deliver(WORLD, Invoke(Sale(amount))) for amount in (0, 5))
     overdue = [Fire(PaymentOverdue(number)) for number in (1, 2)]
     answers = [Deliver("bank", Paid(number)) for number in (1, 2)]
-    like_reference = same("waiting", more=("Pay",))
+    like_reference = same("waiting", may_send=("Pay",))
     yield from in_every_order(overdue[:1], ATTEMPTS, like_reference, [first_sale])
     yield from in_every_order(
         [second_sale, *overdue, *answers, Crash()], 4, like_reference, [first_sale, second_sale]
@@ -114,11 +114,11 @@ RETRY = Exercise(
     name="03/retry",
     base=Shop,
     demo=_shop_demo,
-    writes=("pay", "on_payment_overdue", "on_paid"),
-    survives=True,
+    methods=("pay", "on_payment_overdue", "on_paid"),
+    requires_durability=True,
     source="Birrell and Nelson 1984",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a new payment is numbered, stored and sent to the bank",
             _shop,
             (Fire(NextSale()),),
@@ -127,7 +127,7 @@ RETRY = Exercise(
             "`self.send_payment(number)` then sends the request.",
             SHOP_EVENT_LABELS,
         ),
-        Try(
+        UnitTest(
             "the customer is notified when the bank confirms the payment",
             _shop,
             (Fire(NextSale()), Deliver("bank", Paid(1))),
@@ -136,7 +136,7 @@ RETRY = Exercise(
             SHOP_EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         *_model_checks(
             "three sales with lost, duplicated and delayed messages",
             lambda answer: [answer("shop"), IdempotentBank("bank")],
@@ -190,22 +190,30 @@ def _count_entries(value: Any) -> int:
 
 
 def _garbage_collection_check(
-    says: str, payments: Iterable[Deliver], begins: str, because: str
-) -> Look:
+    description: str, payments: Iterable[Deliver], initial_state: str, explanation: str
+) -> ExerciseCheck:
     """Return a check that the bank forgets settled payments but still ignores late duplicates."""
-    bank = lived_through(lambda answer: answer("bank"), payments)
+    bank = prepared_node(lambda answer: answer("bank"), payments)
     last, made = _pay(PAYMENT_COUNT, PAYMENT_COUNT), has(taken={"shop": 5 * PAYMENT_COUNT})
     small = (sends("shop", Paid(PAYMENT_COUNT)), made, _stays_small)
-    tries = (
-        Try(says, bank, (last,), small, because, BANK_EVENT_LABELS, begins),
-        Try(says, bank, (last, _pay(1, 1)), (made,), because, BANK_EVENT_LABELS, begins),
+    tests = (
+        UnitTest(description, bank, (last,), small, explanation, BANK_EVENT_LABELS, initial_state),
+        UnitTest(
+            description,
+            bank,
+            (last, _pay(1, 1)),
+            (made,),
+            explanation,
+            BANK_EVENT_LABELS,
+            initial_state,
+        ),
     )
-    return ByHand(says, lambda: tries)
+    return GeneratedTests(description, lambda: tests)
 
 
 def _duplicate_cases() -> Iterator[Case]:
     """Yield cases with duplicate requests, which must be acknowledged but processed only once."""
-    made_once = same("taken", more=("Paid",))
+    made_once = same("taken", may_send=("Paid",))
     yield from in_every_order([_pay(1, 1), _pay(2, 1), Crash()], 4, made_once)
     # The first payment is settled, and then a late duplicate arrives. Each shop has its own
     # numbering.
@@ -235,11 +243,11 @@ DEDUPLICATION = Exercise(
     name="03/remember",
     base=IdempotentBank,
     demo=_bank_demo,
-    writes=("on_pay",),
-    survives=True,
+    methods=("on_pay",),
+    requires_durability=True,
     source="Lee et al. 2015 (RIFL), sections 3 and 4",
-    tries=(),  # a counterexample with a double payment explains more than a unit test
-    looks=(
+    tests=(),  # a counterexample with a double payment explains more than a unit test
+    checks=(
         *_model_checks(
             "four sales at two shops with lost, duplicated and delayed messages",
             lambda answer: [answer("bank"), Shop("north"), Shop("south")],

@@ -11,11 +11,18 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.effects import Effect, Send, SetTimer
 from clusterlab.core.faults import Fault, Kill, Pause, Resume, Skew
 from clusterlab.core.node import Deliver, Event, Fire, NodeId, Start
+from clusterlab.exercises.assertions import Assertion, has, sets
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Case, Crash, Try, afterwards, in_every_case, in_every_order
-from clusterlab.exercises.wants import Want, has, sets
+from clusterlab.exercises.unit_tests import (
+    Case,
+    Crash,
+    UnitTest,
+    after_searches,
+    in_every_case,
+    in_every_order,
+)
 from clusterlab.experiments.base import play
 from clusterlab.experiments.detection.models import one_accusation
 from clusterlab.protocols.membership import HeartbeatDetector, Swim
@@ -42,7 +49,7 @@ DETECTOR_EVENT_LABELS = {
 }
 
 
-def same_suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_suspects(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Assertion]:
     """Require the same suspects and timers as the reference node.
 
     The timeout must also increase after a false positive.
@@ -90,14 +97,14 @@ HEARTBEAT_EVENTS = [
 ]
 
 
-def _simulated_run(says: str, ms: float, *faults: tuple[float, Fault]) -> Look:
+def _simulated_run(description: str, ms: float, *faults: tuple[float, Fault]) -> ExerciseCheck:
     """Return a check that three simulated detectors end up suspecting exactly the crashed nodes.
 
     The detectors have `ms` milliseconds to converge, and must then stay correct for one second.
     """
 
-    def look(answer: Answer, say: Say) -> Finding:
-        say(says)
+    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+        on_progress(description)
         nodes = answer.group(3, timeout_ms=TIMEOUT_MS, timeout_increment_ms=INCREMENT_MS)
         with Cluster(nodes, engine="sim") as cluster:
             play(cluster, [*faults])
@@ -107,11 +114,14 @@ def _simulated_run(says: str, ms: float, *faults: tuple[float, Fault]) -> Look:
                 if wrong := _violation(cluster):
                     violated, problem = wrong
                     return Finding(
-                        "", violated, f"in a run where {says}, {problem} at the end", cluster.trace
+                        "",
+                        violated,
+                        f"in a run where {description}, {problem} at the end",
+                        cluster.trace,
                     )
-        return Finding(f"a simulated run in which {says}")
+        return Finding(f"a simulated run in which {description}")
 
-    return look
+    return check
 
 
 def _violation(cluster: BaseCluster) -> tuple[str, str] | None:
@@ -142,10 +152,10 @@ DETECTOR = Exercise(
     name="04/detector",
     base=HeartbeatDetector,
     demo=_detector_demo,
-    writes=("on_heartbeat", "on_heartbeat_timeout"),
+    methods=("on_heartbeat", "on_heartbeat_timeout"),
     source="Chandra and Toueg 1996, Figure 10",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a node is suspected when its timeout expires",
             _detector,
             (Start(), Fire(HeartbeatTimeout("n2"))),
@@ -153,7 +163,7 @@ DETECTOR = Exercise(
             "`t.node` is the node that timed out.",
             DETECTOR_EVENT_LABELS,
         ),
-        Try(
+        UnitTest(
             "a heartbeat resets the sender's timer",
             _detector,
             (Start(), _heartbeat("n2")),
@@ -162,7 +172,7 @@ DETECTOR = Exercise(
             DETECTOR_EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         _simulated_run("n3 crashes", 2_000, (500, Kill("n3"))),
         _simulated_run(
             "n3 pauses for one second", 3_000, (500, Pause("n3")), (1_500, Resume("n3"))
@@ -177,8 +187,8 @@ DETECTOR = Exercise(
             "Each peer has its own timer and its own timeout.",
             DETECTOR_EVENT_LABELS,
         ),
-        afterwards(
-            Try(
+        after_searches(
+            UnitTest(
                 "a false positive adds `timeout_increment_ms` to the timeout",
                 lambda answer: answer.group(5, timeout_ms=300, timeout_increment_ms=200)[4],
                 (Start(), Fire(HeartbeatTimeout("n2")), _heartbeat("n2")),
@@ -212,7 +222,7 @@ SWIM_EVENT_LABELS = {
 }
 
 
-def stores_update(expected: MemberUpdate, *, is_new: bool) -> Want:
+def stores_update(expected: MemberUpdate, *, is_new: bool) -> Assertion:
     """Require that the node stores this update, and gossips the update only if it is new."""
 
     def want(me: Any, effects: Sequence[Effect]) -> str:
@@ -243,7 +253,7 @@ def stores_update(expected: MemberUpdate, *, is_new: bool) -> Want:
     return want
 
 
-def same_peer_updates(kit: Any, _: Sequence[Effect]) -> Iterable[Want]:
+def same_peer_updates(kit: Any, _: Sequence[Effect]) -> Iterable[Assertion]:
     """Require that the node handles updates about the third member as the reference node does."""
     return (stores_update(kit.known[PEER_ID], is_new=kit.fresh.get(PEER_ID) == 1),)
 
@@ -268,11 +278,11 @@ def _self_update_cases() -> Iterator[Case]:
                 is_new = news.state != ALIVE and news.incarnation == own
                 own += is_new
             else:
-                wants = (
+                assertions = (
                     has(incarnation=own),
                     stores_update(MemberUpdate(SELF_ID, own, ALIVE), is_new=is_new),
                 )
-                yield [Start(), *map(_gossip, order)], wants
+                yield [Start(), *map(_gossip, order)], assertions
 
 
 def _restart_cases() -> Iterator[Case]:
@@ -312,10 +322,10 @@ SUSPICION = Exercise(
     name="04/suspicion",
     base=Swim,
     demo=_member_demo,
-    writes=("handle_update",),
+    methods=("handle_update",),
     source="Das, Gupta and Motivala 2002, section 4.2",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a new suspicion is accepted",
             _member,
             (Start(), _gossip(MemberUpdate(PEER_ID, 0, SUSPECT))),
@@ -323,7 +333,7 @@ SUSPICION = Exercise(
             "`self.apply_update(update)` stores the update and gossips it.",
             SWIM_EVENT_LABELS,
         ),
-        Try(
+        UnitTest(
             "a suspected node refutes the suspicion",
             _member,
             (Start(), _gossip(MemberUpdate(SELF_ID, 0, SUSPECT))),
@@ -333,7 +343,7 @@ SUSPICION = Exercise(
             SWIM_EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every ordering of updates about a healthy node that is suspected",
             _false_suspicion,

@@ -7,18 +7,18 @@ from typing import Any
 from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
+from clusterlab.exercises.assertions import Assertion, has, same, sends, sends_no
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
-    ByHand,
+from clusterlab.exercises.unit_tests import (
     Case,
-    Try,
-    afterwards,
+    GeneratedTests,
+    UnitTest,
+    after_searches,
     in_every_case,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import Want, has, same, sends, sends_no
 from clusterlab.experiments.failover.models import (
     primary_crash_model,
     return_of_the_leader,
@@ -70,7 +70,7 @@ def _every_order() -> Iterator[Case]:
 QUORUM_RULE = "the manager waits for all but one of the up-to-date servers, in any cluster size"
 
 
-def _every_size() -> Iterator[Try]:
+def _every_size() -> Iterator[UnitTest]:
     """Yield tests with three to seven servers, of which only some are up to date."""
     for size in (3, 4, 5, 7):
         members = tuple(f"s{number}" for number in range(1, size + 1))
@@ -79,12 +79,14 @@ def _every_size() -> Iterator[Try]:
             ends = [(node, (1, length)) for length, node in enumerate(complete[1:], 3)]
             for answers in (ends, ends[::-1]):
                 for replies in (answers[:-1], answers):
-                    because = (
+                    explanation = (
                         "Servers that aren't in `self.complete` may lack acknowledged writes, so "
                         "they don't count."
                     )
-                    node, wants = _manager(members, complete), same("leader")
-                    yield Try(QUORUM_RULE, node, _log_end_replies(replies), wants, because)
+                    node, assertions = _manager(members, complete), same("leader")
+                    yield UnitTest(
+                        QUORUM_RULE, node, _log_end_replies(replies), assertions, explanation
+                    )
 
 
 def three_server_cluster(answer: Answer) -> list[Node]:
@@ -110,11 +112,11 @@ def _manager_demo(answer: Answer) -> Demo:
 MANAGER = Exercise(
     name="05/manager",
     base=FailoverManager,
-    writes=("has_enough_replies", "pick"),
+    methods=("has_enough_replies", "pick"),
     demo=_manager_demo,
     source="Budhiraja et al. 1993; Oki and Liskov 1988, section 4",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the manager chooses a leader when two of three servers have replied",
             _manager(("n1", "n2", "n3"), ("n1", "n2", "n3")),
             _log_end_replies((("n2", (1, 4)), ("n3", (1, 4)))),
@@ -122,7 +124,7 @@ MANAGER = Exercise(
             "The third server has crashed, so a manager that waits for it will wait forever.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of three servers, one semi-synchronous write and one crash",
             lambda answer: primary_crash_model(three_server_cluster(answer)),
@@ -136,9 +138,9 @@ MANAGER = Exercise(
             "An acknowledged write may be stored only on the standby with the most up-to-date "
             "log. As long as two servers haven't replied, that standby could be one of the two.",
         ),
-        ByHand(QUORUM_RULE, _every_size),
-        afterwards(
-            Try(
+        GeneratedTests(QUORUM_RULE, _every_size),
+        after_searches(
+            UnitTest(
                 "the only up-to-date server is promoted as soon as it replies",
                 _manager(("n1", "n2", "n3"), ("n2",)),
                 _log_end_replies((("n2", (1, 4)),)),
@@ -167,7 +169,7 @@ def _replicate(at: int, upto: int) -> Deliver:
     return Deliver("n2", Replicate(2, at, NEW_LOG[at:upto]))
 
 
-def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_log_and_reply(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Assertion]:
     """Require the same log and reply as the reference node.
 
     The node may also acknowledge its whole log.
@@ -234,27 +236,27 @@ def _catch_up_demo(answer: Answer) -> Demo:
 CATCH_UP = Exercise(
     name="05/catch-up",
     base=Asynchronous,
-    writes=("store_records",),
+    methods=("store_records",),
     demo=_catch_up_demo,
-    survives=True,
+    requires_durability=True,
     source="Budhiraja et al. 1993; PostgreSQL manual, pg_rewind",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a new standby stores the records and acknowledges them",
             _standby(()),
             (_replicate(0, 3),),
             same_log_and_reply,
             "The leader is waiting for `self.send(src, ReplicateAck(m.epoch, ...))`.",
         ),
-        Try(
+        UnitTest(
             "the next records are appended to the log",
-            lived_through(_standby(()), (_replicate(0, 3),), log=NEW_LOG[:3]),
+            prepared_node(_standby(()), (_replicate(0, 3),), log=NEW_LOG[:3]),
             (_replicate(3, 5),),
             same_log_and_reply,
             "`m.at` is the number of records that precede these in the log.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving in which the primary crashes during a write and restarts",
             OLD_PRIMARY_RETURNS.model_for,

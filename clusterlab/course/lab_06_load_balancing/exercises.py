@@ -13,7 +13,7 @@ from clusterlab.core.node import Deliver, restart, step
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.recording import Drawn
-from clusterlab.exercises.steps import Ask, ByHand, afterwards
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, after_searches
 from clusterlab.protocols.load_balancing import Balancer, Users, Work, behind_balancer
 from clusterlab.protocols.load_balancing.policies import BoundedLoads
 from clusterlab.protocols.load_balancing.ring import clockwise
@@ -43,7 +43,7 @@ STANDARD_DEVIATIONS = 4
 class DistributionTest:
     """A statistical test of how a randomized policy distributes requests for fixed loads."""
 
-    says: str
+    description: str
     loads: Mapping[str, int]
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
@@ -97,11 +97,11 @@ def _two_choices_demo(answer: Answer) -> Demo:
 TWO_CHOICES = Exercise(
     name="06/two-choices",
     base=Balancer,
-    writes=("pick",),
+    methods=("pick",),
     demo=_two_choices_demo,
     source="Mitzenmacher 2001",
-    tries=(
-        Ask(
+    tests=(
+        MethodTest(
             "the only healthy server gets the request",
             _balancer({"n3": 2}),
             "pick",
@@ -110,14 +110,14 @@ TWO_CHOICES = Exercise(
             expected="n3",
         ),
     ),
-    looks=(
-        afterwards(
+    checks=(
+        after_searches(
             DistributionTest(
                 "the less busy of two random servers is chosen",
                 {"n1": 3, "n2": 0, "n3": 4, "n4": 1, "n5": 2},
             )
         ),
-        afterwards(
+        after_searches(
             DistributionTest(
                 "the choice doesn't depend on the order of the servers",
                 {"n1": 9, "n2": 7, "n3": 6, "n4": 8, "n5": 5},
@@ -132,10 +132,10 @@ KEYS = ("ann", "bob", "cem", "dia")
 BOUND_RULE = "a key goes to the first server clockwise that is below the load bound"
 
 
-def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100) -> Ask:
+def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100) -> MethodTest:
     most = math.ceil(cap * (sum(loads.values()) + 1) / len(loads))
     way = [*clockwise(tuple(loads), points, key)]
-    return Ask(
+    return MethodTest(
         BOUND_RULE,
         _balancer(loads, load_factor=cap, virtual_nodes=points),
         "pick",
@@ -145,7 +145,7 @@ def _pick_test(loads: Mapping[str, int], key: str, cap: float, points: int = 100
     )
 
 
-def _every_load() -> Iterator[Ask]:
+def _every_load() -> Iterator[MethodTest]:
     """Yield tests for many combinations of loads, with two bounds and two keys."""
     for up in (SERVERS[:2], SERVERS[1:]):
         for busy in product(range(4), repeat=len(up)):
@@ -167,14 +167,14 @@ def _hot_key_demo(answer: Answer) -> Demo:
 BOUNDED_LOADS = Exercise(
     name="06/bounded-loads",
     base=BoundedLoads,
-    writes=("pick",),
+    methods=("pick",),
     demo=_hot_key_demo,
     source="Mirrokni, Thorup and Zadimoghaddam 2018",
-    tries=(
+    tests=(
         _pick_test(dict.fromkeys(SERVERS, 0), "ann", 1.25),
         _pick_test({server: 6 * (server == "n1") for server in SERVERS}, "ann", 1.25),
     ),
-    looks=(ByHand(BOUND_RULE, _every_load),),
+    checks=(GeneratedTests(BOUND_RULE, _every_load),),
 )
 
 EXERCISES = (TWO_CHOICES, BOUNDED_LOADS)

@@ -6,19 +6,19 @@ from typing import Any
 
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
+from clusterlab.exercises.assertions import has, same
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
-    Ask,
-    ByHand,
-    Try,
-    afterwards,
+from clusterlab.exercises.unit_tests import (
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
+    after_searches,
     in_every_case,
     in_every_order,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import has, same
 from clusterlab.experiments.computing.models import job_model, small_job
 from clusterlab.protocols.computing import JobClient, JobLeader, computing_cluster
 from clusterlab.protocols.computing.leader import Silence
@@ -51,7 +51,7 @@ def _leader(
 ) -> Callable[[Answer], Any]:
     """Return a factory for a leader in the middle of its second job, which has pieces 6 to 9."""
     jobs = [Deliver("c1", Work(n, "c1", ("text",) * pieces)) for n, pieces in ((1, 5), (2, 4))]
-    return lived_through(
+    return prepared_node(
         lambda answer: answer("leader", workers=WORKERS, backup_tasks=1),
         [jobs[0], *_results(1, 2, 3, 4, 5), jobs[1]],
         missing=set(COUNTS) if missing is None else missing,
@@ -69,15 +69,17 @@ EVENT_LABELS = {
 # --- lost tasks and duplicate results ------------------------------------------------------------
 
 
-def _every_loss() -> Iterator[Try]:
+def _every_loss() -> Iterator[UnitTest]:
     """Yield tests in which a worker times out, with various running and completed tasks."""
     doing = dict(zip(WORKERS, (9, 9, 5, 9), strict=True))
     for finished in product((None, *WORKERS[:3]), repeat=3):
         kept = {piece: owner for piece, owner in zip((6, 7, 8), finished, strict=True) if owner}
         for worker in WORKERS[:3]:
             node, events = _leader(doing, kept), (Fire(Silence(worker)),)
-            because = "The other workers' tasks and results are not affected."
-            yield Try(REASSIGNMENT_RULE, node, events, same("kept", "doing"), because, EVENT_LABELS)
+            explanation = "The other workers' tasks and results are not affected."
+            yield UnitTest(
+                REASSIGNMENT_RULE, node, events, same("kept", "doing"), explanation, EVENT_LABELS
+            )
 
 
 REASSIGNMENT_RULE = "only the failed worker's tasks and results are discarded"
@@ -100,11 +102,11 @@ def _retry_demo(answer: Answer) -> Demo:
 RETRY = Exercise(
     name="07/retry",
     base=JobLeader,
-    writes=("reassign_work", "add_counts"),
+    methods=("reassign_work", "add_counts"),
     demo=_retry_demo,
     source="Dean and Ghemawat 2004, section 3.3",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a failed worker's task becomes available to other workers",
             _leader({"n1": 8, "n2": 9, "n3": 7, "n4": 6}, {}),
             (Fire(Silence("n1")),),
@@ -113,14 +115,14 @@ RETRY = Exercise(
             EVENT_LABELS,
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             MODEL_DESCRIPTION,
             lambda answer: job_model(small_job(answer)),
             no_progress_hint="A piece is done only when its counts have been added to the total.",
         ),
-        afterwards(
-            Try(
+        after_searches(
+            UnitTest(
                 "a piece's counts are added to the total",
                 _leader({}, {6: "n1", 7: "n2"}, {6, 7}, {"be": 1}),
                 _results(6),
@@ -137,7 +139,7 @@ RETRY = Exercise(
             "piece.",
             EVENT_LABELS,
         ),
-        ByHand(REASSIGNMENT_RULE, _every_loss),
+        GeneratedTests(REASSIGNMENT_RULE, _every_loss),
     ),
 )
 
@@ -146,17 +148,17 @@ RETRY = Exercise(
 PICK_RULE = "an idle worker gets an unassigned piece, or a backup task if all pieces are assigned"
 
 
-def _pick_test(doing: Mapping[str, int], kept: Mapping[int, str]) -> Ask:
+def _pick_test(doing: Mapping[str, int], kept: Mapping[int, str]) -> MethodTest:
     """Return a test of `pick` with these running and completed tasks."""
-    because = (
+    explanation = (
         "Pick the lowest-numbered unassigned piece. If there is none, pick the lowest-numbered "
         "piece that only one worker is running. Skip pieces that have two workers, are finished "
         "or belong to an earlier job."
     )
-    return Ask(PICK_RULE, _leader(doing, kept), "pick", (), because)
+    return MethodTest(PICK_RULE, _leader(doing, kept), "pick", (), explanation)
 
 
-def _pick_tests() -> Iterator[Ask]:
+def _pick_tests() -> Iterator[MethodTest]:
     """Yield a test for each state of three workers and four pieces."""
     for finished in product((False, True), repeat=4):
         kept = {piece: "n3" for piece, is_done in zip(COUNTS, finished, strict=True) if is_done}
@@ -178,23 +180,23 @@ def _backup_demo(answer: Answer) -> Demo:
 BACKUP_TASKS = Exercise(
     name="07/copies",
     base=JobLeader,
-    writes=("pick",),
+    methods=("pick",),
     demo=_backup_demo,
     source="Dean and Ghemawat 2004, section 3.6",
-    tries=(
+    tests=(
         _pick_test({"n1": 6}, {}),
         _pick_test({"n1": 8, "n2": 9}, {6: "n3", 7: "n1"}),
         _pick_test(
             {"n1": 5, "n2": 6}, {7: "n3", 8: "n3", 9: "n3"}
         ),  # piece 5 is from the first job
     ),
-    looks=(
+    checks=(
         ModelCheck(
             MODEL_DESCRIPTION,
             lambda answer: job_model(small_job(answer)),
             no_progress_hint="Every unfinished piece must eventually be assigned to a worker.",
         ),
-        ByHand(PICK_RULE, _pick_tests),
+        GeneratedTests(PICK_RULE, _pick_tests),
     ),
 )
 

@@ -11,19 +11,19 @@ from clusterlab.core.effects import Effect, SetTimer
 from clusterlab.core.errors import LimitReached
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node
+from clusterlab.exercises.assertions import Assertion, has, same, same_result, sends
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Say
+from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
-    Ask,
-    ByHand,
+from clusterlab.exercises.unit_tests import (
     Case,
-    Try,
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
     in_every_case,
     in_every_order,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import Want, comes_to, has, same, sends
 from clusterlab.experiments.election.models import bully_with_a_death, lease_of_a_tick
 from clusterlab.protocols.election import Bully, LeaseCandidate
 from clusterlab.protocols.election.bully import (
@@ -53,13 +53,15 @@ ALIVE_FROM_N5 = Deliver("n5", Alive())
 COORDINATOR_FROM_N5 = Deliver("n5", Coordinator())
 
 
-def same_role_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterable[Want]:
+def same_role_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterable[Assertion]:
     """Require the same role, replies and timer as the reference node.
 
     A leader may also notify the other servers.
     """
     more = ("Coordinator",) if kit.role == LEADER else ()
-    return same("role", "leader", more=more, timers=("CoordinatorOverdue",))(kit, expected_effects)
+    return same("role", "leader", may_send=more, timers=("CoordinatorOverdue",))(
+        kit, expected_effects
+    )
 
 
 def _every_order() -> Iterator[Case]:
@@ -69,9 +71,9 @@ def _every_order() -> Iterator[Case]:
     """
     happens = (ELECTION_FROM_N1, ALIVE_FROM_N5, COORDINATOR_FROM_N5, Fire(AnswerOverdue()))
     for first in (ELECTION_FROM_N1, COORDINATOR_FROM_N5):
-        for events, wants in in_every_order(happens, 2, same_role_and_replies, [first]):
+        for events, assertions in in_every_order(happens, 2, same_role_and_replies, [first]):
             if events.count(ALIVE_FROM_N5) < 2:
-                yield events, wants
+                yield events, assertions
     yield (
         (ELECTION_FROM_N1, ALIVE_FROM_N5, Fire(CoordinatorOverdue()), ALIVE_FROM_N5),
         same_role_and_replies,
@@ -83,7 +85,7 @@ def _leader_crash(answer: Answer) -> Model:
     return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 
-def _crash_after_reply(answer: Answer, _: Say) -> Finding:
+def _crash_after_reply(answer: Answer, _: ProgressCallback) -> Finding:
     """Check that n1 becomes leader if n2 crashes right after replying to n1."""
     run = Simulation(answer.group(3), network=Network(delay_ms=(10, 10)))
     run.kill("n3")
@@ -121,17 +123,17 @@ BULLY = Exercise(
     name="08/bully",
     base=Bully,
     demo=_bully_demo,
-    writes=("on_election", "on_alive"),
+    methods=("on_election", "on_alive"),
     source="Garcia-Molina 1982, section 3",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a server replies Alive to an Election from a server with a lower ID",
             _middle_server,
             (ELECTION_FROM_N1,),
             (sends("n1", Alive()),),
             "Otherwise, the server with the lower ID would become leader.",
         ),
-        Try(
+        UnitTest(
             "a server that receives an Election starts its own election",
             _middle_server,
             (ELECTION_FROM_N1,),
@@ -139,7 +141,7 @@ BULLY = Exercise(
             "`self.start_election()` sends an Election to every server with a higher ID.",
         ),
     ),
-    looks=(
+    checks=(
         _crash_after_reply,
         ModelCheck(
             "every interleaving of three servers, in which the server with the highest ID may "
@@ -166,7 +168,7 @@ def _candidate(
     record: Holder, seen_ms: int = -500, lease_ms: int = 1500, deadline_ms: int = 1000
 ) -> Callable[[Answer], Node]:
     """Return a factory for candidate n1, which read version 3 of the lease record at `seen_ms`."""
-    return lived_through(
+    return prepared_node(
         lambda answer: answer("n1", lease_ms=lease_ms, deadline_ms=deadline_ms),
         [Deliver("store", LeaseIs(3, record))],
         at_ms=seen_ms,
@@ -187,7 +189,7 @@ HELD_BY_N2, HELD_BY_N1 = Holder("n2", 4, 70_000), Holder("n1", 5, -300)
 HELD_BY_N3 = Holder("n3", 6, 20_000)
 
 
-SAME_LEADERSHIP = comes_to(
+SAME_LEADERSHIP = same_result(
     "lead for", "it leads for", _describe_leadership, "version", "record", "seen_ms", "role"
 )
 RECORDS = [
@@ -200,13 +202,13 @@ Each version appears with each of three lease holders.
 """
 
 
-def _every_wait() -> Iterator[Ask]:
+def _every_wait() -> Iterator[MethodTest]:
     """Yield tests of `may_acquire` after various amounts of time."""
     # A wait of exactly `lease_ms` isn't tested, because both `<` and `<=` are correct.
     waits = ((1500, (0, 1000, 1499, 1501, 1600)), (4000, (1600, 3999, 4001)))
     times = [(lease_ms, waited_ms) for lease_ms, some in waits for waited_ms in some]
     for (lease_ms, waited_ms), renewed_ms in product(times, (-90_000, 0, 70_000)):
-        yield Ask(
+        yield MethodTest(
             EXPIRY_RULE,
             _candidate(Holder("n2", 4, renewed_ms), -waited_ms, lease_ms),
             "may_acquire",
@@ -215,13 +217,17 @@ def _every_wait() -> Iterator[Ask]:
             f"is {lease_ms}. The timestamp in the record comes from the holder's clock.",
         )
     for holder, waited_ms in product(("n3", "n4", "n5", "n12"), (0, 1499, 1501)):
-        because = f"{holder} holds the lease, and the record changed {waited_ms} ms ago."
-        yield Ask(
-            EXPIRY_RULE, _candidate(Holder(holder, 4), -waited_ms), "may_acquire", (), because
+        explanation = f"{holder} holds the lease, and the record changed {waited_ms} ms ago."
+        yield MethodTest(
+            EXPIRY_RULE, _candidate(Holder(holder, 4), -waited_ms), "may_acquire", (), explanation
         )
-    yield Ask(EXPIRY_RULE, _candidate(Holder(), 0), "may_acquire", (), "No node holds the lease.")
+    yield MethodTest(
+        EXPIRY_RULE, _candidate(Holder(), 0), "may_acquire", (), "No node holds the lease."
+    )
     since_0 = "The local clock reads 1600, and the node saw the record change at time 0."
-    yield Ask(EXPIRY_RULE, _candidate(Holder("n2", 4), 0), "may_acquire", (), since_0, at_ms=1600)
+    yield MethodTest(
+        EXPIRY_RULE, _candidate(Holder("n2", 4), 0), "may_acquire", (), since_0, at_ms=1600
+    )
 
 
 EXPIRY_RULE = "a lease expires once its full duration has passed on the local clock"
@@ -246,10 +252,10 @@ LEASE = Exercise(
     name="08/lease",
     base=LeaseCandidate,
     demo=_lease_demo,
-    writes=("may_acquire", "on_lease_is"),
+    methods=("may_acquire", "on_lease_is"),
     source="client-go, tools/leaderelection; Gray and Cheriton 1989",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a node becomes leader when a new record names that node as the holder",
             _candidate(Holder()),
             (Deliver("store", LeaseIs(4, HELD_BY_N1)),),
@@ -257,7 +263,7 @@ LEASE = Exercise(
             "Call `self.become_leader(until_ms)` to become leader.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of two candidates with a lease that lasts one clock tick",
             SHORT_LEASE_MODEL.model_for,
@@ -274,7 +280,7 @@ LEASE = Exercise(
             )
             for deadline_ms in (1000, 1400)
         ),
-        ByHand(EXPIRY_RULE, _every_wait),
+        GeneratedTests(EXPIRY_RULE, _every_wait),
     ),
 )
 

@@ -16,17 +16,17 @@ from clusterlab.check.properties import PredicateResult, always, sometimes
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node
+from clusterlab.exercises.assertions import has, same, sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
+from clusterlab.exercises.unit_tests import (
     Case,
     Crash,
-    Try,
+    UnitTest,
     in_every_case,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import has, same, sends, sends_only
 from clusterlab.experiments.split_brain.models import (
     LEASE_BOUNDS,
     NOTHING_CORRUPTED,
@@ -84,12 +84,12 @@ def _leased_disk(answer: Answer) -> Demo:
 FENCING_TOKEN = Exercise(
     name="09/fencing",
     base=Storage,
-    writes=("on_write_block",),
-    survives=True,
+    methods=("on_write_block",),
+    requires_durability=True,
     demo=_leased_disk,
     source="Kleppmann 2016; Burrows 2006, section 2.4",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a write with the newest token succeeds",
             _disk,
             (Deliver("n1", ReadAll(1)), Deliver("n1", WriteBlock(0, EPOCH_1_RECORD, 1))),
@@ -98,7 +98,7 @@ FENCING_TOKEN = Exercise(
             "write.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of two lock holders with an expiring lease and delayed messages",
             lambda answer: Model(
@@ -179,7 +179,7 @@ def _witness(epoch: int = 0, last: int = 0, length: int = 0) -> Any:
         events.append(Deliver("n3", Claim(number, *log)))
         if number == last:
             events.append(Deliver("n3", Vouch(last, length)))
-    return lived_through(lambda answer: answer("w"), events, epoch=epoch, last=last, length=length)
+    return prepared_node(lambda answer: answer("w"), events, epoch=epoch, last=last, length=length)
 
 
 def _every_claim() -> Iterator[Case]:
@@ -210,33 +210,33 @@ def _witnessed_pair(answer: Answer) -> Demo:
 WITNESS = Exercise(
     name="09/witness",
     base=Witness,
-    writes=("on_claim",),
-    survives=True,
+    methods=("on_claim",),
+    requires_durability=True,
     demo=_witnessed_pair,
     source="Paris 1986; Ongaro and Ousterhout 2014, section 5.4.1",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "an epoch is granted to the first server that claims it",
             _witness(),
             (Deliver("n1", Claim(1, 0, 0)),),
             (sends("n1", Granted(1)), has(epoch=1)),
             "The witness and one server form a majority of two out of three.",
         ),
-        Try(
+        UnitTest(
             "a claim for an epoch that is already granted is rejected with Deposed",
             _witness(epoch=2),
             (Deliver("n1", Claim(2, 1, 1)),),
             (sends("n1", Deposed(2)),),
             "Otherwise the server would keep claiming the same epoch forever.",
         ),
-        Try(
+        UnitTest(
             "a granted epoch survives a restart",
             _witness(),
             (Deliver("n1", Claim(1, 0, 0)), Crash()),
             (has(epoch=1),),
             "A witness that forgets its vote could vote twice in the same epoch.",
         ),
-        Try(
+        UnitTest(
             "a new epoch can start even if the previous one had no writes",
             _witness(epoch=2, last=1, length=1),
             (Deliver("n1", Claim(3, 1, 1)),),
@@ -244,7 +244,7 @@ WITNESS = Exercise(
             "Compare the claimant's log with `self.last` and `self.length`. They hold the epoch "
             "and length of the latest log that a primary has reported to the witness.",
         ),
-        Try(
+        UnitTest(
             "a server can take over if it has every write that the witness has confirmed",
             _witness(epoch=1),
             (Deliver("n1", Vouch(1, 3)), Deliver("n2", Claim(2, 1, 3))),
@@ -252,7 +252,7 @@ WITNESS = Exercise(
             "A log that ends at the same position is up to date.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving with up to two epochs",
             lambda answer: Model(

@@ -10,11 +10,11 @@ from clusterlab.check.model.model import Model
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId, restart
 from clusterlab.core.spec import Get, Put
+from clusterlab.exercises.assertions import has, same
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
-from clusterlab.exercises.wants import has, same
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, prepared_node
 from clusterlab.experiments.failover.models import primary_crash_model, servers_and_client
 from clusterlab.experiments.replication.models import read_from_copies, write_then_read
 from clusterlab.experiments.replication.stale_reads import refresh_workload
@@ -39,28 +39,30 @@ def _primary(standbys: Sequence[NodeId], copied: Mapping[NodeId, int]) -> Callab
 
 
 def _committable_length_test(
-    standbys: Sequence[NodeId], copied: Mapping[NodeId, int], because: str
-) -> Ask:
-    return Ask(ACKNOWLEDGMENT_RULE, _primary(standbys, copied), "committable_length", (), because)
+    standbys: Sequence[NodeId], copied: Mapping[NodeId, int], explanation: str
+) -> MethodTest:
+    return MethodTest(
+        ACKNOWLEDGMENT_RULE, _primary(standbys, copied), "committable_length", (), explanation
+    )
 
 
 ACKNOWLEDGMENT_RULE = "a write can be acknowledged once one standby has it"
 
 
-def _every_list() -> Iterator[Ask]:
+def _every_list() -> Iterator[MethodTest]:
     """Yield a test for every set of standbys and every permutation of acknowledged lengths."""
     for size in range(5):
-        because = (
+        explanation = (
             "Only standbys can be promoted, so acknowledgments from other servers don't count."
         )
-        because = (
-            because
+        explanation = (
+            explanation
             if size
             else "The primary has no standbys, so it acknowledges writes on its own."
         )
         for standbys, lengths in product(combinations(STANDBYS, size), permutations((0, 2, 4, 6))):
             yield _committable_length_test(
-                standbys, dict(zip(STANDBYS, lengths, strict=True)), because
+                standbys, dict(zip(STANDBYS, lengths, strict=True)), explanation
             )
     yield _committable_length_test(STANDBYS, {}, "No standby has acknowledged anything yet.")
 
@@ -81,23 +83,23 @@ def _shop(answer: Answer) -> Demo:
 SEMI_SYNCHRONOUS = Exercise(
     name="10/semi-synchronous",
     base=SemiSynchronous,
-    writes=("committable_length",),
+    methods=("committable_length",),
     demo=_shop,
     source="MySQL manual, Semisynchronous Replication",
-    tries=(
+    tests=(
         _committable_length_test(
             ("n2", "n3"),
             {"n2": 7, "n3": 4},
             "One standby has the whole log, and a single standby is enough.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of three servers, one write and a crash of the primary",
             lambda answer: primary_crash_model(servers_and_client(3, answer)),
             no_progress_hint="The primary must acknowledge a write once a standby has it.",
         ),
-        ByHand(ACKNOWLEDGMENT_RULE, _every_list),
+        GeneratedTests(ACKNOWLEDGMENT_RULE, _every_list),
     ),
 )
 
@@ -114,9 +116,9 @@ def _replica(committed: int, role: str = BACKUP) -> Callable[[Answer], Node]:
 FRESHNESS_RULE = "a replica serves a read only if it has applied the requested position"
 
 
-def _every_position() -> Iterator[Ask]:
+def _every_position() -> Iterator[MethodTest]:
     for role, committed, position in product((BACKUP, PRIMARY), (0, 3, 7), range(9)):
-        yield Ask(
+        yield MethodTest(
             FRESHNESS_RULE,
             _replica(committed, role),
             "is_fresh",
@@ -147,11 +149,11 @@ def _learners_replicas(answer: Answer) -> Demo:
 FRESH = Exercise(
     name="10/fresh",
     base=ReadReplicas,
-    writes=("is_fresh",),
+    methods=("is_fresh",),
     demo=_learners_replicas,
     source="Terry et al. 1994, section 4",
-    tries=(
-        Ask(
+    tests=(
+        MethodTest(
             "an up-to-date replica serves the read",
             _replica(7),
             "is_fresh",
@@ -159,7 +161,7 @@ FRESH = Exercise(
             "The replica has applied 7 records.",
         ),
     ),
-    looks=(
+    checks=(
         *(
             ModelCheck(
                 "every interleaving of a primary, a replica and a client that writes and then "
@@ -170,7 +172,7 @@ FRESH = Exercise(
             )
             for crashes in (0, 1)
         ),
-        ByHand(FRESHNESS_RULE, _every_position),
+        GeneratedTests(FRESHNESS_RULE, _every_position),
     ),
 )
 
@@ -180,24 +182,26 @@ FRESH = Exercise(
 def _client(token: int, operation: object = None) -> Callable[[Answer], Node]:
     """Return a factory for a client with this token and a pending operation."""
     seen = [Deliver("n2", Stamped(0, None, token))] * bool(token)
-    return lived_through(
+    return prepared_node(
         lambda answer: answer("ann", servers=("n1", "n2")), seen, token=token, operation=operation
     )
 
 
-def _reply_tests() -> Iterator[Try]:
+def _reply_tests() -> Iterator[UnitTest]:
     """Yield tests in which replies to reads and writes arrive in any order."""
     for operation, positions in product((Get("x"), Put("x", 1)), permutations((2, 5, 9))):
         for count in (1, 2, 3):
             replies = tuple(
                 Deliver("n1", Stamped(0, None, position)) for position in positions[:count]
             )
-            yield Try(TOKEN_RULE, _client(3, operation), replies, same("token"), TOKEN_EXPLANATION)
+            yield UnitTest(
+                TOKEN_RULE, _client(3, operation), replies, same("token"), TOKEN_EXPLANATION
+            )
 
 
-def _request_tests() -> Iterator[Ask]:
+def _request_tests() -> Iterator[MethodTest]:
     for token, operation in product((0, 4), (Get("x"), Put("x", 1))):
-        yield Ask(REQUEST_RULE, _client(token, operation), "request_payload", ())
+        yield MethodTest(REQUEST_RULE, _client(token, operation), "request_payload", ())
 
 
 TOKEN_RULE = "the token never decreases, even if replies are delayed or reordered"
@@ -223,11 +227,11 @@ def _learners_client(answer: Answer) -> Demo:
 TOKEN = Exercise(
     name="10/token",
     base=WithToken,
-    writes=("update_token", "request_payload"),
+    methods=("update_token", "request_payload"),
     demo=_learners_client,
     source="Terry et al. 1994, section 4",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the client stores the position in a reply",
             _client(0),
             (Deliver("n1", Stamped(0, None, 4)),),
@@ -235,15 +239,15 @@ TOKEN = Exercise(
             "The next read must ask for at least this position.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of a primary, a replica and a client that writes and then reads",
             WRITE_THEN_READ.model_for,
             no_progress_hint="Wrap only reads in `After`. Servers don't accept a position on a "
             "write.",
         ),
-        ByHand(TOKEN_RULE, _reply_tests),
-        ByHand(REQUEST_RULE, _request_tests),
+        GeneratedTests(TOKEN_RULE, _reply_tests),
+        GeneratedTests(REQUEST_RULE, _request_tests),
     ),
 )
 

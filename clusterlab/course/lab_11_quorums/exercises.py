@@ -14,9 +14,9 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Look
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Ask, ByHand
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest
 from clusterlab.experiments.cap.models import (
     HALF_WRITTEN,
     QUORUM_BOUNDS,
@@ -78,13 +78,13 @@ Their counters equal NEW's, so the rest of the tag breaks the tie.
 """
 
 
-def _newest_test(r: int, *answers: tuple[NodeId, Version], because: str = "") -> Ask:
-    return Ask(
+def _newest_test(r: int, *answers: tuple[NodeId, Version], explanation: str = "") -> MethodTest:
+    return MethodTest(
         "a read returns the newest version among the replies from r replicas",
         _server(r=r),
         "newest_version",
         (answers,),
-        because
+        explanation
         or (
             f"The number of distinct replicas that replied is {len(dict(answers))}, and `self.r` "
             f"is {r}."
@@ -106,7 +106,7 @@ def _arrivals(enough: int, n: int = 3) -> Iterator[tuple[NodeId, ...]]:
                 yield replicas
 
 
-def _every_answer() -> Iterator[Ask]:
+def _every_answer() -> Iterator[MethodTest]:
     """Yield a test for every order of replies from replicas that hold different versions."""
     held = ((OLD, NEW, RIVAL), (NO_VERSION, NEW, AGAIN), (OLD, OLD, NEW))
     for r in (2, 1, 3):
@@ -116,8 +116,8 @@ def _every_answer() -> Iterator[Ask]:
                 yield _newest_test(r, *((replica, has[replica]) for replica in order))
 
 
-def _write_quorum_test(w: int, *replicas: NodeId) -> Ask:
-    return Ask(
+def _write_quorum_test(w: int, *replicas: NodeId) -> MethodTest:
+    return MethodTest(
         "a write is acknowledged when w replicas have it",
         _server(w=w),
         "has_write_quorum",
@@ -128,13 +128,13 @@ def _write_quorum_test(w: int, *replicas: NodeId) -> Ask:
     )
 
 
-def _every_confirmation() -> Iterator[Ask]:
+def _every_confirmation() -> Iterator[MethodTest]:
     for w in (2, 1, 3):
         for replicas in _arrivals(w):
             yield _write_quorum_test(w, *replicas)
 
 
-def _write_then_read(r: int, w: int) -> Look:
+def _write_then_read(r: int, w: int) -> ExerciseCheck:
     return ModelCheck(
         f"every interleaving of a write and a later read, with N=2, R={r} and W={w}",
         lambda answer: Model(
@@ -166,32 +166,32 @@ def _writes_and_reads(answer: Answer) -> Demo:
 COORDINATOR = Exercise(
     name="11/coordinator",
     base=Coordinator,
-    writes=("newest_version", "has_write_quorum"),
+    methods=("newest_version", "has_write_quorum"),
     demo=_writes_and_reads,
     source="Gifford 1979",
-    tries=(
+    tests=(
         _newest_test(2, ("n1", OLD)),
         _newest_test(
-            2, ("n1", OLD), ("n2", NEW), because="The version with the higher `tag` is newer."
+            2, ("n1", OLD), ("n2", NEW), explanation="The version with the higher `tag` is newer."
         ),
         _write_quorum_test(2, "n1", "n3"),
     ),
-    looks=(
+    checks=(
         _write_then_read(2, 1),
         _write_then_read(1, 2),
-        ByHand("reordered and duplicate read replies are handled", _every_answer),
-        ByHand("reordered and duplicate acknowledgments are handled", _every_confirmation),
+        GeneratedTests("reordered and duplicate read replies are handled", _every_answer),
+        GeneratedTests("reordered and duplicate acknowledgments are handled", _every_confirmation),
     ),
 )
 
 # --- read repair ---------------------------------------------------------------------------------
 
 
-def _stale_replicas_test(*replies: Version | None) -> Ask:
+def _stale_replicas_test(*replies: Version | None) -> MethodTest:
     answers = dict(zip(REPLICAS, replies, strict=True))
     newest = max((version for version in replies if version), key=lambda version: version.tag)
     missing = AnyOrder(replica for replica, version in answers.items() if version != newest)
-    return Ask(
+    return MethodTest(
         "every replica that isn't known to have the newest version is repaired",
         _server(),
         "stale_replicas",
@@ -202,15 +202,15 @@ def _stale_replicas_test(*replies: Version | None) -> Ask:
     )
 
 
-def _stale_replicas_tests() -> Iterator[Ask]:
+def _stale_replicas_tests() -> Iterator[MethodTest]:
     twin = Version(NEW.value, (3, "c1", 3))  # a later write of the same value
     for replies in product((None, OLD, NEW, twin, NO_VERSION), repeat=len(REPLICAS)):
         if any(version not in (None, NO_VERSION) for version in replies):
             yield _stale_replicas_test(*replies)
 
 
-def _may_finish_read_test(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
-    return Ask(
+def _may_finish_read_test(r: int, w: int, n: int, *replicas: NodeId) -> MethodTest:
+    return MethodTest(
         "a read completes only when later reads are guaranteed to see the version that it returns",
         _server(r, w, n),
         "may_finish_read",
@@ -220,7 +220,7 @@ def _may_finish_read_test(r: int, w: int, n: int, *replicas: NodeId) -> Ask:
     )
 
 
-def _may_finish_read_tests() -> Iterator[Ask]:
+def _may_finish_read_tests() -> Iterator[MethodTest]:
     # When R + W = N + 1, W is also the smallest number of replicas that overlaps every read quorum.
     for r, w, n in ((2, 2, 3), (1, 3, 3), (3, 1, 3), (3, 3, 5), (4, 2, 5), (2, 4, 5)):
         for replicas in _arrivals(w, n):
@@ -242,11 +242,11 @@ def _mostly_reads(answer: Answer) -> Demo:
 READ_REPAIR = Exercise(
     name="11/read-repair",
     base=ReadRepair,
-    writes=("stale_replicas", "may_finish_read"),
+    methods=("stale_replicas", "may_finish_read"),
     demo=_mostly_reads,
     source="Attiya, Bar-Noy and Dolev 1995; Cassandra manual, Read repair",
-    tries=(_stale_replicas_test(NEW, OLD, None),),
-    looks=(
+    tests=(_stale_replicas_test(NEW, OLD, None),),
+    checks=(
         ModelCheck(
             "every interleaving of two consecutive reads while a write is in flight",
             lambda answer: Model(
@@ -271,11 +271,11 @@ READ_REPAIR = Exercise(
             no_progress_hint="A read must eventually complete. Which replicas need the newest "
             "version, and how many must have it?",
         ),
-        ByHand(
+        GeneratedTests(
             "every replica that isn't known to have the newest version is repaired",
             _stale_replicas_tests,
         ),
-        ByHand(
+        GeneratedTests(
             "a read completes only when later reads are guaranteed to see the version that it "
             "returns",
             _may_finish_read_tests,
@@ -312,34 +312,34 @@ def _siblings() -> list[tuple[Version, ...]]:
     return [some for some in sets if len(latest_versions(some, "vector")) == len(some)]
 
 
-def _add_version_test(here: tuple[Version, ...], new: Version) -> Ask:
+def _add_version_test(here: tuple[Version, ...], new: Version) -> MethodTest:
     if any(_supersedes(stored, new) for stored in here):
-        because = (
+        explanation = (
             "A stored version descends from the incoming version, so the message must be delayed "
             "or duplicated."
         )
     elif any(_supersedes(new, stored) for stored in here):
-        because = "The new version replaces only the versions that it descends from."
+        explanation = "The new version replaces only the versions that it descends from."
     else:
-        because = "The versions are all concurrent, so all are kept as siblings."
-    return Ask(
+        explanation = "The versions are all concurrent, so all are kept as siblings."
+    return MethodTest(
         "a new version replaces its ancestors, and concurrent versions are kept",
         _server(),
         "add_version",
         (here, new),
-        because,
+        explanation,
         "a new version arrives",
         AnyOrder(latest_versions((*here, new), "vector")),
     )
 
 
-def _every_arrival() -> Iterator[Ask]:
+def _every_arrival() -> Iterator[MethodTest]:
     for here, new in product(_siblings(), CARTS):
         yield _add_version_test(here, new)
 
 
-def _context_test(versions: tuple[Version, ...]) -> Ask:
-    return Ask(
+def _context_test(versions: tuple[Version, ...]) -> MethodTest:
+    return MethodTest(
         "the context covers every version that was read",
         _server(),
         "causal_context",
@@ -349,7 +349,7 @@ def _context_test(versions: tuple[Version, ...]) -> Ask:
     )
 
 
-def _every_read() -> Iterator[Ask]:
+def _every_read() -> Iterator[MethodTest]:
     for versions in _siblings():
         yield _context_test(versions)
         yield _context_test(versions[::-1])
@@ -424,15 +424,15 @@ def _two_shoppers(answer: Answer) -> Demo:
 SIBLINGS = Exercise(
     name="11/siblings",
     base=ContextStore,
-    writes=("add_version", "causal_context"),
+    methods=("add_version", "causal_context"),
     demo=_two_shoppers,
     source="DeCandia et al. 2007, section 4.4",
-    tries=(
+    tests=(
         _add_version_test((), CARTS[0]),
         _add_version_test((CARTS[0],), CARTS[3]),
         _context_test((CARTS[0],)),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of two clients that add three items to one cart",
             lambda answer: Model(
@@ -453,10 +453,10 @@ SIBLINGS = Exercise(
                 bounds=replace(CART_BOUNDS, duplicates=1),
             ),
         ),
-        ByHand(
+        GeneratedTests(
             "a new version replaces its ancestors, and concurrent versions are kept", _every_arrival
         ),
-        ByHand("the context covers every version that was read", _every_read),
+        GeneratedTests("the context covers every version that was read", _every_read),
     ),
 )
 

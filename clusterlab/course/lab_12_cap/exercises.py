@@ -18,7 +18,7 @@ from clusterlab.course.lab_12_cap.histories import QUIZ
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import ByHand, in_a_step
+from clusterlab.exercises.unit_tests import GeneratedTests, with_handler_context
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.convergent import ConvergentStore, Registers
 from clusterlab.protocols.dynamo import Version
@@ -47,17 +47,17 @@ NOT_SUPERSEDED = partial(latest_versions, order="vector")
 class MergeTest:
     """A test of the result of `merge` for two replica states."""
 
-    says: str
+    description: str
     one: Registers
     other: Registers
-    because: str = (
+    explanation: str = (
         "Versions with equal values are still distinct. Sort the keys by name and each key's "
         "versions by `tag`."
     )
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - Step protocol
         """Run the test. Return a description of the failure, or "" if the test passed."""
-        found = in_a_step(answer("n1", members=("n1", "n2"))).merge(self.one, self.other)
+        found = with_handler_context(answer("n1", members=("n1", "n2"))).merge(self.one, self.other)
         first, second = dict(self.one), dict(self.other)
         held = {
             key: (*first.get(key, ()), *second.get(key, ())) for key in sorted({*first, *second})
@@ -71,7 +71,10 @@ class MergeTest:
         should, returned = _describe(expected), _describe(found)
         if should == returned:
             returned = f"the same data in a different structure: {abbreviate(found, exact=True)}"
-        return f"{setup}, `merge` should return {should}, but it returns {returned}. {self.because}"
+        return (
+            f"{setup}, `merge` should return {should}, but it returns {returned}. "
+            f"{self.explanation}"
+        )
 
 
 def _describe(registers: Any) -> str:
@@ -231,11 +234,11 @@ def _shared_cart(answer: Answer) -> Demo:
 MERGE = Exercise(
     name="12/merge",
     base=ConvergentStore,
-    writes=("merge",),
-    hides=(latest_versions,),
+    methods=("merge",),
+    hidden=(latest_versions,),
     demo=_shared_cart,
     source="Shapiro, Preguiça, Baquero and Zawirski 2011; DeCandia et al. 2007, section 4.4",
-    tries=(
+    tests=(
         MergeTest(
             "a key that only the other replica has is added",
             (),
@@ -257,14 +260,14 @@ MERGE = Exercise(
             "returns True for two equal vectors.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of two replicas and three writes",
             lambda answer: siblings_model(replicas_and_clients(answer)),
             no_progress_hint="Keep concurrent writes as siblings, so that a client can merge them "
             "later.",
         ),
-        ByHand(MERGE_RULE, _every_pair),
+        GeneratedTests(MERGE_RULE, _every_pair),
     ),
 )
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from clusterlab.core.history import History
 from clusterlab.core.spec import KeyValue
-from clusterlab.exercises.classifying import Classifying, histories
+from clusterlab.exercises.labeling import LabelingQuiz, parse_histories
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.sequential import check_sequential
 from clusterlab.histories.sessions import check_sessions
@@ -27,7 +27,7 @@ CHECKERS: dict[str, Callable[[History], Verdict]] = {
 LEVELS = (*CHECKERS, "eventual")
 
 
-HISTORIES = histories(
+HISTORIES = parse_histories(
     "what is the strongest consistency model that this history satisfies?",
     """
 A: ann x=new 0-40, bob x is nothing 5-15, eve x is new 20-30
@@ -68,6 +68,6 @@ def _check_label(history: History, level: str) -> tuple[str, Verdict] | None:
     return None
 
 
-LABELING = Classifying("12/histories", HISTORIES, "consistency model", LEVELS, _check_label)
-classify = LABELING.judge
+LABELING = LabelingQuiz("12/histories", HISTORIES, "consistency model", LEVELS, _check_label)
+classify = LABELING.check
 QUIZ = LABELING.quiz()

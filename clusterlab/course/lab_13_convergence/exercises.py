@@ -14,11 +14,11 @@ from clusterlab.core.message import Message
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId, step
 from clusterlab.core.spec import Add
+from clusterlab.exercises.assertions import join_with_and, same_result
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Look
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Crash, Try, afterwards
-from clusterlab.exercises.wants import comes_to, joined
+from clusterlab.exercises.unit_tests import Crash, UnitTest, after_searches
 from clusterlab.protocols.active_active import AddItem
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.crdt.counters import Counter
@@ -80,7 +80,7 @@ def _seen_by(state: GlobalState, replica: NodeView) -> list[Update]:
 
 
 def _describe_updates(updates: Iterable[Update]) -> str:
-    return joined(f"{update.operation!r} on {update.who}" for update in updates)
+    return join_with_and(f"{update.operation!r} on {update.who}" for update in updates)
 
 
 def _format_value(value: Any) -> str:
@@ -117,7 +117,7 @@ def _all_updates_delivered(count: int) -> Property:
     return sometimes("all replicas have seen all updates", check)
 
 
-def _model_check(right: ExpectedValue, *calls: tuple[NodeId, Message]) -> Look:
+def _model_check(right: ExpectedValue, *calls: tuple[NodeId, Message]) -> ExerciseCheck:
     """Return a model check of these calls, with delayed and duplicated messages."""
     size = len({who for who, _ in calls})
     return ModelCheck(
@@ -132,18 +132,20 @@ def _model_check(right: ExpectedValue, *calls: tuple[NodeId, Message]) -> Look:
     )
 
 
-SAME_VALUE = comes_to("refresh_value", "it shows", lambda replica, _: _format_value(replica.shown))
+SAME_VALUE = same_result(
+    "refresh_value", "it shows", lambda replica, _: _format_value(replica.shown)
+)
 EVENT_LABELS = {Merge: "{m}", Request: "{m.operation}"}
 
 
-def _value_test(says: str, *operations: Message) -> Try:
+def _value_test(description: str, *operations: Message) -> UnitTest:
     """Return a test of a replica's value after one client's operations."""
-    return Try(
-        says,
+    return UnitTest(
+        description,
         lambda a: a.group(2)[0],
         (Start(), *_requests(operations)),
         SAME_VALUE,
-        tells=EVENT_LABELS,
+        event_descriptions=EVENT_LABELS,
     )
 
 
@@ -153,19 +155,26 @@ def _requests(operations: Iterable[Message]) -> list[Event]:
     ]
 
 
-def _restart_check(*operations: Message) -> Look:
+def _restart_check(*operations: Message) -> ExerciseCheck:
     """Check that a replica shows the same value after a crash and a restart."""
     events = (Start(), *_requests(operations), Crash(), Start())
-    because = "Declare any fields that you add with `durable(...)`."
+    explanation = "Declare any fields that you add with `durable(...)`."
     words = {**EVENT_LABELS, Crash: "a crash and a restart"}
-    return afterwards(
-        Try("a crash loses no update", lambda a: a.group(2)[0], events, SAME_VALUE, because, words)
+    return after_searches(
+        UnitTest(
+            "a crash loses no update",
+            lambda a: a.group(2)[0],
+            events,
+            SAME_VALUE,
+            explanation,
+            words,
+        )
     )
 
 
 def _five_replica_check(
     remote_updates: Mapping[NodeId, Sequence[Message]], *operations: Message
-) -> Look:
+) -> ExerciseCheck:
     """Check n5's value after n5 has merged other replicas' updates and applied its own.
 
     The other replicas also use the learner's class, so the class may replicate any fields.
@@ -184,18 +193,20 @@ def _five_replica_check(
                 last = step(last, event).node
         return last
 
-    updates = (f"{joined(map(repr, some))} on {name}" for name, some in remote_updates.items())
-    begins = f"n5 has merged these updates: {'; '.join(updates)}"
+    updates = (
+        f"{join_with_and(map(repr, some))} on {name}" for name, some in remote_updates.items()
+    )
+    initial_state = f"n5 has merged these updates: {'; '.join(updates)}"
     events = tuple(_requests(operations))
-    return afterwards(
-        Try(
+    return after_searches(
+        UnitTest(
             "the answer works with five replicas",
             fifth,
             events,
             SAME_VALUE,
             "",
             EVENT_LABELS,
-            begins,
+            initial_state,
         )
     )
 
@@ -225,15 +236,15 @@ def _counter_demo(answer: Answer) -> Demo:
 COUNTER = Exercise(
     name="13/counter",
     base=Counter,
-    writes=("add", "merge", "value"),
-    survives=True,
+    methods=("add", "merge", "value"),
+    requires_durability=True,
     demo=_counter_demo,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 7",
-    tries=(
+    tests=(
         _value_test("increments are counted", Add(2), Add(3)),
         _value_test("decrements are counted", Add(2), Add(-1)),
     ),
-    looks=(
+    checks=(
         _model_check(_sum, ("n1", Add(4)), ("n2", Add(-1)), ("n1", Add(-2))),
         _model_check(_sum, ("n1", Add(1)), ("n2", Add(-2)), ("n3", Add(4)), ("n3", Add(-8))),
         _five_replica_check(
@@ -284,16 +295,16 @@ def _set_demo(answer: Answer) -> Demo:
 SET = Exercise(
     name="13/set",
     base=ObservedRemoveSet,
-    writes=("add", "remove", "merge", "value"),
-    survives=True,
+    methods=("add", "remove", "merge", "value"),
+    requires_durability=True,
     demo=_set_demo,
     source="Shapiro et al. 2011, A Comprehensive Study, specification 15",
-    tries=(
+    tests=(
         _value_test("added items are in the set", MILK, TEA),
         _value_test("a remove deletes only the given item", MILK, TEA, NO_MILK),
         _value_test("a removed item can be added again", MILK, NO_MILK, MILK),
     ),
-    looks=(
+    checks=(
         _model_check(_items, ("n1", MILK), ("n2", MILK), ("n2", NO_MILK)),
         _model_check(_items, ("n1", MILK), ("n1", NO_MILK), ("n2", TEA), ("n2", MILK)),
         _model_check(_items, ("n1", MILK), ("n2", NO_MILK), ("n3", MILK), ("n3", NO_MILK)),

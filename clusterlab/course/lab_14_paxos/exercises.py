@@ -18,11 +18,11 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, restart
 from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import would_agree
+from clusterlab.exercises.assertions import Assertion, has, keeps, same, sends, sends_no, sends_only
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
-from clusterlab.exercises.searches import STATES_MAX, finding_of, without
-from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_every_case
-from clusterlab.exercises.wants import Want, has, keeps, same, sends, sends_no, sends_only
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
+from clusterlab.exercises.searches import STATES_MAX, finding_of, without_messages
+from clusterlab.exercises.unit_tests import Case, Crash, GeneratedTests, UnitTest, in_every_case
 from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
 from clusterlab.protocols.paxos import (
     Accept,
@@ -58,13 +58,13 @@ def _can_be_chosen(learner: Any) -> Any:
 
 
 def every_ballot(
-    says: str,
+    description: str,
     ballots: int,
     idle: str,
     *,
     crashing: NodeId | None = None,
     invoke: Sequence[Invocation] | None = None,
-) -> Look:
+) -> ExerciseCheck:
     """Return a model check that at most one value is chosen in `ballots` ballots.
 
     The node `crashing` can crash and restart once. By default, each proposer has one request.
@@ -75,8 +75,10 @@ def every_ballot(
     faults = Faults(crashable=None if crashing is None else (crashing,))
     bounds = Bounds(timers=0, crashes=0 if crashing is None else 1, states_max=STATES_MAX)
 
-    def look(answer: Answer, say: Say) -> Finding:
-        nodes = duel(without(answer, "Nack") if issubclass(answer, Acceptor) else answer, ballots)
+    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+        nodes = duel(
+            without_messages(answer, "Nack") if issubclass(answer, Acceptor) else answer, ballots
+        )
         learner: Any = nodes[-1]
         assert isinstance(learner, Learner)
         agreement = would_agree(learner)
@@ -89,16 +91,16 @@ def every_ballot(
         )
         found = explore(
             model,
-            progress=lambda now: say(f"{says}, {now.states:,} states"),
+            progress=lambda now: on_progress(f"{description}, {now.states:,} states"),
             check_determinism=False,
         )
         if found.property == agreement.name:
             rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
             delivered = explore(rest, check_determinism=False)
             found = replace(delivered, states=found.states)
-        return finding_of(found, says, idle)
+        return finding_of(found, description, idle)
 
-    return look
+    return check
 
 
 IDLE_ACCEPTOR = (
@@ -130,7 +132,7 @@ ACCEPT_RULE = (
 )
 
 
-def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Want]:
+def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iterator[Assertion]:
     """Require the same state and replies as the reference acceptor.
 
     The acceptor may also send Accepted to the proposer, and may repeat its latest Promise.
@@ -139,10 +141,10 @@ def same_state_and_replies(kit: Any, expected_effects: Sequence[Effect]) -> Iter
     yield has(promised=kit.promised, accepted=kit.accepted)
     yield from (sends(*message) for message in sent)
     more = (Promise(kit.promised, kit.accepted), *(message.msg for message in sent))
-    yield sends_only(*sent, *(Send(kit.promised.proposer, msg) for msg in more), more=("Nack",))
+    yield sends_only(*sent, *(Send(kit.promised.proposer, msg) for msg in more), may_send=("Nack",))
 
 
-def _every_request() -> Iterator[Try]:
+def _every_request() -> Iterator[UnitTest]:
     """Yield a test for every sequence of up to three requests, using four ballots."""
     # Rounds 9 and 10 catch answers that compare ballots as strings. Each value appears under two
     # ballots, to check that the acceptor stores the later one.
@@ -151,9 +153,9 @@ def _every_request() -> Iterator[Try]:
     requests += map(Accept, ballots, ("red", "green", "green", "red"))
     for length in (1, 2, 3):
         for sequence in product(requests, repeat=length):
-            says = ACCEPT_RULE if isinstance(sequence[-1], Accept) else PREPARE_RULE
+            description = ACCEPT_RULE if isinstance(sequence[-1], Accept) else PREPARE_RULE
             events = _deliveries(*((m.ballot.proposer, m) for m in sequence))
-            yield Try("", _acceptor, events, same_state_and_replies, says)
+            yield UnitTest("", _acceptor, events, same_state_and_replies, description)
 
 
 def _contest(proposer: Answer, acceptor: Answer, invitation: str) -> Demo:
@@ -182,26 +184,26 @@ ACCEPTOR = Exercise(
     name="14/acceptor",
     demo=_acceptor_demo,
     base=Acceptor,
-    writes=("on_prepare", "on_accept"),
-    survives=True,
-    hides=("may_promise", "may_accept"),
+    methods=("on_prepare", "on_accept"),
+    requires_durability=True,
+    hidden=("may_promise", "may_accept"),
     source="Lamport 2001, section 2.2",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the first Prepare gets a Promise",
             _acceptor,
             _deliveries(("p1", Prepare(BALLOT_1))),
             (sends("p1", Promise(BALLOT_1, None)), has(promised=BALLOT_1)),
             "An acceptor that hasn't promised anything must promise the ballot and store it.",
         ),
-        Try(
+        UnitTest(
             "a proposal with the promised ballot is accepted",
             _acceptor,
             _deliveries(("p1", Prepare(BALLOT_1)), ("p1", Accept(BALLOT_1, "red"))),
             same_state_and_replies,
             "An acceptor stores the proposal that it accepts and notifies all of `self.learners`.",
         ),
-        Try(
+        UnitTest(
             "a Promise reports the last accepted proposal",
             _acceptor,
             _deliveries(
@@ -214,7 +216,7 @@ ACCEPTOR = Exercise(
             "According to §2.2, an acceptor replies with “the highest-numbered proposal (if any) "
             "that it has accepted”.",
         ),
-        Try(
+        UnitTest(
             "the acceptor's state survives a restart",
             _acceptor,
             (*_deliveries(("p2", Prepare(BALLOT_2)), ("p2", Accept(BALLOT_2, "green"))), Crash()),
@@ -222,7 +224,7 @@ ACCEPTOR = Exercise(
             "According to §2.2, an acceptor “must remember this information even if it fails and "
             "then restarts”.",
         ),
-        Try(
+        UnitTest(
             "a Prepare below the promised ballot gets no Promise",
             _acceptor,
             _deliveries(("p2", Prepare(BALLOT_2)), ("p1", Prepare(BALLOT_1))),
@@ -232,7 +234,7 @@ ACCEPTOR = Exercise(
             "responded”.",
         ),
     ),
-    looks=(
+    checks=(
         every_ballot("every interleaving of two ballots", 2, IDLE_ACCEPTOR),
         every_ballot(
             "every interleaving of two ballots in which an acceptor may crash and restart",
@@ -240,7 +242,9 @@ ACCEPTOR = Exercise(
             IDLE_ACCEPTOR,
             crashing="a1",
         ),
-        ByHand("every sequence of requests is handled as the paper specifies", _every_request),
+        GeneratedTests(
+            "every sequence of requests is handled as the paper specifies", _every_request
+        ),
     ),
 )
 
@@ -303,18 +307,18 @@ PROPOSER = Exercise(
     name="14/proposer",
     demo=_proposer_demo,
     base=Proposer,
-    writes=("on_promise",),
-    hides=("pick_value",),
+    methods=("on_promise",),
+    hidden=("pick_value",),
     source="Lamport 2001, section 2.2",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "one promise out of three is not enough",
             _proposer(),
             _deliveries(*_promise_events(("a1", None))),
             (sends_no("Accept"),),
             "Phase 2 can begin only after a majority has promised.",
         ),
-        Try(
+        UnitTest(
             "two promises out of four are not a majority",
             _proposer(4),
             _deliveries(*_promise_events(("a1", None), ("a2", None))),
@@ -322,7 +326,7 @@ PROPOSER = Exercise(
             "The other two acceptors could promise another proposer, and two values could be "
             "chosen.",
         ),
-        Try(
+        UnitTest(
             "the proposer sends Accept once a majority has promised",
             _proposer(),
             _deliveries(*_promise_events(("a1", None), ("a2", None))),
@@ -330,7 +334,7 @@ PROPOSER = Exercise(
             "No acceptor has accepted anything, so the proposer sends its client's value to all "
             "of `self.acceptors`.",
         ),
-        Try(
+        UnitTest(
             "the proposer sends Accept only once per ballot",
             _proposer(),
             _deliveries(*_promise_events(("a1", None), ("a2", None), ("a3", None))),
@@ -338,7 +342,7 @@ PROPOSER = Exercise(
             "A third promise must not change the value proposed in this ballot.",
         ),
     ),
-    looks=(
+    checks=(
         every_ballot("every interleaving of two ballots", 2, IDLE_PROPOSER),
         every_ballot(
             "every interleaving in which a proposer crashes and retries",

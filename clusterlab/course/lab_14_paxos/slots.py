@@ -12,11 +12,11 @@ from clusterlab.check.search.moves import delivery_move, invoke_move, timer_move
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, restart
 from clusterlab.core.spec import Put
+from clusterlab.exercises.assertions import sends, sends_no
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import ModelCheck, Storms
-from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards
-from clusterlab.exercises.wants import sends, sends_no
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, after_searches
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
@@ -73,7 +73,7 @@ def _with_a_log(answer: Answer) -> Node:
     return made.copy()  # copying is faster, and this runs thousands of times
 
 
-def _every_slot() -> Iterator[Ask]:
+def _every_slot() -> Iterator[MethodTest]:
     """Yield a test of the command for slot 2, for every combination of three reports."""
     # None is also a valid command. It is the no-op that a later leader may have put in the slot.
     for values in (("amber", "blue", "green"), ("green", "blue", "amber"), ("amber", None, None)):
@@ -85,7 +85,7 @@ def _every_slot() -> Iterator[Ask]:
         )
         for combination in product(possible, repeat=3):
             reports = [Promise(BALLOT_3, first, accepted) for first, accepted in combination]
-            yield Ask(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
+            yield MethodTest(SLOT_RULE, _with_a_log, "pick_command", (2, reports), SLOT_EXPLANATION)
 
 
 SLOT_RULE = "a slot gets the command with the highest reported ballot, or None"
@@ -114,17 +114,17 @@ SLOTS = Exercise(
     name="14/slots",
     demo=_demo,
     base=MultiPaxos,
-    writes=("pick_command",),
+    methods=("pick_command",),
     source="Lamport 2001, section 3",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "no slots are filled if nothing was accepted",
             _first_server,
             _election_events(),
             (sends("n2", Heartbeat(BALLOT_3, 0, None)), sends_no("Accept")),
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "runs in which another replica starts an election after a command is chosen",
             lambda answer: Model(
@@ -140,8 +140,8 @@ SLOTS = Exercise(
             ),
             allow_partial=True,
         ),
-        afterwards(
-            Try(
+        after_searches(
+            UnitTest(
                 "a gap in the log is filled with a no-op",
                 _first_server,
                 _election_events(None, Proposal(BALLOT_2, "green")),
@@ -150,8 +150,8 @@ SLOTS = Exercise(
                 "state unchanged”. Here, the no-op is None.",
             )
         ),
-        ByHand(SLOT_RULE, _every_slot),
-        Storms(
+        GeneratedTests(SLOT_RULE, _every_slot),
+        FuzzCheck(
             "random faults on three replicas with three clients",
             lambda answer: TARGETS["multipaxos"].models(answer, 3)[0],
             range(2),

@@ -12,11 +12,18 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.spec import Put
 from clusterlab.course.planted_bugs.raft_election import COMPLETE, R8_PREFIX, R9_PREFIX
+from clusterlab.exercises.assertions import has, keeps, same, sends, sets
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import ModelCheck, Storms
-from clusterlab.exercises.steps import Ask, ByHand, Case, Crash, Try, in_every_case
-from clusterlab.exercises.wants import has, keeps, same, sends, sets
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.unit_tests import (
+    Case,
+    Crash,
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
+    in_every_case,
+)
 from clusterlab.experiments.raft.models import (
     WRITE,
     elect,
@@ -84,14 +91,16 @@ def _every_request() -> Iterator[Case]:
     yield (times_out, Deliver("n3", VoteReply(3, True)), rival), votes
 
 
-def _every_log() -> Iterator[Ask]:
+def _every_log() -> Iterator[MethodTest]:
     """Yield a test for every pair of logs, described by their last terms and lengths."""
     ends = [(0, 0), *product((1, 2, 3), (1, 2, 3)), (1, 200), (1000, 1)]
     for (term, length), (last, index) in product(ends, ends):
         log = (1,) * (length - 1) + (term,) * bool(length)
         # Create a new int object, so that comparing large terms with `is` fails.
         request = RequestVote(max(9, last), index, int(str(last)))
-        yield Ask(UP_TO_DATE_RULE, server_with(log), "is_up_to_date", (request,), UP_TO_DATE_QUOTE)
+        yield MethodTest(
+            UP_TO_DATE_RULE, server_with(log), "is_up_to_date", (request,), UP_TO_DATE_QUOTE
+        )
 
 
 UP_TO_DATE_RULE = "logs are compared by last term first, and then by length"
@@ -131,11 +140,11 @@ def _five_servers(answer: Answer) -> Demo:
 STEP_DOWN = Exercise(
     name="15/step-down",
     base=Raft,
-    writes=("handle_higher_term",),
+    methods=("handle_higher_term",),
     demo=_five_servers,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.1",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a follower adopts a higher term",
             server_with(),
             (Deliver("n2", VoteReply(30, False)),),
@@ -144,7 +153,7 @@ STEP_DOWN = Exercise(
             "T, convert to follower”.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "interleavings of two candidates over two terms",
             lambda answer: Model(
@@ -179,12 +188,12 @@ REQUEST_VOTE = Exercise(
     name="15/request-vote",
     demo=_voting_demo,
     base=Raft,
-    writes=("on_request_vote",),
-    survives=True,
-    hides=("grants_vote",),
+    methods=("on_request_vote",),
+    requires_durability=True,
+    hidden=("grants_vote",),
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.2",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the first candidate to ask gets the vote",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)),),
@@ -192,7 +201,7 @@ REQUEST_VOTE = Exercise(
             "Fig. 2: “If votedFor is null or candidateId, and candidate's log is at least as "
             "up-to-date as receiver's log, grant vote”.",
         ),
-        Try(
+        UnitTest(
             "granting a vote resets the election timer",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)),),
@@ -200,21 +209,21 @@ REQUEST_VOTE = Exercise(
             "Call `self.reset_election_timer()`, or the server may soon start an election that "
             "competes with the candidate it just voted for.",
         ),
-        Try(
+        UnitTest(
             "a duplicate request gets the same reply",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)), Deliver("n2", RequestVote(1, 0, 0))),
             (sends("n2", VoteReply(1, True)),),
             "§5.5: “Raft RPCs are idempotent”. The first reply may have been lost.",
         ),
-        Try(
+        UnitTest(
             "a request from an earlier term is rejected with the current term",
             server_with((2,)),
             (Deliver("n2", RequestVote(1, 0, 0)),),
             (sends("n2", VoteReply(2, False)),),
             "Fig. 2: “Reply false if term < currentTerm”.",
         ),
-        Try(
+        UnitTest(
             "the vote survives a restart",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)), Crash()),
@@ -222,7 +231,7 @@ REQUEST_VOTE = Exercise(
             "Fig. 2: votedFor is “updated on stable storage before responding to RPCs”.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of two candidates in one term",
             lambda answer: Model(
@@ -242,7 +251,7 @@ REQUEST_VOTE = Exercise(
             no_progress_hint=IDLE_HINT,
         ),
         LACKS_AN_ENTRY,
-        Storms(
+        FuzzCheck(
             "random faults with three servers and three clients",
             lambda answer: TARGETS["raft"].models(answer, 3)[0],
             range(1),
@@ -273,10 +282,10 @@ RESTRICTION = Exercise(
     name="15/election-restriction",
     demo=_restriction_demo,
     base=Raft,
-    writes=("is_up_to_date",),
+    methods=("is_up_to_date",),
     source="Ongaro and Ousterhout 2014, section 5.4.1",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "two empty logs are equally up-to-date",
             server_with(),
             (Deliver("n2", RequestVote(1, 0, 0)),),
@@ -284,14 +293,14 @@ RESTRICTION = Exercise(
             "“At least as up-to-date” includes equal logs, and in a new cluster all logs are "
             "equal.",
         ),
-        Try(
+        UnitTest(
             "a candidate that has all of the voter's entries, plus one more, gets the vote",
             server_with((1, 1)),
             (Deliver("n2", RequestVote(2, 3, 1)),),
             (sends("n2", VoteReply(2, True)),),
         ),
     ),
-    looks=(
+    checks=(
         LACKS_AN_ENTRY,
         ModelCheck(
             "elections in which the longest log doesn't have the latest term",
@@ -317,7 +326,7 @@ RESTRICTION = Exercise(
             ),
             allow_partial=True,
         ),
-        ByHand(UP_TO_DATE_RULE, _every_log),
+        GeneratedTests(UP_TO_DATE_RULE, _every_log),
     ),
 )
 

@@ -18,11 +18,11 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Put
+from clusterlab.exercises.assertions import has, same, sends
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import ModelCheck, Storms
-from clusterlab.exercises.steps import ByHand, Try
-from clusterlab.exercises.wants import has, same, sends
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
 from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, up_to
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
@@ -47,12 +47,12 @@ def entries(terms: Sequence[int]) -> tuple[Entry, ...]:
 
 # Each of these seeds catches a wrong answer that passes the unit tests and the model checker.
 FUZZ_CHECKS = (
-    Storms(
+    FuzzCheck(
         "random faults with three servers and three clients",
         lambda answer: TARGETS["raft"].models(answer, 3)[0],
         range(1),
     ),
-    Storms(
+    FuzzCheck(
         "random faults with five servers and their clients",
         lambda answer: TARGETS["raft"].models(answer, 5)[1],
         range(1, 2),
@@ -65,15 +65,17 @@ FUZZ_CHECKS = (
 TERM = 3
 
 
-def _append_test(log: Terms, prev: int, leaders: Terms) -> Try:
+def _append_test(log: Terms, prev: int, leaders: Terms) -> UnitTest:
     """Build a test in which a follower receives the leader's entries after index `prev`."""
     before = leaders[:prev]
     m = AppendEntries(TERM, prev, before[-1] if before else 0, entries(leaders[prev:]), 0)
-    because = TRUNCATION_QUOTE if log[:prev] == before else CONSISTENCY_CHECK_QUOTE
-    return Try(LOGS_MATCH, server_with(log, term=TERM), (Deliver("n2", m),), same("log"), because)
+    explanation = TRUNCATION_QUOTE if log[:prev] == before else CONSISTENCY_CHECK_QUOTE
+    return UnitTest(
+        LOGS_MATCH, server_with(log, term=TERM), (Deliver("n2", m),), same("log"), explanation
+    )
 
 
-def _every_pair() -> Iterator[Try]:
+def _every_pair() -> Iterator[UnitTest]:
     """Yield a test for every valid pair of follower and leader logs of up to three entries."""
     logs = [terms for size in range(4) for terms in combinations_with_replacement((1, 2, 3), size)]
     seen = set()
@@ -124,26 +126,26 @@ APPEND_ENTRIES = Exercise(
     name="16/append-entries",
     demo=_follower_demo,
     base=Raft,
-    writes=("has_entry", "merge_entries"),
-    survives=True,
+    methods=("has_entry", "merge_entries"),
+    requires_durability=True,
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.3",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "an empty log accepts the first entries",
             server_with(term=TERM),
             (Deliver("n2", AppendEntries(TERM, 0, 0, entries((1, 3)), 0)),),
             (has(log=entries((1, 3))), sends("n2", AppendReply(TERM, True, 2))),
             "Index 0 comes before the first entry, so it matches every log.",
         ),
-        Try(
+        UnitTest(
             "new entries are appended after the existing ones",
             server_with((1,), term=TERM),
             (Deliver("n2", AppendEntries(TERM, 1, 1, entries((3,)), 0)),),
             (has(log=entries((1, 3))), sends("n2", AppendReply(TERM, True, 2))),
         ),
     ),
-    looks=(
-        ByHand(LOGS_MATCH, _every_pair),
+    checks=(
+        GeneratedTests(LOGS_MATCH, _every_pair),
         ModelCheck(
             "runs in which two successive leaders replicate to three servers",
             lambda answer: Model(
@@ -183,24 +185,24 @@ def _expected_commit_index(matches: Sequence[int]) -> int:
     return index if index and LOG[index - 1] == max(LOG) else 0
 
 
-def _every_count() -> Iterator[Try]:
+def _every_count() -> Iterator[UnitTest]:
     """Yield tests in which n2 acknowledges entries.
 
     The tests cover every combination of the other followers' match indices.
     """
     # A leader is allowed to send the new commit index immediately.
-    wants = same("commit_index", "last_applied", more=("AppendEntries",))
+    assertions = same("commit_index", "last_applied", may_send=("AppendEntries",))
     for size, held in ((3, (0, 2, 3, 5)), (5, (0, 2, 3, 5)), (4, (0, 3, 5)), (7, (2, 5))):
         for others, match in product(product(held, repeat=size - 2), (2, 3, 5)):
             reply = (Deliver("n2", AppendReply(max(LOG), True, match)),)
             # The answer must commit all eligible entries in one call, whatever the previous commit
             # index was.
             for before in sorted({0, _expected_commit_index((0, *others))}):
-                yield Try(
+                yield UnitTest(
                     COMMIT_INDEX_IS_CORRECT,
                     _leader((0, *others), before),
                     reply,
-                    wants,
+                    assertions,
                     COMMIT_RULE_QUOTE,
                 )
 
@@ -225,11 +227,11 @@ COMMIT_RULE = Exercise(
     name="16/commit-rule",
     demo=_leader_demo,
     base=Raft,
-    writes=("advance_commit_index",),
-    hides=("quorum_match_index", "may_commit"),
+    methods=("advance_commit_index",),
+    hidden=("quorum_match_index", "may_commit"),
     source="Ongaro and Ousterhout 2014, Figure 2 and section 5.4.2",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "an entry stored on two of three servers is committed",
             server_with(),
             (
@@ -241,8 +243,8 @@ COMMIT_RULE = Exercise(
             "The leader has the entry, and n2 has just acknowledged it.",
         ),
     ),
-    looks=(
-        ByHand(COMMIT_INDEX_IS_CORRECT, _every_count),
+    checks=(
+        GeneratedTests(COMMIT_INDEX_IS_CORRECT, _every_count),
         ModelCheck(
             "runs in which an entry from an earlier term has reached a majority (Figure 8)",
             lambda answer: Model(

@@ -20,11 +20,11 @@ from clusterlab.core.quorum import majority
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.planted_bugs import raft_membership as members
 from clusterlab.course.planted_bugs import raft_snapshots as bugs
+from clusterlab.exercises.assertions import Assertion
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Ask, ByHand, Try
-from clusterlab.exercises.wants import Want
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest
 from clusterlab.experiments.raft import models
 from clusterlab.protocols.client import Client, Reply, Request, Workload
 from clusterlab.protocols.raft import LEADER
@@ -62,7 +62,7 @@ def _is_answered(effects: Sequence[Effect]) -> bool:
     return any(isinstance(effect, Send) and isinstance(effect.msg, Reply) for effect in effects)
 
 
-def serves_read_if_confirmed(_: Any, there: Sequence[Effect]) -> Iterator[Want]:
+def serves_read_if_confirmed(_: Any, there: Sequence[Effect]) -> Iterator[Assertion]:
     """Require that n1 serves the read if and only if a majority has confirmed its leadership."""
     expected = _is_answered(there)
     wrong = "n1 serves the read before a majority has confirmed its leadership"
@@ -71,16 +71,16 @@ def serves_read_if_confirmed(_: Any, there: Sequence[Effect]) -> Iterator[Want]:
     yield lambda _, effects: "" if _is_answered(effects) == expected else wrong
 
 
-def _every_round() -> Iterator[Try]:
+def _every_round() -> Iterator[UnitTest]:
     """Yield tests in which each follower replies to this round, the previous round or neither."""
     late = (Deliver("n2", HeartbeatReply(2, ROUND - 1)),)
-    yield Try(
+    yield UnitTest(
         ROUND_RULE,
         _confirming_leader(3),
         late,
         serves_read_if_confirmed,
         CONFIRMATION_QUOTE,
-        begins=_describe_leader(3),
+        initial_state=_describe_leader(3),
     )
     for size in (3, 4, 5):
         others = [f"n{number}" for number in range(3, size + 1)]
@@ -91,13 +91,13 @@ def _every_round() -> Iterator[Try]:
             events = tuple(
                 Deliver(src, HeartbeatReply(2, number)) for src, number in replies if number
             )
-            yield Try(
+            yield UnitTest(
                 ROUND_RULE,
                 _confirming_leader(size),
                 events,
                 serves_read_if_confirmed,
                 CONFIRMATION_QUOTE,
-                begins=_describe_leader(size),
+                initial_state=_describe_leader(size),
             )
 
 
@@ -153,17 +153,17 @@ READ_INDEX = Exercise(
     name="17/read-index",
     demo=_read_demo,
     base=ReadIndex,
-    writes=("may_read", "on_heartbeat_reply"),
+    methods=("may_read", "on_heartbeat_reply"),
     source="Ongaro 2014, Consensus: Bridging Theory and Practice, section 6.4",
-    tries=(
-        Ask(
+    tests=(
+        MethodTest(
             "a leader can serve reads once it has committed an entry from its term",
             _leader_with_commits((1, 2), 2, 2),
             "may_read",
             (),
-            begins="n1 is the leader of term 2, and its entry from that term is committed",
+            initial_state="n1 is the leader of term 2, and its entry from that term is committed",
         ),
-        Ask(
+        MethodTest(
             "a new leader waits before serving reads",
             _leader_with_commits((1, 2), 1, 2),
             "may_read",
@@ -171,43 +171,43 @@ READ_INDEX = Exercise(
             OWN_TERM_QUOTE,
             "n1 is the leader of term 2, and its entry from that term isn't committed yet",
         ),
-        Try(
+        UnitTest(
             "a read is served once two of three servers confirm the leader",
             _confirming_leader(3),
             (Deliver("n2", HeartbeatReply(2, ROUND)),),
             serves_read_if_confirmed,
-            begins=_describe_leader(3),
+            initial_state=_describe_leader(3),
         ),
-        Try(
+        UnitTest(
             "a delayed reply from an earlier term doesn't count",
             _confirming_leader(3),
             (Deliver("n2", HeartbeatReply(1, ROUND)),),
             serves_read_if_confirmed,
             "Round numbers aren't persisted, so they can repeat after a restart.",
-            begins=_describe_leader(3),
+            initial_state=_describe_leader(3),
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of a write at one leader followed by a read at another",
             models.reads(ReadIndex).model_for,
             no_progress_hint="Does your leader ever serve a read?",
         ),
-        ByHand(
+        GeneratedTests(
             "the result depends on the term of the last committed entry",
             lambda: (
-                Ask(
+                MethodTest(
                     "",
                     _leader_with_commits(terms, index, term),
                     "may_read",
                     (),
                     OWN_TERM_QUOTE,
-                    begins,
+                    initial_state,
                 )
-                for terms, index, term, begins in OWN_TERM_CASES
+                for terms, index, term, initial_state in OWN_TERM_CASES
             ),
         ),
-        ByHand(ROUND_RULE, _every_round),
+        GeneratedTests(ROUND_RULE, _every_round),
     ),
 )
 
@@ -225,11 +225,11 @@ def _install(index: int, term: int) -> InstallSnapshot:
     return InstallSnapshot(4, index, term, 0, PIECES, True)
 
 
-def _every_need() -> Iterator[Ask]:
+def _every_need() -> Iterator[MethodTest]:
     """Yield tests of whether a server with five entries needs a given snapshot."""
     for committed, index in product(range(6), range(1, 8)):
-        begins = f"n1 has five entries, {committed} of them committed"
-        yield Ask(
+        initial_state = f"n1 has five entries, {committed} of them committed"
+        yield MethodTest(
             "",
             _follower((1, 1, 2, 2, 3), committed),
             "needs_snapshot",
@@ -237,15 +237,15 @@ def _every_need() -> Iterator[Ask]:
             f"n1 hasn't committed entry {index}, so it can't rely on its own log up to that index."
             if index > committed
             else "n1 has already committed every entry that the snapshot covers.",
-            begins,
+            initial_state,
         )
 
 
-def _every_rest() -> Iterator[Ask]:
+def _every_rest() -> Iterator[MethodTest]:
     """Yield tests of which log entries remain after a matching or conflicting snapshot."""
     log = (1, 1, 2, 2, 3)
     for index, term in product(range(1, 8), (1, 2, 3, 4)):
-        yield Ask(
+        yield MethodTest(
             "",
             _follower(log, 0),
             "entries_to_keep",
@@ -270,25 +270,25 @@ SNAPSHOT = Exercise(
     name="17/snapshot",
     demo=_snapshot_demo,
     base=Snapshots,
-    writes=("needs_snapshot", "entries_to_keep"),
+    methods=("needs_snapshot", "entries_to_keep"),
     source="Ongaro and Ousterhout 2014, section 7 and Figure 13",
-    tries=(
-        Ask(
+    tests=(
+        MethodTest(
             "a server with an empty log needs the snapshot",
             _follower((), 0),
             "needs_snapshot",
             (_install(3, 1),),
-            begins="n1 has an empty log",
+            initial_state="n1 has an empty log",
         ),
-        Ask(
+        MethodTest(
             "a server with an empty log keeps no entries after the snapshot",
             _follower((), 0),
             "entries_to_keep",
             (Snapshot(3, 1, PIECES),),
-            begins="n1 has an empty log",
+            initial_state="n1 has an empty log",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "runs in which a snapshot is delayed",
             lambda answer: Model(
@@ -319,8 +319,8 @@ SNAPSHOT = Exercise(
             ),
             allow_partial=True,
         ),
-        ByHand("a snapshot is needed only if it goes beyond the commit index", _every_need),
-        ByHand("later entries are kept only if the log matches the snapshot", _every_rest),
+        GeneratedTests("a snapshot is needed only if it goes beyond the commit index", _every_need),
+        GeneratedTests("later entries are kept only if the log matches the snapshot", _every_rest),
     ),
 )
 
@@ -339,7 +339,7 @@ def _majorities_can_be_disjoint(first: set[str], second: set[str]) -> bool:
     return sum(max(0, size) for size in needed) <= len(first & second)
 
 
-def _every_change() -> Iterator[Ask]:
+def _every_change() -> Iterator[MethodTest]:
     """Yield tests of whether a change takes one step or needs a joint configuration."""
     for voters in ("abc", "abcd", "abcde"):
         for wanted in ("abc", "ab", "abcd", "abd", "abcde", "cde", "abcdefg", "bcdef"):
@@ -347,7 +347,7 @@ def _every_change() -> Iterator[Ask]:
             if not single and not _majorities_can_be_disjoint(set(voters), set(wanted)):
                 continue  # nothing changes, or both methods are safe
             learners = () if "g" in wanted else ("g",)
-            yield Ask(
+            yield MethodTest(
                 "",
                 _server_with(voters),
                 "next_configuration",
@@ -377,18 +377,18 @@ MEMBERS = Exercise(
     name="17/members",
     demo=_members_demo,
     base=Membership,
-    writes=("next_configuration", "has_committed_in_term"),
+    methods=("next_configuration", "has_committed_in_term"),
     source="Ongaro 2014, sections 4.1 and 4.3; Ongaro 2015, raft-dev, bug in membership changes",
-    tries=(
-        Ask(
+    tests=(
+        MethodTest(
             "a fourth server is added in one step",
             _server_with("abc"),
             "next_configuration",
             (Configuration(tuple("abcd")),),
-            begins="the voters are a, b and c",
+            initial_state="the voters are a, b and c",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "runs in which two successive leaders each remove a server",
             lambda answer: Model(
@@ -409,19 +409,19 @@ MEMBERS = Exercise(
             models.swapped(Membership).model_for,
             allow_partial=True,
         ),
-        ByHand("joint consensus is used only when it is needed", _every_change),
-        ByHand(
+        GeneratedTests("joint consensus is used only when it is needed", _every_change),
+        GeneratedTests(
             "the result depends on the term of the last committed entry",
             lambda: (
-                Ask(
+                MethodTest(
                     "",
                     _leader_with_commits(terms, index, term),
                     "has_committed_in_term",
                     (),
                     MEMBERSHIP_FIX_EXPLANATION,
-                    begins,
+                    initial_state,
                 )
-                for terms, index, term, begins in OWN_TERM_CASES
+                for terms, index, term, initial_state in OWN_TERM_CASES
             ),
         ),
     ),

@@ -9,11 +9,18 @@ from clusterlab.core.effects import Effect, Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Event, Node, NodeId, Start
 from clusterlab.core.spec import Get
+from clusterlab.exercises.assertions import same
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import ByHand, Case, Crash, Try, in_a_step, in_every_case
-from clusterlab.exercises.wants import same
+from clusterlab.exercises.unit_tests import (
+    Case,
+    Crash,
+    GeneratedTests,
+    UnitTest,
+    in_every_case,
+    with_handler_context,
+)
 from clusterlab.experiments.sharding.models import (
     BACK,
     THERE,
@@ -55,7 +62,7 @@ def fewest_moves(owners: Owners, servers: tuple[NodeId, ...]) -> int:
 class PlanTest:
     """A test of the learner's plan for the given owners and servers."""
 
-    says: str
+    description: str
     owners: tuple[NodeId, ...]
     """The owner of each slot, starting with slot 0."""
     servers: tuple[NodeId, ...]
@@ -64,7 +71,7 @@ class PlanTest:
         """Run the test. Return a description of the failure, or "" if the test passed."""
         before = dict(enumerate(self.owners))
         given = dict(before)
-        after = in_a_step(answer("planner")).plan(given, self.servers)
+        after = with_handler_context(answer("planner")).plan(given, self.servers)
         wrong = self._wrong(before, after)
         if not wrong and given != before:
             wrong = (
@@ -147,15 +154,17 @@ def _plan_demo(answer: Answer) -> Demo:
 PLAN = Exercise(
     name="18/plan",
     base=Planner,
-    writes=("plan",),
+    methods=("plan",),
     demo=_plan_demo,
     source="MIT 6.5840, lab 5; Karger et al. 1997 (balance and monotonicity)",
-    tries=(
+    tests=(
         PlanTest("a third server joins a cluster of two", SIX_SLOTS, ("n1", "n2", "n3")),
         PlanTest("no slot moves if no server joins", SIX_SLOTS, ("n1", "n2")),
     ),
-    looks=(
-        ByHand("the plan balances any initial assignment with the fewest moves", _every_beginning),
+    checks=(
+        GeneratedTests(
+            "the plan balances any initial assignment with the fewest moves", _every_beginning
+        ),
     ),
 )
 
@@ -222,44 +231,44 @@ def _hand_over_demo(answer: Answer) -> Demo:
 MIGRATION = Exercise(
     name="18/hand-over",
     base=SlotServer,
-    writes=("on_freeze", "on_install"),
+    methods=("on_freeze", "on_install"),
     demo=_hand_over_demo,
-    survives=True,
+    requires_durability=True,
     source="MIT 6.5840, lab 5: FreezeShard and InstallShard",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "the owner of a slot freezes it and sends its data",
             _server(1),
             (Start(), APPEND, _freeze(2, "n2")),
             same(),
             "A slot's data consists of `self.values[m.slot]` and `self.answers[m.slot]`.",
         ),
-        Try(
+        UnitTest(
             "the new owner installs the slot and confirms it",
             _server(2),
             (Start(), _install(2)),
             same(),
         ),
-        Try(
+        UnitTest(
             "a stale command is rejected and has no other effect",
             _server(2),
             (Start(), _install(2), _freeze(3, "n1"), _install(2)),
             (_rejects_or_confirms,),
         ),
-        Try(
+        UnitTest(
             "freezing one slot doesn't affect another",
             _server(1, slots=3),
             (Start(), _freeze(2, "n2"), Deliver("c1", Request(1, Get("a")))),
             same(),
             "The key 'a' is in slot 1, which isn't moving.",
         ),
-        Try(
+        UnitTest(
             "Freeze applies to the slot named in the message",
             _server(1, slots=3),
             (Start(), Deliver(MOVER, Freeze(2, 1, "n2"))),
             same("serving"),
         ),
-        Try(
+        UnitTest(
             "a server with one slot can install two more",
             _server(2, slots=3),
             (Start(), _install(3), _install(2, slot=1)),
@@ -268,7 +277,7 @@ MIGRATION = Exercise(
             "slot.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of a slot moving and moving back, with delayed and duplicate "
             "messages",

@@ -7,8 +7,8 @@ from typing import Any, ClassVar
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Deliver, Env, restart, run_in_place
 from clusterlab.course.lab_19_watching_a_cluster.faults import QUIZ
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Say
-from clusterlab.exercises.steps import Ask, ByHand
+from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest
 from clusterlab.experiments.operations.synthetic_metrics import (
     NOTICED,
     SETTLED,
@@ -65,21 +65,21 @@ def _quoted(line: Line) -> str:
 READY_RULE = "a line is ready if and only if every line that happened before it has been merged"
 
 
-def _is_ready_test(merged: Sequence[Line], line: Line, says: str = READY_RULE) -> Ask:
+def _is_ready_test(merged: Sequence[Line], line: Line, description: str = READY_RULE) -> MethodTest:
     """Build a test of whether `line` is ready, given the lines merged so far."""
     missing = next((other for other in _predecessors(line) if other not in merged), None)
-    because = "Everything that happened before this line has been merged."
+    explanation = "Everything that happened before this line has been merged."
     if missing is not None:
         own = missing.node == line.node
         why = f"comes before this line in {line.node}'s log" if own else "is the matching send"
-        because = f"{_quoted(missing)} {why}, but it hasn't been merged yet."
+        explanation = f"{_quoted(missing)} {why}, but it hasn't been merged yet."
     listed = ", ".join(f"{other.node} {_quoted(other)}" for other in merged)
-    return Ask(
-        says,
+    return MethodTest(
+        description,
         lambda answer: restart(answer("logs"), {"merged": list(merged)}),
         "is_ready",
         (line,),
-        because,
+        explanation,
         f"Merged so far: {listed or 'nothing'}",
     )
 
@@ -102,7 +102,7 @@ def _reachable_merges(order: Sequence[Line]) -> Iterator[tuple[Line, ...]]:
                 states.append((*merged, line))
 
 
-def _every_state() -> Iterator[Ask]:
+def _every_state() -> Iterator[MethodTest]:
     """Yield a test for each remaining line in each reachable state."""
     for order in (LINES, LINES[::-1]):
         for merged in _reachable_merges(order):
@@ -112,9 +112,9 @@ def _every_state() -> Iterator[Ask]:
 MERGE = Exercise(
     name="19/merge",
     base=Collector,
-    writes=("is_ready",),
+    methods=("is_ready",),
     source="Lamport 1978",
-    tries=(
+    tests=(
         _is_ready_test((), LINES[0], "a machine's first line is ready immediately"),
         _is_ready_test(LINES[:1], LINES[4], "a receive waits for the matching send"),
         _is_ready_test(
@@ -122,7 +122,7 @@ MERGE = Exercise(
         ),
         _is_ready_test(LINES[:1], LINES[2], "each machine's lines stay in order"),
     ),
-    looks=(ByHand("lines can arrive in any order", _every_state),),
+    checks=(GeneratedTests("lines can arrive in any order", _every_state),),
 )
 
 # --- alerting ------------------------------------------------------------------------------------
@@ -147,15 +147,21 @@ def _minutes(*errors: int, busy: float = 0.5, requests: int = 400) -> list[Sampl
 
 
 def _should_page_test(
-    says: str, samples: Sequence[Sample], expected: bool, because: str, begins: str
-) -> Ask:
-    return Ask(says, _alarm(samples), "should_page", (), because, begins, expected)
+    description: str,
+    samples: Sequence[Sample],
+    expected: bool,
+    explanation: str,
+    initial_state: str,
+) -> MethodTest:
+    return MethodTest(
+        description, _alarm(samples), "should_page", (), explanation, initial_state, expected
+    )
 
 
 PAGING_RULE = "the alarm fires during an outage and at no other time"
 
 
-def _listed_cases() -> Iterator[Ask]:
+def _listed_cases() -> Iterator[MethodTest]:
     """Yield tests for the cases listed in the exercise."""
     no = (
         (
@@ -213,9 +219,9 @@ class TenNightsCheck:
     """Whether a failure comes with a trace to display."""
     seed: int
 
-    def __call__(self, answer: Answer, say: Say) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
         """Report the first missed outage or false alarm, if there is one."""
-        say("ten nights")
+        on_progress("ten nights")
         measured = generate_nights(self.seed)
         rings = _firing_periods(answer, measured.samples)
         rung = score_alerts(rings, measured.outages)
@@ -272,9 +278,9 @@ def _describe_false_alarm(measured: Nights, minute: int) -> str:
 ALARM = Exercise(
     name="19/alarm",
     base=Alarm,
-    writes=("should_page",),
+    methods=("should_page",),
     source="Beyer et al. 2018, The Site Reliability Workbook, chapter 5",
-    tries=(
+    tests=(
         _should_page_test(
             "the alarm stays quiet while the service is healthy",
             _minutes(),
@@ -297,7 +303,7 @@ ALARM = Exercise(
             "for the last half hour, 200 of the 400 requests per minute have failed",
         ),
     ),
-    looks=(ByHand(PAGING_RULE, _listed_cases), TenNightsCheck(SEED)),
+    checks=(GeneratedTests(PAGING_RULE, _listed_cases), TenNightsCheck(SEED)),
 )
 
 EXERCISES = (MERGE, QUIZ, ALARM)

@@ -8,8 +8,8 @@ from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.logs import Log
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
-from clusterlab.exercises.classifying import Classifying
 from clusterlab.exercises.exercise import Quiz
+from clusterlab.exercises.labeling import LabelingQuiz
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.raft import Raft
 from clusterlab.sim import Simulation
@@ -174,7 +174,7 @@ OLD_LABELS = {
 
 LOGS = Logs()
 FORM = f"a machine ({MACHINES[0]} to {MACHINES[-1]}) followed by its fault ({', '.join(FAULTS)})"
-LABELING = Classifying(
+LABELING = LabelingQuiz(
     "19/faults", LOGS, "fault", LABELS, _check_label, "shows that", FORM, OLD_LABELS
 )
-QUIZ = Quiz(LABELING.name, lambda: LOGS, LABELING.judge)
+QUIZ = Quiz(LABELING.name, lambda: LOGS, LABELING.check)

@@ -11,8 +11,8 @@ from clusterlab.core.message import Message
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.lab_20_real_systems.histories import QUIZ
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Look, Say
-from clusterlab.exercises.steps import in_a_step
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
+from clusterlab.exercises.unit_tests import with_handler_context
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.systems.cassandra import LEVELS, CassandraNode
 from clusterlab.sim import Simulation
@@ -54,14 +54,14 @@ class ShopCluster:
 class KnownLevelTest:
     """Checks that `consistency_level` returns a known level for each operation on each table."""
 
-    says: str = "every operation has a valid consistency level"
+    description: str = "every operation has a valid consistency level"
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
         """Run the test. Return a description of the failure, or "" if the test passed."""
         for table, writes in product(TABLES, (True, False)):
             key = f"{table}/pen"
             asked = Put(key, "new") if writes else Get(key)
-            level = in_a_step(answer.group(3)[0]).consistency_level(asked)
+            level = with_handler_context(answer.group(3)[0]).consistency_level(asked)
             known = LEVELS if writes else LEVELS[1:]  # ANY is valid only for writes
             if level not in known:
                 return (
@@ -73,19 +73,19 @@ class KnownLevelTest:
 
 
 def _scenario_check(
-    says: str, table: str, guarantee: str, scenario: Callable[[ShopCluster], str]
-) -> Look:
+    description: str, table: str, guarantee: str, scenario: Callable[[ShopCluster], str]
+) -> ExerciseCheck:
     """Build a check from `scenario`.
 
     `scenario` returns a description of the failure, or "" if it passed.
     """
 
-    def check(answer: Answer, say: Say) -> Finding:
-        say(says)
+    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+        on_progress(description)
         shop = ShopCluster(answer, table)
         if wrong := scenario(shop):
             return Finding("", f"{table}: {guarantee}", wrong, shop.cluster.trace)
-        return Finding(f"scenario: {says}")
+        return Finding(f"scenario: {description}")
 
     return check
 
@@ -155,11 +155,11 @@ READS_ARE_FRESH = "a read returns the latest acknowledged write"
 CONSISTENCY_LEVELS = Exercise(
     name="20/levels",
     base=CassandraNode,
-    writes=("consistency_level",),
+    methods=("consistency_level",),
     demo=_demo,
     source="cassandra.apache.org, Dynamo, Tunable Consistency",
-    tries=(KnownLevelTest(),),
-    looks=(
+    tests=(KnownLevelTest(),),
+    checks=(
         _scenario_check(
             "stock, with one replica partitioned", "stock", READS_ARE_FRESH, _partitioned
         ),

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 
 from clusterlab.core.history import History
 from clusterlab.core.spec import KeyValue
-from clusterlab.exercises.classifying import Classifying, histories
+from clusterlab.exercises.labeling import LabelingQuiz, parse_histories
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.sessions import MONOTONIC_READS, READ_YOUR_WRITES, check_sessions
 from clusterlab.histories.staleness import missing_writes
@@ -54,7 +54,7 @@ this order.
 LABELS = (*CHECKERS, NOTHING)
 
 
-HISTORIES = histories(
+HISTORIES = parse_histories(
     "which guarantee is violated?",
     """
 A: ann x=old 0-40, ann x=new 100-220, bob x is old 230-250, bob x is new 340-390
@@ -91,6 +91,6 @@ def _check_label(history: History, word: str) -> tuple[str, Verdict] | None:
     return f"does violate {word}: {violation}. But it also has a more serious violation.", verdict
 
 
-LABELING = Classifying("20/guarantees", HISTORIES, "guarantee", LABELS, _check_label, "violates")
-classify = LABELING.judge
+LABELING = LabelingQuiz("20/guarantees", HISTORIES, "guarantee", LABELS, _check_label, "violates")
+classify = LABELING.check
 QUIZ = LABELING.quiz()

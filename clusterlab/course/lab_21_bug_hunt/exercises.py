@@ -22,9 +22,9 @@ from clusterlab.course.lab_21_bug_hunt import bugs, models
 from clusterlab.course.lab_21_bug_hunt.hunting import Bug, PropertyHunt
 from clusterlab.course.lab_21_bug_hunt.repair import judge_repair
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
-from clusterlab.exercises.classifying import Classifying
 from clusterlab.exercises.exercise import Quiz
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.labeling import LabelingQuiz
 from clusterlab.fuzz.scenario import node_names, play_scenario
 from clusterlab.protocols.paxos import Acceptor
 from clusterlab.protocols.raft import VoteReply
@@ -109,14 +109,14 @@ def _not_that(run: Run, word: str) -> tuple[str, None] | None:
     return f"doesn't show that {word}. Trace each vote from its request to its reply.", None
 
 
-READ_RUNS = Classifying(
+READ_RUNS = LabelingQuiz(
     "21/runs",
     RUNS,
     "bug",
     CHANGES,
     _not_that,
-    told="shows that",
-    form=f"a number from 1 to {len(CHANGES)}",
+    verb="shows that",
+    label_format=f"a number from 1 to {len(CHANGES)}",
 )
 
 
@@ -129,7 +129,7 @@ def _read(answers: Any) -> Feedback:
     labels = {str(number): change for number, change in enumerate(CHANGES, 1)}
     labels |= dict(zip(_ALIASES, CHANGES, strict=True))
     typed = {run: " ".join(str(answer).split()) for run, answer in answers.items()}
-    return READ_RUNS.judge({run: labels.get(text.casefold(), text) for run, text in typed.items()})
+    return READ_RUNS.check({run: labels.get(text.casefold(), text) for run, text in typed.items()})
 
 
 class Runs(dict[str, Run]):

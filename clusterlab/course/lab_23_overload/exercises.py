@@ -8,17 +8,17 @@ from typing import Any
 from clusterlab.core.history import Invoke
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Event, Fire, restart
+from clusterlab.exercises.assertions import same
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Look
-from clusterlab.exercises.steps import (
-    Ask,
-    ByHand,
+from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck
+from clusterlab.exercises.unit_tests import (
     Case,
-    Try,
-    in_a_step,
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
     in_every_case,
+    with_handler_context,
 )
-from clusterlab.exercises.wants import same
 from clusterlab.protocols.load_balancing import Done, Users, Visit, Work, behind_balancer
 from clusterlab.protocols.load_balancing.retries import RETRY_TOKENS_MAX, Overdue
 from clusterlab.protocols.load_balancing.server import AdmissionControl
@@ -38,7 +38,7 @@ LOW_BALANCE, BELOW_CAP, NEAR_CAP = (
 def _users(tokens: float, budget: float = TOKENS_PER_SUCCESS) -> Callable[[Answer], Any]:
 
     def make(answer: Answer) -> Any:
-        node = in_a_step(answer("users", to=("n1",), attempts=4, budget=budget))
+        node = with_handler_context(answer("users", to=("n1",), attempts=4, budget=budget))
         for _ in range(math.ceil(RETRY_TOKENS_MAX - tokens)):
             node.may_retry()
         node.earn_tokens(tokens % 1)
@@ -71,19 +71,19 @@ def _every_history() -> Iterator[Case]:
             yield _outcome_case(happens)
 
 
-def _other_token_rates() -> Iterator[Try]:
+def _other_token_rates() -> Iterator[UnitTest]:
     """Yield tests in which a success earns half a token or a whole token."""
     for earns, happens in product((0.5, 1.0), ("s", "ss", "sm", "ssm", "mssm")):
-        events, wants = _outcome_case(happens)
-        because = f"In this test, each success adds {earns:g} to the token count."
-        yield Try("", _users(0.0, earns), (*events,), wants, because, EVENT_LABELS)
+        events, assertions = _outcome_case(happens)
+        explanation = f"In this test, each success adds {earns:g} to the token count."
+        yield UnitTest("", _users(0.0, earns), (*events,), assertions, explanation, EVENT_LABELS)
 
 
-def _cap_check(tokens: float, says: str) -> Look:
+def _cap_check(tokens: float, description: str) -> ExerciseCheck:
     """Build a check for cases in which the tokens reach their cap."""
     orders = ("s", "ss", "sm", "ssm", "sms", "mss", "msssss", "ssssssm")
     return in_every_case(
-        says,
+        description,
         _users(tokens),
         lambda: map(_outcome_case, orders),
         "Cap the token count at `RETRY_TOKENS_MAX`. Otherwise, a long healthy period builds up "
@@ -92,9 +92,9 @@ def _cap_check(tokens: float, says: str) -> Look:
     )
 
 
-def _budget_test(says: str, tokens: float, happens: str, because: str) -> Try:
-    events, wants = _outcome_case(happens)
-    return Try(says, _users(tokens), (*events,), wants, because, EVENT_LABELS)
+def _budget_test(description: str, tokens: float, happens: str, explanation: str) -> UnitTest:
+    events, assertions = _outcome_case(happens)
+    return UnitTest(description, _users(tokens), (*events,), assertions, explanation, EVENT_LABELS)
 
 
 def _budget_demo(answer: Answer) -> Demo:
@@ -111,11 +111,11 @@ def _budget_demo(answer: Answer) -> Demo:
 BUDGET = Exercise(
     name="23/retry-budget",
     base=Users,
-    writes=("earn_tokens", "may_retry"),
+    methods=("earn_tokens", "may_retry"),
     demo=_budget_demo,
-    acts=("may_retry",),
+    may_have_effects=("may_retry",),
     source="Brooker 2022",
-    tries=(
+    tests=(
         _budget_test(
             "a client that has a token spends it on a retry",
             2.0,
@@ -135,7 +135,7 @@ BUDGET = Exercise(
             "A retry costs a whole token, and the client has only 0.75.",
         ),
     ),
-    looks=(
+    checks=(
         in_every_case(
             "the token count is correct after any sequence of successes and timeouts",
             _users(LOW_BALANCE),
@@ -144,7 +144,7 @@ BUDGET = Exercise(
             "whole token.",
             EVENT_LABELS,
         ),
-        ByHand("the amount earned per success is configurable", _other_token_rates),
+        GeneratedTests("the amount earned per success is configurable", _other_token_rates),
         _cap_check(BELOW_CAP, "the token count never exceeds the cap"),
         _cap_check(NEAR_CAP, "the token count can reach the cap exactly"),
     ),
@@ -170,12 +170,12 @@ ADMISSION_RULE = "a request is admitted only if it will finish before its deadli
 
 def _admission_test(
     work: float, working: float | None, *waiting: float, deadline_ms: int = 50
-) -> Ask:
+) -> MethodTest:
     """Build a test of whether the server admits a request that needs this much work."""
     ahead = (working or 0) + sum(waiting)
     done_ms = SERVICE_MS * (ahead + work)
     each = ", ".join(f"{SERVICE_MS * amount:g}" for amount in ((working or 0), *waiting))
-    return Ask(
+    return MethodTest(
         ADMISSION_RULE,
         _server(working, waiting, deadline_ms),
         "can_meet_deadline",
@@ -186,7 +186,7 @@ def _admission_test(
     )
 
 
-def _every_queue() -> Iterator[Ask]:
+def _every_queue() -> Iterator[MethodTest]:
     """Yield tests for an idle server, and for a busy server with up to four queued requests.
 
     No request finishes exactly at its deadline, because either decision would be acceptable.
@@ -221,15 +221,15 @@ def _admission_demo(answer: Answer) -> Demo:
 ADMISSION = Exercise(
     name="23/admission",
     base=AdmissionControl,
-    writes=("can_meet_deadline",),
+    methods=("can_meet_deadline",),
     demo=_admission_demo,
     source="Beyer et al. 2016, chapter 21",
-    tries=(
+    tests=(
         _admission_test(1.0, None),
         _admission_test(1.0, 1.0, *[1.0] * 9),
         _admission_test(1.0, 1.0, 1.0, 1.0, 0.5),
     ),
-    looks=(ByHand(ADMISSION_RULE, _every_queue),),
+    checks=(GeneratedTests(ADMISSION_RULE, _every_queue),),
 )
 
 EXERCISES = (BUDGET, ADMISSION)

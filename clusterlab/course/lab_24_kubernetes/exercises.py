@@ -11,11 +11,11 @@ from clusterlab.check.properties import always, sometimes
 from clusterlab.core.effects import Send
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node
+from clusterlab.exercises.assertions import sends, sends_only
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Case, Try, in_every_case
-from clusterlab.exercises.wants import sends, sends_only
+from clusterlab.exercises.unit_tests import Case, UnitTest, in_every_case
 from clusterlab.protocols.systems.controller import (
     Controller,
     Create,
@@ -77,10 +77,10 @@ def _case(wanted: int, pods: tuple[str, ...]) -> Case:
     surplus = [Delete(pod) for pod in pods if pod not in desired]
     # Creating a pod that already exists is harmless, because the API server rejects it.
     allowed = (*map(Create, desired), *surplus)
-    wants = [sends_only(*(Send(API, request) for request in allowed))]
+    assertions = [sends_only(*(Send(API, request) for request in allowed))]
     if len(changes := [*missing, *surplus]) == 1:  # if there are several, some can wait
-        wants.append(sends(API, changes[0]))
-    return (Deliver(API, Pods(wanted, pods)),), wants
+        assertions.append(sends(API, changes[0]))
+    return (Deliver(API, Pods(wanted, pods)),), assertions
 
 
 def _every_state() -> Iterator[Case]:
@@ -110,8 +110,8 @@ def _repeated_changes() -> Iterator[Case]:
     for cycle in cycles:
         seen = 3 * cycle
         for length in range(2, len(seen) + 1):
-            _, wants = _case(seen[length - 1].wanted, seen[length - 1].pods)
-            yield [Deliver(API, pods) for pods in seen[:length]], wants
+            _, assertions = _case(seen[length - 1].wanted, seen[length - 1].pods)
+            yield [Deliver(API, pods) for pods in seen[:length]], assertions
 
 
 class _FailingPods(PodStore):
@@ -140,18 +140,18 @@ def _demo(answer: Answer) -> Demo:
 CONTROLLER = Exercise(
     name="24/controller",
     base=Controller,
-    writes=("reconcile",),
+    methods=("reconcile",),
     demo=_demo,
     source="kubernetes.io, Controllers",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a missing pod is created",
             _controller(),
             (Deliver(API, Pods(2, ("web-0",))),),
             (sends(API, Create("web-1")),),
             "The desired pods are `web-0` and `web-1`.",
         ),
-        Try(
+        UnitTest(
             "a surplus pod is deleted",
             _controller(),
             (Deliver(API, Pods(1, ("web-0", "web-1"))),),
@@ -159,7 +159,7 @@ CONTROLLER = Exercise(
             "The only desired pod is `web-0`.",
         ),
     ),
-    looks=(
+    checks=(
         in_every_case(
             "only desired pods are created, and only surplus pods are deleted",
             _controller("db"),

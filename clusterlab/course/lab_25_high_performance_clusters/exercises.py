@@ -12,11 +12,11 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import always_step
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, NodeId, Start
+from clusterlab.exercises.assertions import sends
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
-from clusterlab.exercises.searches import ModelCheck, Storms
-from clusterlab.exercises.steps import Ask, ByHand, Try, lived_through
-from clusterlab.exercises.wants import sends
+from clusterlab.exercises.searches import FuzzCheck, ModelCheck
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, prepared_node
 from clusterlab.experiments.computing.coupled_models import ROUNDS, ring_model, small_ring
 from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, JOBS, all_reduce_models
 from clusterlab.protocols.computing.all_reduce import Computed, Part, Ring
@@ -28,7 +28,7 @@ from clusterlab.protocols.computing.policies import Backfill, batch_cluster
 
 def _member_n2(members: int = 4, numbers: int = 4) -> Any:
     """Return a factory for member n2 of a ring, just after it has computed its numbers."""
-    return lived_through(
+    return prepared_node(
         lambda answer: answer.group(members, vector_size=numbers, rounds=2)[1],
         [Start(), Fire(Computed())],
     )
@@ -62,11 +62,11 @@ def _ring_of_three(answer: Answer) -> Model:
 RING = Exercise(
     name="25/ring",
     base=Ring,
-    writes=("process_buffer", "process_chunk"),
+    methods=("process_buffer", "process_chunk"),
     demo=_ring_demo,
     source="Patarasuk and Yuan 2009, section 4",
-    tries=(
-        Try(
+    tests=(
+        UnitTest(
             "a received chunk is added to the member's own chunk, and the sum is sent to the "
             "next member in the ring",
             _member_n2(),
@@ -74,21 +74,21 @@ RING = Exercise(
             (sends("n3", Part(1, 1, (3,))),),
             "In step 0, n1 sends chunk 0, and n2's value for that chunk is 2.",
         ),
-        Try(
+        UnitTest(
             "a chunk that arrives early is processed when its step comes",
             _member_n2(),
             (Deliver("n1", Part(1, 1, (10,))), Deliver("n1", Part(1, 0, (1,)))),
             (sends("n3", Part(1, 1, (3,))), sends("n3", Part(1, 2, (18,)))),
             "In step 1, n1 sends chunk 3, and n2's value for that chunk is 8.",
         ),
-        Try(
+        UnitTest(
             "a chunk can be empty",
             _member_n2(numbers=2),
             (Deliver("n1", Part(1, 0, ())),),
             (sends("n3", Part(1, 1, ())),),
             "Splitting two numbers into four chunks leaves two chunks empty.",
         ),
-        Try(
+        UnitTest(
             "a chunk for the next round is kept until that round starts",
             _member_n2(members=2, numbers=2),
             (
@@ -99,7 +99,7 @@ RING = Exercise(
             "n1 is faster and has already started round 2.",
         ),
     ),
-    looks=(
+    checks=(
         ModelCheck(
             "every interleaving of three members over two rounds",
             _ring_of_three,
@@ -107,7 +107,7 @@ RING = Exercise(
             "`self.finish_round` with all the numbers.",
             # Without this bound, an answer that never ends a round would run forever.
         ),
-        Storms(
+        FuzzCheck(
             "random faults with five members that crash and restart",
             lambda answer: all_reduce_models(answer, 5)[0],
             range(4),
@@ -124,7 +124,9 @@ BACKFILL_RULE = (
 )
 
 
-def _pick_test(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, int]]) -> Ask:
+def _pick_test(
+    running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, int]]
+) -> MethodTest:
     """Build a test of which job starts next. Each job is a (machine count, duration in ms) pair."""
     runs, busy = {}, dict[NodeId, int]()
     for number, (count, until_ms) in enumerate(running, 1):
@@ -134,10 +136,10 @@ def _pick_test(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, 
     # Users request more time than their jobs need.
     line = [Job(number, count, ms // 3, ms) for number, (count, ms) in enumerate(waiting, 1)]
     fields: dict[str, Any] = {"runs": runs, "busy": busy, "waiting": line, "numbered": len(runs)}
-    make = lived_through(
+    make = prepared_node(
         lambda answer: answer("scheduler", machines=MACHINES), (), NOW_MS, **fields
     )
-    because = (
+    explanation = (
         "Start the first job in the queue if it fits. Otherwise, start the next job that fits "
         "without delaying the first job. Such a job either ends before the first job's reserved "
         "start time or leaves enough machines free for the first job."
@@ -146,10 +148,10 @@ def _pick_test(running: Sequence[tuple[int, int]], waiting: Sequence[tuple[int, 
     facts = [f"at {NOW_MS} ms, {free} of 6 machines {'is' if free == 1 else 'are'} free"]
     facts += [f"{count} more will be free at {NOW_MS + until_ms} ms" for count, until_ms in running]
     facts += [f"job {n} needs {size} for up to {ms} ms" for n, (size, ms) in enumerate(waiting, 1)]
-    return Ask(BACKFILL_RULE, make, "pick", (), because, "; ".join(facts), at_ms=NOW_MS)
+    return MethodTest(BACKFILL_RULE, make, "pick", (), explanation, "; ".join(facts), at_ms=NOW_MS)
 
 
-def _pick_tests() -> Iterator[Ask]:
+def _pick_tests() -> Iterator[MethodTest]:
     """Yield tests for several combinations of running jobs and three queued jobs."""
     runs: tuple[tuple[tuple[int, int], ...], ...]
     runs = (((4, 100),), ((3, 100), (2, 200)), ((2, 200), (2, 100)), ((1, 100), (4, 300)))
@@ -224,18 +226,18 @@ def _backfill_demo(answer: Answer) -> Demo:
 BACKFILL = Exercise(
     name="25/backfill",
     base=Backfill,
-    writes=("pick",),
+    methods=("pick",),
     demo=_backfill_demo,
     source="Lifka 1995, The ANL/IBM SP Scheduling System",
-    tries=(
+    tests=(
         _pick_test([(4, 100)], [(2, 100), (1, 50)]),
         _pick_test([(4, 100)], [(5, 100), (1, 100)]),
         _pick_test([(4, 100)], [(5, 100), (2, 400), (2, 80)]),
         _pick_test([(4, 100)], [(5, 100), (2, 250)]),
     ),
-    looks=(
-        ByHand(BACKFILL_RULE, _pick_tests),
-        Storms("queues of 26 jobs on a reliable network", _queue_model, range(6)),
+    checks=(
+        GeneratedTests(BACKFILL_RULE, _pick_tests),
+        FuzzCheck("queues of 26 jobs on a reliable network", _queue_model, range(6)),
     ),
 )
 

@@ -12,19 +12,19 @@ from clusterlab.check.properties import sometimes
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node, Start
 from clusterlab.core.spec import Txn
+from clusterlab.exercises.assertions import has, same, sends, sets
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import (
-    Ask,
-    ByHand,
+from clusterlab.exercises.unit_tests import (
     Crash,
-    Try,
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
     in_every_case,
     in_every_order,
-    lived_through,
+    prepared_node,
 )
-from clusterlab.exercises.wants import has, same, sends, sets
 from clusterlab.protocols import two_phase_commit
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.transactions import (
@@ -53,15 +53,15 @@ def _two_writers(answer: Answer) -> list[Node]:
     return [answer("db"), *(Client(name, servers=("db",), workload=work[name]) for name in work)]
 
 
-def _conflicts() -> Iterator[Ask]:
+def _conflicts() -> Iterator[MethodTest]:
     """Yield a case for each set of written keys, with commits before, at and after the snapshot."""
     for keys, x, y in product(("x", "xy", "", "z"), (4, 5, 6), (4, 5, 7)):
         versions = {"x": (Version(x, 1),), "y": (Version(y, 1),)}
         txn = Transaction("alice", 1, started=True, snapshot=SNAPSHOT)
         txn.reads, txn.writes = (Where("x"), Where("y")), dict.fromkeys(keys, 2)
-        yield Ask(
+        yield MethodTest(
             "a transaction commits unless a key that it writes has changed since its snapshot",
-            lived_through(lambda answer: answer("db"), (), versions=versions, commits=8),
+            prepared_node(lambda answer: answer("db"), (), versions=versions, commits=8),
             "may_commit",
             (txn,),
             "A snapshot includes the commit with its own number, and reads never conflict.",
@@ -87,10 +87,10 @@ def _contended_store(answer: Answer) -> Demo:
 FIRST_COMMITTER = Exercise(
     name="26/first-committer",
     base=SnapshotStore,
-    writes=("may_commit",),
+    methods=("may_commit",),
     source="Berenson et al. 1995, section 4.2",
-    tries=(),  # a counterexample with a lost update explains more than a unit test
-    looks=(
+    tests=(),  # a counterexample with a lost update explains more than a unit test
+    checks=(
         ModelCheck(
             "every interleaving of two transactions that update the same key",
             lambda answer: Model(
@@ -106,7 +106,7 @@ FIRST_COMMITTER = Exercise(
             no_progress_hint="Does your store let a transaction commit if nothing conflicts with "
             "it?",
         ),
-        ByHand("only writes to the same key conflict", _conflicts),
+        GeneratedTests("only writes to the same key conflict", _conflicts),
     ),
     demo=_contended_store,
 )
@@ -142,10 +142,10 @@ def _bookings(answer: Answer) -> Demo:
 RECOVERY = Exercise(
     name="26/recovery",
     base=Participant,
-    writes=("on_start", "on_in_doubt"),
+    methods=("on_start", "on_in_doubt"),
     source="Gray and Lamport 2006, section 3",
-    tries=(),
-    looks=(
+    tests=(),
+    checks=(
         ModelCheck(
             "every interleaving of one transaction with two participants and a crash",
             lambda answer: Model(
@@ -155,10 +155,10 @@ RECOVERY = Exercise(
                 bounds=Bounds(timers=2, crashes=1),
             ),
         ),
-        ByHand(
+        GeneratedTests(
             "a participant polls the coordinator until it learns the decision",
             lambda: (
-                Try(
+                UnitTest(
                     "a restarted participant is still in doubt, and resumes polling",
                     _participant,
                     (*PREPARES, Crash(), Start()),
@@ -167,7 +167,7 @@ RECOVERY = Exercise(
                     PARTICIPANT_EVENT_LABELS,
                 ),
                 *(
-                    Try(
+                    UnitTest(
                         "a participant keeps asking about every trip that is in doubt",
                         _participant,
                         (*PREPARES, *[Fire(InDoubt())] * timeouts),
@@ -212,11 +212,11 @@ def _failing_trips(answer: Answer) -> Demo:
 COMPENSATE = Exercise(
     name="26/compensate",
     base=SagaService,
-    writes=("on_cancel",),
-    survives=True,
+    methods=("on_cancel",),
+    requires_durability=True,
     source="Garcia-Molina and Salem 1987; McCaffrey 2017, Distributed Sagas",
-    tries=(),
-    looks=(
+    tests=(),
+    checks=(
         ModelCheck(
             "every interleaving of a saga with lost, duplicated and delayed messages",
             lambda answer: Model(

@@ -10,11 +10,11 @@ from typing import Any
 from clusterlab.core.network import Network
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Get, Put
+from clusterlab.exercises.assertions import format_value, join_with_and
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.recording import Drawn
-from clusterlab.exercises.steps import Ask, ByHand, in_a_step
-from clusterlab.exercises.wants import joined, shortened
+from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, with_handler_context
 from clusterlab.protocols.storage import FileClient, MetadataServer, Repairer, across_racks, xor
 
 NETWORK = Network(delay_ms=(10, 30))
@@ -47,11 +47,11 @@ def _file_system(answer: Answer, size: int, invitation: str) -> Demo:
 class UpToDateTest:
     """A test of `up_to_date_servers`, given the version that each server has reported."""
 
-    says: str
+    description: str
     current: int
     versions: tuple[int | None, ...]
     """The versions on a1, a2 and so on. None means that the server has no replica."""
-    because: str = ""
+    explanation: str = ""
     chunk: str = "f.0"
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
@@ -64,7 +64,7 @@ class UpToDateTest:
         meta.reports = {s: {"e.0": 9} | ({chunk: v} if v else {}) for s, v in reported.items()}
         before = meta.state()
         try:
-            found = in_a_step(meta).up_to_date_servers(chunk)
+            found = with_handler_context(meta).up_to_date_servers(chunk)
         except KeyError as error:
             if error.args != (chunk,) or None not in self.versions:
                 raise
@@ -79,9 +79,10 @@ class UpToDateTest:
             return ""
         has = [f"{s} has {f'version {v}' if v else 'no replica'}" for s, v in reported.items()]
         return (
-            f"{chunk} is at version {self.current}, and {joined(has or ['nobody has reported'])}. "
-            f"up_to_date({chunk!r}) should return {shortened(expected)}, but it returns "
-            f"{shortened(found)}. {self.because}"
+            f"{chunk} is at version {self.current}, and "
+            f"{join_with_and(has or ['nobody has reported'])}. up_to_date({chunk!r}) should "
+            f"return {format_value(expected)}, but it returns {format_value(found)}. "
+            f"{self.explanation}"
         ).rstrip()
 
 
@@ -95,9 +96,9 @@ def _every_report() -> Iterator[UpToDateTest]:
 STALE_REPLICA = Exercise(
     name="27/up-to-date",
     base=MetadataServer,
-    writes=("up_to_date_servers",),
+    methods=("up_to_date_servers",),
     source=f"{GFS}, section 4.5",
-    tries=(
+    tests=(
         UpToDateTest("replicas with the current version are up to date", 2, (2, 2, 2)),
         UpToDateTest("a server without a replica is left out", 2, (2, None, 2)),
         UpToDateTest(
@@ -119,7 +120,9 @@ STALE_REPLICA = Exercise(
             "No client has written at version 3, so all three have every acknowledged write.",
         ),
     ),
-    looks=(ByHand("every combination of reports from up to three servers", _every_report),),
+    checks=(
+        GeneratedTests("every combination of reports from up to three servers", _every_report),
+    ),
     demo=lambda answer: _file_system(
         answer,
         3,
@@ -138,7 +141,7 @@ RACKS = {"n1": "a", "n2": "a", "n3": "a", "n4": "b", "n5": "b", "n6": "c"}
 class PlacementTest:
     """A test of `place_replicas`. Any choice that survives the loss of one rack passes."""
 
-    says: str
+    description: str
     holders: tuple[NodeId, ...]
     candidates: tuple[NodeId, ...]
     count: int
@@ -149,13 +152,13 @@ class PlacementTest:
         """Run the test. Return a description of the failure, or "" if the test passed."""
         meta = answer("meta", racks=RACKS, replicas=len(self.holders) + self.count)
         meta.reports = {server: {} for server in (*self.holders, *self.candidates)}
-        in_a_step(meta).__dict__["_env"] = Drawn(self.seed)
+        with_handler_context(meta).__dict__["_env"] = Drawn(self.seed)
         chosen = meta.place_replicas(list(self.holders), list(self.candidates), self.count)
         if not (wrong := self._wrong(chosen)):
             return ""
         racks = {server: RACKS[server] for server in sorted(meta.reports)}
         call = f"place({list(self.holders)}, {list(self.candidates)}, {self.count})"
-        return f"with the racks {racks}, {call} returns {shortened(chosen)}. {wrong}."
+        return f"with the racks {racks}, {call} returns {format_value(chosen)}. {wrong}."
 
     def _wrong(self, chosen: Any) -> str:
         if not _is_collection_of_names(chosen) or isinstance(chosen, set | frozenset):
@@ -175,7 +178,7 @@ class PlacementTest:
 
 def _every_placement() -> Iterator[PlacementTest]:
     """Yield tests with up to two holders and four candidates, for one to four replicas."""
-    says = "the replicas survive the loss of any one rack"
+    description = "the replicas survive the loss of any one rack"
     seeds = iter(range(1_000_000))
     for holders in ((), ("n1",), ("n6",), ("n1", "n2"), ("n4", "n5"), ("n1", "n4")):
         others = [server for server in RACKS if server not in holders]
@@ -184,16 +187,16 @@ def _every_placement() -> Iterator[PlacementTest]:
             orders = {tuple(map(RACKS.get, order)): order for order in permutations(others, size)}
             for candidates in orders.values():
                 for count in range(min(size, 4 - len(holders)) + 1):
-                    yield PlacementTest(says, holders, candidates, count, next(seeds))
+                    yield PlacementTest(description, holders, candidates, count, next(seeds))
 
 
 PLACEMENT = Exercise(
     name="27/placement",
     base=MetadataServer,
-    writes=("place_replicas",),
-    hides=(across_racks,),
+    methods=("place_replicas",),
+    hidden=(across_racks,),
     source=f"{GFS}, sections 4.2 and 4.3",
-    tries=(
+    tests=(
         PlacementTest("a new chunk survives a rack failure", (), ("n1", "n2", "n3", "n4", "n5"), 3),
         PlacementTest(
             "a repaired chunk survives a rack failure", ("n1", "n2"), ("n3", "n4", "n5"), 1
@@ -202,8 +205,10 @@ PLACEMENT = Exercise(
             "a chunk gets its replicas if only one rack is left", (), ("n1", "n2", "n3"), 3
         ),
     ),
-    looks=(
-        ByHand("new and repaired chunks, with the candidates in every order", _every_placement),
+    checks=(
+        GeneratedTests(
+            "new and repaired chunks, with the candidates in every order", _every_placement
+        ),
     ),
     demo=lambda answer: _file_system(
         answer,
@@ -216,11 +221,11 @@ PLACEMENT = Exercise(
 # --- rebuilding a block --------------------------------------------------------------------------
 
 
-def _rebuild_test(says: str, data: list[bytes], position: int) -> Ask:
+def _rebuild_test(description: str, data: list[bytes], position: int) -> MethodTest:
     stripe: list[bytes | None] = [*data, reduce(xor, data)]
     lost, stripe[position] = stripe[position], None
-    return Ask(
-        says,
+    return MethodTest(
+        description,
         lambda answer: answer("raid", servers=tuple(f"d{n}" for n in range(len(stripe)))),
         "rebuild",
         (stripe,),
@@ -229,7 +234,7 @@ def _rebuild_test(says: str, data: list[bytes], position: int) -> Ask:
     )
 
 
-def _every_loss() -> Iterator[Ask]:
+def _every_loss() -> Iterator[MethodTest]:
     """Yield a test for each position in stripes of several shapes, some with repeated blocks."""
     random = Random(0)
     for blocks, size in product(range(1, 7), (1, 3, 8)):
@@ -242,13 +247,13 @@ def _every_loss() -> Iterator[Ask]:
 REBUILD = Exercise(
     name="27/rebuild",
     base=Repairer,
-    writes=("rebuild",),
+    methods=("rebuild",),
     source="Patterson, Gibson and Katz 1988",
-    tries=(
+    tests=(
         _rebuild_test("a data block is rebuilt", [b"cat", b"dog"], 0),
         _rebuild_test("the parity block is rebuilt", [b"cat", b"dog", b"owl"], 3),
     ),
-    looks=(ByHand("every position in stripes of two to seven blocks", _every_loss),),
+    checks=(GeneratedTests("every position in stripes of two to seven blocks", _every_loss),),
     demo=lambda answer: Demo(
         answer.group(5),
         network=NETWORK,

@@ -11,11 +11,17 @@ from clusterlab.core.errors import HandlerRaised, NodeError, error_location
 from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Node, NodeId
 from clusterlab.core.spec import Get, Put
+from clusterlab.exercises.assertions import sends
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
-from clusterlab.exercises.steps import Ask, ByHand, Try, afterwards, in_a_step
-from clusterlab.exercises.wants import sends
+from clusterlab.exercises.unit_tests import (
+    GeneratedTests,
+    MethodTest,
+    UnitTest,
+    after_searches,
+    with_handler_context,
+)
 from clusterlab.experiments.byzantine.checks import prepare_phase_model
 from clusterlab.protocols.byzantine import (
     PBFT,
@@ -51,8 +57,8 @@ def _replica(size: int, answer: Answer) -> Any:
     return answer("n3", members=_names(size))
 
 
-COMMIT_TEST = afterwards(
-    Try(
+COMMIT_TEST = after_searches(
+    UnitTest(
         "a backup sends Commit once the primary and two backups have voted",
         partial(_replica, 4),
         (Deliver("n1", PrePrepare(0, 1, RED)), Deliver("n2", Prepare(0, 1, digest(RED)))),
@@ -69,14 +75,16 @@ class QuorumSizeTest:
 
     n: int
     f: int
-    says: str = "any two quorums share an honest replica, and the honest replicas form a quorum"
+    description: str = (
+        "any two quorums share an honest replica, and the honest replicas form a quorum"
+    )
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
         """Run the test. Return a description of the failure, or "" if the test passed."""
         n, f = self.n, self.f
         call = f"quorum_size({n}, {f})"
         try:
-            size = in_a_step(answer("n1", members=_names(n))).quorum_size(n, f)
+            size = with_handler_context(answer("n1", members=_names(n))).quorum_size(n, f)
         except Exception as error:
             if isinstance(error, NodeError) or not (where := error_location(error)):
                 raise
@@ -128,11 +136,11 @@ def _safety_model(nodes: Iterable[Node]) -> Model:
 QUORUM = Exercise(
     name="28/quorum",
     base=PBFT,
-    writes=("quorum_size",),
+    methods=("quorum_size",),
     source=f"{CASTRO}, section 3; Malkhi and Reiter 1998, Byzantine Quorum Systems",
-    tries=(),  # a counterexample with a lying primary explains more than a unit test
-    looks=(
-        ByHand("the quorum size is safe and live in clusters of 4 to 100", _cluster_sizes),
+    tests=(),  # a counterexample with a lying primary explains more than a unit test
+    checks=(
+        GeneratedTests("the quorum size is safe and live in clusters of 4 to 100", _cluster_sizes),
         ModelCheck(
             "every strategy of a primary with 3 backups",
             lambda answer: _safety_model(_lying_primary(answer)),
@@ -149,19 +157,19 @@ QUORUM = Exercise(
 # --- the prepare rule ----------------------------------------------------------------------------
 
 
-def _vote_case(size: int, m: PrePrepare, votes: Sequence[Signed], because: str) -> Ask:
+def _vote_case(size: int, m: PrePrepare, votes: Sequence[Signed], explanation: str) -> MethodTest:
     quorum = PBFT.group(size)[0].quorum
-    return Ask(
+    return MethodTest(
         "a request is prepared once the primary and enough different backups have voted for it",
         partial(_replica, size),
         "is_prepared",
         (m, tuple(votes)),
-        because,
+        explanation,
         f"there are {size} replicas, a quorum is {quorum}, and the primary is n{m.view + 1}",
     )
 
 
-def _votes() -> Iterator[Ask]:
+def _votes() -> Iterator[MethodTest]:
     """Yield each number of valid votes, alone and with one or more votes that must not count."""
     for size, view in ((4, 0), (4, 1), (5, 0), (7, 1)):
         m, primary = PrePrepare(view, 2, RED), f"n{view + 1}"
@@ -179,10 +187,10 @@ def _votes() -> Iterator[Ask]:
             yield _vote_case(size, m, valid * 2, "Each backup counts only once.")
             twice = [Signed(primary, vote), *valid]
             yield _vote_case(size, m, twice, "The primary must not be counted twice.")
-            for because, other in others.items():
+            for explanation, other in others.items():
                 wrong = Signed(backups[0], other)
-                yield _vote_case(size, m, [wrong, *valid], f"{because} Just skip it.")
-                yield _vote_case(size, m, [*valid, wrong], f"{because} Just skip it.")
+                yield _vote_case(size, m, [wrong, *valid], f"{explanation} Just skip it.")
+                yield _vote_case(size, m, [*valid, wrong], f"{explanation} Just skip it.")
 
 
 def _twin_primaries(answer: Answer) -> Demo:
@@ -200,17 +208,17 @@ def _twin_primaries(answer: Answer) -> Demo:
 PREPARED = Exercise(
     name="28/prepared",
     base=PBFT,
-    writes=("is_prepared",),
+    methods=("is_prepared",),
     source=f"{CASTRO}, section 4.2",
-    tries=(),
-    looks=(
+    tests=(),
+    checks=(
         ModelCheck(
             "every strategy of a primary with 3 backups",
             lambda answer: prepare_phase_model(_lying_primary(answer)),
             no_progress_hint="Does your method return True once a quorum has voted for the "
             "request?",
         ),
-        ByHand("only matching votes from different backups count", _votes),
+        GeneratedTests("only matching votes from different backups count", _votes),
         COMMIT_TEST,
     ),
     demo=_twin_primaries,
@@ -223,7 +231,7 @@ def _client(size: int, answer: Answer) -> Any:
     return answer("alice", servers=_names(size))
 
 
-def _replies() -> Iterator[Ask]:
+def _replies() -> Iterator[MethodTest]:
     """Yield each mix of results with at most f lies, and ask about each result in it."""
     for size in (4, 6, 7, 10):
         f = (size - 1) // 3
@@ -232,7 +240,7 @@ def _replies() -> Iterator[Ask]:
                 for results in ([lie] * lies + [truth] * truths, [truth] * truths + [lie] * lies):
                     replies = dict(zip(_names(size), results, strict=False))
                     for result in dict.fromkeys(results):
-                        yield Ask(
+                        yield MethodTest(
                             "a result is confirmed as soon as an honest replica must have sent it",
                             partial(_client, size),
                             "is_confirmed",
@@ -260,10 +268,12 @@ def _false_replies(answer: Answer) -> Demo:
 REPLIES = Exercise(
     name="28/replies",
     base=PBFTClient,
-    writes=("is_confirmed",),
+    methods=("is_confirmed",),
     source=f"{CASTRO}, section 4.1",
-    tries=(),
-    looks=(ByHand("the client accepts no lie, and waits no longer than it must", _replies),),
+    tests=(),
+    checks=(
+        GeneratedTests("the client accepts no lie, and waits no longer than it must", _replies),
+    ),
     demo=_false_replies,
 )
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import Node
 from clusterlab.experiments.base import Check, Comparison, Experiment
@@ -24,23 +25,25 @@ class CapComparison(Comparison):
         ),
     )
 
+    @aliases(own="custom")
     def __init__(
         self,
         stores: Iterable[str] = tuple(KNOWN_STORES),
-        own: Mapping[str, Callable[[], Sequence[Node]]] | None = None,
+        custom: Mapping[str, Callable[[], Sequence[Node]]] | None = None,
     ) -> None:
         """Choose the stores to compare.
 
         Args:
             stores: The names of built-in stores.
-            own: Your own stores, as a mapping from a name to a function that creates the servers.
-                These stores are treated as leaderless, so each client uses its nearest server.
+            custom: Your own stores, as a mapping from a name to a function that creates the
+                servers. These stores are treated as leaderless, so each client uses its nearest
+                server.
         """
         for name in stores:
             check_name(name, KNOWN_STORES, "store")
         further = (
             StoreSetup(name, "is your own store.", make, leads=False, consistent=None)
-            for name, make in (own or {}).items()
+            for name, make in (custom or {}).items()
         )
         self.stores = [*(KNOWN_STORES[name] for name in stores), *further]
 

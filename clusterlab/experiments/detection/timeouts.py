@@ -31,9 +31,10 @@ class TimeoutTradeoff(Comparison):
 
     name = "timeout-tradeoff"
 
-    def __init__(self, own: Detectors | None = None) -> None:
+    @aliases(own="custom")
+    def __init__(self, custom: Detectors | None = None) -> None:
         """`own` contains extra detectors to compare, such as `{"mine": MyDetector.group}`."""
-        self.own = dict(own or {})
+        self.custom = dict(custom or {})
 
     def parts(self) -> Sequence[DetectionRun]:
         self.timeout_ms = (250, 500) if self.live else (200, 250, 300, 500)
@@ -46,9 +47,11 @@ class TimeoutTradeoff(Comparison):
                 ms=ms,
                 deaths=crashes,
                 network=BUSY,
-                labels={"patience": "my own" if name in self.own else "fixed"} if self.own else {},
+                labels={"patience": "my own" if name in self.custom else "fixed"}
+                if self.custom
+                else {},
             )
-            for name, make in {**detectors, **self.own}.items()
+            for name, make in {**detectors, **self.custom}.items()
         ]
 
     def compare(self) -> Iterable[Check]:

@@ -6,6 +6,7 @@ from typing import Any
 
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics as Row
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.network import Network
 from clusterlab.core.node import Node, Timer, volatile
 from clusterlab.core.trace import Trace
@@ -89,7 +90,7 @@ class AlertRules(Experiment):
     """Compare alert rules on the same ten nights of metrics.
 
     Args:
-        own: Additional rules by name, for example `own={"mine": MyAlarm}`.
+        custom: Additional rules by name, for example `custom={"mine": MyAlarm}`.
     """
 
     name = "alert-rules"
@@ -103,13 +104,14 @@ class AlertRules(Experiment):
     }
     network = Network(delay_ms=(1, 1))
 
-    def __init__(self, own: Mapping[str, type[alerts.Alarm]] | None = None) -> None:
+    @aliases(own="custom")
+    def __init__(self, custom: Mapping[str, type[alerts.Alarm]] | None = None) -> None:
         self.rules: dict[str, type[alerts.Alarm]] = {
             "one bad minute": alerts.OneBadMinute,
             "busy processors": alerts.HighCpu,
             "the whole hour": alerts.WholeHour,
             "five minutes": alerts.Alarm,
-            **(own or {}),
+            **(custom or {}),
         }
 
     def start(self, engine: str, seed: int, **options: Any) -> BaseCluster:

@@ -49,6 +49,7 @@ class ReplayResult(NamedTuple):
 
 
 @aliases(
+    say="on_progress",
     is_the_same="is_same_violation",
     tell="log",
     tail="keep_suffix",
@@ -68,7 +69,7 @@ class Shrinker:
         nodes: Iterable[Node],
         properties: Sequence[Property],
         spec: Spec | None,
-        say: Say,
+        on_progress: Say,
         until_s: float = inf,
         steps_max: float = inf,
         may_crash: MayCrash | None = None,
@@ -80,7 +81,7 @@ class Shrinker:
         self.nodes = [node for node in nodes if node.id in self.start.choices]
         self.properties = properties
         self.spec = spec
-        self.say = say
+        self.on_progress = on_progress
         self.shrink_log: list[str] = []
         self.original_steps = len(steps)
         self.tries = 0
@@ -142,7 +143,7 @@ class Shrinker:
     def log(self, message: str) -> None:
         """Record and report a stage's progress message."""
         self.shrink_log.append(message)
-        self.say(message)
+        self.on_progress(message)
 
     # --- the stages ---
 

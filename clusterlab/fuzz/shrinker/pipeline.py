@@ -188,7 +188,7 @@ SEARCH_MOVES_MAX = 16
 
 
 @skipping_breakpoints()
-@aliases(trial="model")
+@aliases(say="on_progress", trial="model")
 def shrink_to_counterexample(
     model: ModelLike,
     run: SeedRun,
@@ -198,7 +198,7 @@ def shrink_to_counterexample(
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
     steps_max: float = inf,
-    say: Say = lambda _: None,
+    on_progress: Say = lambda _: None,
 ) -> Counterexample:
     """Shrink a failing fuzz run to a short counterexample for the same safety property.
 
@@ -213,7 +213,7 @@ def shrink_to_counterexample(
         shrink_s: The CPU time limit for the earlier stages, in seconds. If the limit is reached,
             the counterexample may still be long.
         steps_max: A limit for the same stages, as the number of steps to simulate in all attempts.
-        say: A function that receives a progress message after each stage.
+        on_progress: A function that receives a progress message after each stage.
 
     Returns:
         The shortest counterexample found.
@@ -233,7 +233,7 @@ def shrink_to_counterexample(
     rerun, shrink_log = _shrink_faults(
         model, run, property_name, start_s + shrink_s / 3, steps_max / 10
     )
-    say(shrink_log)
+    on_progress(shrink_log)
     runner, servers = runner_for(model), [node.id for node in model.servers()]
     counterexample = shrink_trace(
         min(run, rerun, key=lambda one: one.events).trace,
@@ -246,7 +246,7 @@ def shrink_to_counterexample(
         until_s=start_s + shrink_s,
         steps_max=steps_max * 9 / 10,
         may_crash=None if model.faults.down_max is None else partial(runner.may_crash, servers),
-        say=say,
+        on_progress=on_progress,
     )
     return replace(
         counterexample,
@@ -257,11 +257,11 @@ def shrink_to_counterexample(
 
 
 @skipping_breakpoints()
-@aliases(trial="model")
+@aliases(say="on_progress", trial="model")
 def shrink_run(
     model: ModelLike,
     run: SeedRun,
-    say: Say = lambda _: None,
+    on_progress: Say = lambda _: None,
     *,
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
@@ -272,7 +272,7 @@ def shrink_run(
     Args:
         model: The model that was fuzzed.
         run: The failing run.
-        say: A function that receives a progress message after each stage.
+        on_progress: A function that receives a progress message after each stage.
         steps_max: The limit on shrinking, as the number of steps to simulate in all attempts.
         shrink_s: An additional limit on shrinking, in seconds of CPU time.
         search_s: The time limit for a final search with the model checker. With 0 and without
@@ -286,7 +286,12 @@ def shrink_run(
     property_name = _violated_property(run, None)
     if not _is_liveness(model, property_name):
         return shrink_to_counterexample(
-            model, run, search_s=search_s, shrink_s=shrink_s, steps_max=steps_max, say=say
+            model,
+            run,
+            search_s=search_s,
+            shrink_s=shrink_s,
+            steps_max=steps_max,
+            on_progress=on_progress,
         )
     rerun, _ = _shrink_faults(model, run, property_name, time.process_time() + shrink_s, steps_max)
     explanation = next(
@@ -348,6 +353,7 @@ def _shrink_faults(
 
 
 @skipping_breakpoints()
+@aliases(say="on_progress")
 def shrink_trace(
     trace: Trace,
     nodes: Iterable[Node],
@@ -359,7 +365,7 @@ def shrink_trace(
     until_s: float = inf,
     steps_max: float = inf,
     may_crash: MayCrash | None = None,
-    say: Say = lambda _: None,
+    on_progress: Say = lambda _: None,
 ) -> Counterexample:
     """Shrink any recorded run to a short counterexample for the same property.
 
@@ -374,7 +380,7 @@ def shrink_trace(
         until_s: A deadline for shrinking, as a value of `time.process_time()`.
         steps_max: See `shrink_to_counterexample`.
         may_crash: A limit on crashes that the counterexample must respect. See `Faults.down_max`.
-        say: See `shrink_to_counterexample`.
+        on_progress: See `shrink_to_counterexample`.
 
     Returns:
         The shortest counterexample found.
@@ -383,7 +389,7 @@ def shrink_trace(
         ScenarioError: If replaying the run doesn't violate any property.
     """
     properties = (properties,) if isinstance(properties, Property) else tuple(properties)
-    shrinker = Shrinker(trace, nodes, properties, spec, say, until_s, steps_max, may_crash)
+    shrinker = Shrinker(trace, nodes, properties, spec, on_progress, until_s, steps_max, may_crash)
     try:
         shrinker.remove_in_bulk()
         shrinker.simplify_corruption()

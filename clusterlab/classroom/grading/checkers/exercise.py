@@ -19,8 +19,8 @@ from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.evaluation import evaluate, failed
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, Quiz, Say
-from clusterlab.exercises.searches import IDLE, Storms
+from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback, Quiz
+from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.stubs import replace_with_stubs
 from clusterlab.runner.timeouts import stop_watchdog
 
@@ -37,7 +37,7 @@ def _check_class(exercise: Exercise, source: Source) -> dict[str, Any]:
             return failed(f"The grader could not load your class ({error}).")
         if missing:
             return {**failed(missing), "begun": "wrong parameters" in missing}
-        replace_with_stubs(exercise.base, (*exercise.writes, *exercise.hides))
+        replace_with_stubs(exercise.base, (*exercise.methods, *exercise.hidden))
         verdict = evaluate(exercise, answer, lambda _: None, is_proxy=True)
         stop_watchdog()
         problem = sandbox.impurity()
@@ -68,7 +68,7 @@ def _check_quiz(quiz: Quiz, source: Source) -> dict[str, Any]:
                     "Your answer must be a subclass of the class that the exercise names."
                 )
             answer = sandbox.class_proxy(base)
-        feedback = quiz.judge(answer)
+        feedback = quiz.check(answer)
         problem = sandbox.nondeterminism() if feedback.ok else ""
     if problem:
         return failed(problem)
@@ -90,16 +90,16 @@ def with_secret_seeds(exercise: Exercise, first_seed: int) -> Exercise:
         partial(
             _violations_only, replace(look, seeds=range(first_seed, first_seed + len(look.seeds)))
         )
-        for look in exercise.looks
-        if isinstance(look, Storms)
+        for look in exercise.checks
+        if isinstance(look, FuzzCheck)
     ]
-    return exercise._replace(looks=(*exercise.looks, *more))
+    return exercise._replace(checks=(*exercise.checks, *more))
 
 
-def _violations_only(check: Storms, answer: Answer, say: Say) -> Finding:
+def _violations_only(check: FuzzCheck, answer: Answer, say: ProgressCallback) -> Finding:
     """Run a fuzz check. By chance, other seeds may not reach a `sometimes` property."""
     finding = check(answer, say)
-    is_ok = finding.ok or finding.broken == IDLE
+    is_ok = finding.ok or finding.broken == NO_PROGRESS
     return Finding(f"{finding.covered} (secret seeds)") if is_ok else finding
 
 

@@ -72,8 +72,8 @@ class AnswerSandbox(Sandbox):
     @classmethod
     def for_exercise(cls, exercise: Exercise, source: Source) -> "AnswerSandbox":
         """Return a sandbox that lacks the parts of the solution that an exercise asks for."""
-        hidden = [part if isinstance(part, str) else part.__name__ for part in exercise.hides]
-        return cls(source, exercise.base, (*exercise.writes, *hidden))
+        hidden = [part if isinstance(part, str) else part.__name__ for part in exercise.hidden]
+        return cls(source, exercise.base, (*exercise.methods, *hidden))
 
     def _find_class(self, info: ClassInfo) -> type:
         """If a student has copied one of the protocol's classes, treat the copy as the original."""

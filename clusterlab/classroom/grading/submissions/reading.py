@@ -109,7 +109,7 @@ def read_class(
 def exercise_shapes() -> Shapes:
     """The base class and the methods of every exercise, for recognizing unchecked answers."""
     return {
-        name: (exercise.base.__name__, exercise.writes)
+        name: (exercise.base.__name__, exercise.methods)
         for name, exercise in exercises().items()
         if isinstance(exercise, Exercise)
     }

@@ -35,7 +35,7 @@ class ExerciseTask(Task):
 
     def has_answer(self, work: StudentWork) -> bool:
         """Whether there is an answer other than the exercise's empty template."""
-        methods = getattr(find_exercise(self.name), "writes", ())
+        methods = getattr(find_exercise(self.name), "methods", ())
         return any(
             not attempt.error and _empty_functions(attempt).isdisjoint(methods)
             for attempt in work.answers.get(self.name, ())

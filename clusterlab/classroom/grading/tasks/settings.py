@@ -13,7 +13,7 @@ from clusterlab.core.files.text import decode_text as decode_unicode
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.courses import use_course
 from clusterlab.exercises.exercise import Exercise, Quiz
-from clusterlab.exercises.searches import Storms
+from clusterlab.exercises.searches import FuzzCheck
 
 
 def decode_text(raw: bytes) -> str:
@@ -48,7 +48,7 @@ class Settings(NamedTuple):
         except Exception as error:
             reason = f"{type(error).__name__}: {error}"
             raise ScenarioError(f"{Path(self.path).name} can't be run ({reason}).") from error
-        return vars(module)
+        return {"CHECKS": vars(module).get("LOOKS", {}), **vars(module)}  # its earlier name
 
     def points(self) -> dict[str, float]:
         """The points for the exercises listed in POINTS. This also loads the file's EXERCISES.
@@ -58,7 +58,7 @@ class Settings(NamedTuple):
         names = self._run()
         if "EXERCISES" in names:
             use_course(self.path)
-        for setting in ("POINTS", "LOOKS"):
+        for setting in ("POINTS", "CHECKS"):
             where = f"{setting} in {Path(self.path).name}"
             if not isinstance(names.setdefault(setting, {}), Mapping):
                 raise ScenarioError(f"{where} must be a dict with exercise names as its keys.")
@@ -75,13 +75,13 @@ class Settings(NamedTuple):
         return {exercise: float(value) for exercise, value in names["POINTS"].items()}
 
     def apply(self, exercise: Exercise | Quiz) -> Exercise | Quiz:
-        """Return the exercise with the teacher's SEEDS and additional checks (LOOKS) applied."""
+        """Return the exercise with the teacher's SEEDS and additional checks (CHECKS) applied."""
         if not self.source or isinstance(exercise, Quiz):
             return exercise
         names = self._run()
         seeds = names.get("SEEDS")
-        looks = [
-            replace(look, seeds=seeds) if seeds and isinstance(look, Storms) else look
-            for look in exercise.looks
+        checks = [
+            replace(check, seeds=seeds) if seeds and isinstance(check, FuzzCheck) else check
+            for check in exercise.checks
         ]
-        return exercise._replace(looks=(*looks, *names.get("LOOKS", {}).get(exercise.name, ())))
+        return exercise._replace(checks=(*checks, *names.get("CHECKS", {}).get(exercise.name, ())))

@@ -11,13 +11,26 @@ from clusterlab.core.effects import CancelTimer, Deliver, Effect, Event, Fire, S
 from clusterlab.core.errors import BadValue, HandlerRaised, NodeError, error_location
 from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
 from clusterlab.core.values import copy_value
-from clusterlab.exercises.exercise import Answer, Finding, Look, Say, Step
+from clusterlab.exercises.assertions import (
+    Assertion,
+    AssertionsFromReference,
+    format_value,
+    join_with_and,
+)
+from clusterlab.exercises.exercise import (
+    Answer,
+    ExerciseCheck,
+    ExerciseTest,
+    Finding,
+    ProgressCallback,
+    description_of,
+)
 from clusterlab.exercises.recording import does
 from clusterlab.exercises.stubs import reference_class
-from clusterlab.exercises.wants import Like, Want, joined, shortened
 from clusterlab.replay.changes import abbreviate
 
 REPETITIONS = 12
@@ -28,55 +41,62 @@ ARGUMENT_MAX = 600
 The limit is generous because learners need to see the input.
 """
 
-BY_HAND = "a step by hand"
+UNIT_TEST_FAILED = "a step by hand"
 """The property name that is reported if an answer fails a generated unit test."""
 
 
 class Crash(NamedTuple):
-    """An event in a `Try`: the node crashes, and restarts with only its durable state."""
+    """An event in a `UnitTest`: the node crashes, and restarts with only its durable state."""
 
 
-Words: TypeAlias = Mapping[Any, str | Callable[[Any], str]]
-"""Event descriptions for `Try.tells`.
+EventDescriptions: TypeAlias = Mapping[Any, str | Callable[[Any], str]]
+"""Event descriptions for `UnitTest.event_descriptions`.
 
 If a description is a function, it receives the message, operation or timer.
 """
 
 
+@aliases(
+    says="description",
+    wants="assertions",
+    because="explanation",
+    tells="event_descriptions",
+    begins="initial_state",
+)
 @dataclass(frozen=True)
-class Try:
+class UnitTest:
     """A unit test that delivers events to one node and checks the result of the last event.
 
     Args:
-        says: The expected behavior, as a clause such as "a first Prepare is promised".
+        description: The expected behavior, as a clause such as "a first Prepare is promised".
         node: A function that builds the node from the learner's class.
         events: The events to deliver, in order.
-        wants: The assertions, such as `has(number=7)`. This can also be a function such as
+        assertions: The assertions, such as `has(number=7)`. This can also be a function such as
             `same("number")`, which derives the assertions from the reference solution's behavior.
-        because: The rule from the paper, which is appended to the failure message.
-        tells: A description for each class of message, operation or timer. A template can use
-            "{m.number}" for a field and "{src}" for the sender. If `tells` is given, events of
-            classes that it doesn't list are omitted from the failure message.
-        begins: A clause that describes the initial state. By default, the message lists the fields
-            that differ from those of a new node.
+        explanation: The rule from the paper, which is appended to the failure message.
+        event_descriptions: A description for each class of message, operation or timer. A template
+            can use "{m.number}" for a field and "{src}" for the sender. If `event_descriptions` is
+            given, events of classes that it doesn't list are omitted from the failure message.
+        initial_state: A clause that describes the initial state. By default, the message lists the
+            fields that differ from those of a new node.
     """
 
-    says: str
+    description: str
     node: Callable[[Answer], Node]
     events: tuple[Event | Crash, ...]
-    wants: Sequence[Want] | Like
-    because: str = ""
-    tells: Words | None = None
-    begins: str = ""
+    assertions: Sequence[Assertion] | AssertionsFromReference
+    explanation: str = ""
+    event_descriptions: EventDescriptions | None = None
+    initial_state: str = ""
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str | None:
         """Run the test. See `Step.problem`."""
-        wants = self.wants
-        if callable(wants):
-            kit = _run_reference(self.node(reference_class(answer)), self.events)
-            if kit is None:
+        assertions = self.assertions
+        if callable(assertions):
+            reference = _run_reference(self.node(reference_class(answer)), self.events)
+            if reference is None:
                 return None
-            wants = tuple(wants(*kit))
+            assertions = tuple(assertions(*reference))
         node = self.node(answer)
         effects: Sequence[Effect] = ()
         for number, event in enumerate(self.events):
@@ -86,22 +106,29 @@ class Try:
             try:
                 node, effects = step(node, event)
             except (HandlerRaised, BadValue) as error:
-                before = self._before(self.events[:number], answer) if number else ""
+                before = self._describe_setup(self.events[:number], answer) if number else ""
                 raise type(error)(f"{before}{error}") from error
-        for want in wants:
-            wrong = want(node, effects)
-            if wrong:
-                return f"{self._before(self.events, answer)}{wrong}. {self.because}".rstrip()
-        return self._grows(node) if settles else ""
+        for assertion in assertions:
+            problem = assertion(node, effects)
+            if problem:
+                setup = self._describe_setup(self.events, answer)
+                return f"{setup}{problem}. {self.explanation}".rstrip()
+        return self._check_idempotent(node) if settles else ""
 
-    def _before(self, events: Sequence[Event | Crash], answer: Answer) -> str:
+    def _describe_setup(self, events: Sequence[Event | Crash], answer: Answer) -> str:
         """Describe the initial state and the events so far, as the start of a failure message."""
-        happened = [text for event in events if (text := _describe_event(event, self.tells))]
-        begins = f"{self.begins}. " if self.begins else _begins(self.node, answer)
-        after = "After" if begins else "after"
-        return f"{begins}{after} {joined(happened)}, " if happened else begins
+        happened = [
+            text for event in events if (text := _describe_event(event, self.event_descriptions))
+        ]
+        initial_state = (
+            f"{self.initial_state}. "
+            if self.initial_state
+            else _describe_initial_state(self.node, answer)
+        )
+        after = "After" if initial_state else "after"
+        return f"{initial_state}{after} {join_with_and(happened)}, " if happened else initial_state
 
-    def _grows(self, node: Node) -> str:
+    def _check_idempotent(self, node: Node) -> str:
         """Report state that keeps changing as the last message is redelivered.
 
         Returns "" if the state stops changing.
@@ -120,7 +147,7 @@ class Try:
         if not growing:
             return ""
         change = "changes" if len(growing) == 1 else "change"
-        fields = joined(f"`{name}`" for name in sorted(growing))
+        fields = join_with_and(f"`{name}`" for name in sorted(growing))
         return (
             f"{fields} {change} each time the same {type(last.msg).__name__} arrives again. "
             "The network can duplicate messages, so your handler must be idempotent: a duplicate "
@@ -150,18 +177,19 @@ def _run_reference(
     return node, effects
 
 
+@aliases(new="factory")
 @dataclass(frozen=True)
-class LivedThrough:
-    """A factory for a node that has already processed some events. See `lived_through`."""
+class PreparedNode:
+    """A factory for a node that has already processed some events. See `prepared_node`."""
 
-    new: Callable[[Answer], Any]
+    factory: Callable[[Answer], Any]
     events: tuple[Event, ...]
     at_ms: int
     fields: Mapping[str, Any]
 
     def __call__(self, answer: Answer) -> Any:
         """Build a node of this class and deliver the events to it."""
-        node = self.new(answer)
+        node = self.factory(answer)
         for event in self.events:
             node = step(node, event, Env(self.at_ms)).node
         for name, value in self.fields.items():
@@ -169,30 +197,31 @@ class LivedThrough:
         return node
 
 
-def lived_through(
-    new: Callable[[Answer], Any], events: Iterable[Event], at_ms: int = 0, **fields: Any
-) -> LivedThrough:
+@aliases(new="factory")
+def prepared_node(
+    factory: Callable[[Answer], Any], events: Iterable[Event], at_ms: int = 0, **fields: Any
+) -> PreparedNode:
     """Return a factory for a node that has already processed some events.
 
     Args:
-        new: A function that builds the node from the learner's class.
+        factory: A function that builds the node from the learner's class.
         events: The events to deliver first.
         at_ms: The node's clock during those events, in milliseconds.
         **fields: Field values to set afterward, in case a wrong answer computed different values.
     """
-    return LivedThrough(new, (*events,), at_ms, fields)
+    return PreparedNode(factory, (*events,), at_ms, fields)
 
 
 class _Default(Enum):
-    AS_IN_THE_KIT = 0  # unlike `object()`, an enum member keeps its identity when it is pickled
+    FROM_REFERENCE = 0  # unlike `object()`, an enum member keeps its identity when it is pickled
 
 
-AS_IN_THE_KIT = _Default.AS_IN_THE_KIT
+FROM_REFERENCE = _Default.FROM_REFERENCE
 """The default for `Ask.expected`, which means "whatever the reference solution returns"."""
 
 
 def _with_expected_fifth(*args: Any, **kwargs: Any) -> Arguments:
-    """The fifth argument used to be `expected`. Today it is `because`, which is a string."""
+    """The fifth argument used to be `expected`. Today it is `explanation`, which is a string."""
     if len(args) > 4 and (not isinstance(args[4], str) or "because" in kwargs):
         return args[:4], dict(
             zip(("expected", "because", "begins"), args[4:], strict=False), **kwargs
@@ -200,65 +229,72 @@ def _with_expected_fifth(*args: Any, **kwargs: Any) -> Arguments:
     return args, kwargs
 
 
+@aliases(says="description", because="explanation", begins="initial_state")
 @old_arguments(_with_expected_fifth)
 @dataclass(frozen=True)
-class Ask:
+class MethodTest:
     """A unit test that calls one method and checks its return value.
 
     Args:
-        says: The expected behavior, as a clause.
+        description: The expected behavior, as a clause.
         node: A function that builds the node from the learner's class.
         method: The name of the method to call.
         arguments: The arguments to pass.
-        because: The rule from the paper, which is appended to the failure message.
-        begins: A clause that describes the initial state, such as "n1 is idle". By default, the
-            message lists the fields that differ from those of a new node.
+        explanation: The rule from the paper, which is appended to the failure message.
+        initial_state: A clause that describes the initial state, such as "n1 is idle". By default,
+            the message lists the fields that differ from those of a new node.
         expected: The expected return value. By default, it comes from the reference solution.
         at_ms: The node's clock during the call, in milliseconds.
     """
 
-    says: str
+    description: str
     node: Callable[[Answer], Any]
     method: str
     arguments: tuple[Any, ...]
-    because: str = ""
-    begins: str = ""
-    expected: Any = AS_IN_THE_KIT
+    explanation: str = ""
+    initial_state: str = ""
+    expected: Any = FROM_REFERENCE
     at_ms: int = 0
 
     def problem(self, answer: Answer, *, settles: bool = True) -> str:  # noqa: ARG002 - no messages
         """Run the test. Return a description of the failure, or "" if the test passed."""
         expected = self.expected
-        if expected is AS_IN_THE_KIT:
-            expected = self._call(in_a_step(self.node(reference_class(answer)), self.at_ms))
+        if expected is FROM_REFERENCE:
+            expected = self._call(
+                with_handler_context(self.node(reference_class(answer)), self.at_ms)
+            )
         node = self.node(answer)
         before = node.copy()
-        outbox: list[RawEffect] = in_a_step(node, self.at_ms).__dict__["_outbox"]
+        outbox: list[RawEffect] = with_handler_context(node, self.at_ms).__dict__["_outbox"]
         try:
             value = self._call(node)
         except BadValue as error:
-            raise BadValue(f"{self._called(answer)}: {error}") from error
+            raise BadValue(f"{self._describe_call(answer)}: {error}") from error
         except Exception as error:
             if isinstance(error, NodeError) or not (where := error_location(error)):
                 raise
             cause = f"{type(error).__name__} ({error})"
-            raise HandlerRaised(f"{self._called(answer)} raised {cause}{where}.") from error
+            raise HandlerRaised(f"{self._describe_call(answer)} raised {cause}{where}.") from error
         if _is_as_expected(value, expected):
-            wrong = does(before, node, as_effects(outbox))
-            wrong = wrong and f"only return a value, but it {wrong}."
+            problem = does(before, node, as_effects(outbox))
+            problem = problem and f"only return a value, but it {problem}."
         else:
-            wrong = f"return {shortened(expected)}, but it returns {shortened(value)}. "
-            wrong = f"{wrong}{self.because}".rstrip()
-        return f"{self._called(answer)} should {wrong}" if wrong else ""
+            problem = f"return {format_value(expected)}, but it returns {format_value(value)}. "
+            problem = f"{problem}{self.explanation}".rstrip()
+        return f"{self._describe_call(answer)} should {problem}" if problem else ""
 
     def _call(self, node: Any) -> Any:
         return getattr(node, self.method)(*deepcopy(self.arguments))  # the method may mutate them
 
-    def _called(self, answer: Answer) -> str:
+    def _describe_call(self, answer: Answer) -> str:
         """Describe the initial state and the call, as the start of a failure message."""
         given = (abbreviate(arg, exact=True, most=ARGUMENT_MAX) for arg in self.arguments)
-        begins = f"{self.begins}. " if self.begins else _begins(self.node, answer)
-        return f"{begins}{self.method}({', '.join(given)})"
+        initial_state = (
+            f"{self.initial_state}. "
+            if self.initial_state
+            else _describe_initial_state(self.node, answer)
+        )
+        return f"{initial_state}{self.method}({', '.join(given)})"
 
 
 def _is_as_expected(value: Any, expected: Any) -> bool:
@@ -266,24 +302,24 @@ def _is_as_expected(value: Any, expected: Any) -> bool:
     return bool(value) is expected if isinstance(expected, bool) else bool(value == expected)
 
 
-def in_a_step(node: Any, at_ms: int = 0) -> Any:
+def with_handler_context(node: Any, at_ms: int = 0) -> Any:
     """Prepare a node so that its methods can be called outside a handler, and return it."""
     node.__dict__.update(_outbox=[], _env=Env(at_ms))
     return node
 
 
-def _begins(make: Callable[[Answer], Node], answer: Answer) -> str:
+def _describe_initial_state(make: Callable[[Answer], Node], answer: Answer) -> str:
     """Describe the fields that differ from those of a new node. Return "" if no fields differ."""
     node = make(answer)
     new = type(node)(**node.configuration()).state()
-    relevant = make.fields if isinstance(make, LivedThrough) else new
+    relevant = make.fields if isinstance(make, PreparedNode) else new
     changed = [
-        f"`{k}`={shortened(v)}" for k, v in node.state().items() if v != new[k] and k in relevant
+        f"`{k}`={format_value(v)}" for k, v in node.state().items() if v != new[k] and k in relevant
     ]
-    return f"{node.id} starts with {joined(changed)}. " if changed else ""
+    return f"{node.id} starts with {join_with_and(changed)}. " if changed else ""
 
 
-def _describe_event(event: Event | Crash, words: Words | None) -> str:
+def _describe_event(event: Event | Crash, words: EventDescriptions | None) -> str:
     if words is not None:
         subject: Any = getattr(event, "msg", getattr(event, "timer", event))
         subject = subject.operation if isinstance(subject, Invoke) else subject
@@ -295,25 +331,26 @@ def _describe_event(event: Event | Crash, words: Words | None) -> str:
         return "a crash and a restart"
     if isinstance(event, Deliver):
         if isinstance(event.msg, Invoke):
-            return f"{shortened(event.msg.operation)} from its user"
-        return f"{shortened(event.msg)} from {event.src}"
-    return shortened(event.timer) if isinstance(event, Fire) else "startup"
+            return f"{format_value(event.msg.operation)} from its user"
+        return f"{format_value(event.msg)} from {event.src}"
+    return format_value(event.timer) if isinstance(event, Fire) else "startup"
 
 
+@aliases(says="description", tries="tests")
 @dataclass(frozen=True)
-class ByHand:
+class GeneratedTests:
     """A check that runs a generated set of unit tests.
 
     If a search also finds a counterexample, the counterexample takes priority in the feedback.
     """
 
-    says: str
-    tries: Callable[[], Iterable[Step]]
+    description: str
+    tests: Callable[[], Iterable[ExerciseTest]]
 
-    def __call__(self, answer: Answer, _: Say) -> Finding:
+    def __call__(self, answer: Answer, _: ProgressCallback) -> Finding:
         """Run all the tests and report the first failure."""
         problems = list[str]()
-        for test in self.tries():
+        for test in self.tests():
             try:
                 problem = test.problem(answer, settles=False)
                 problems += [] if problem is None else [problem]
@@ -321,27 +358,29 @@ class ByHand:
                 if not any(problems):  # otherwise, an earlier failure probably caused this error
                     raise
         if problem := next(filter(None, problems), ""):
-            return Finding("", BY_HAND, f"The test “{self.says}” failed: {problem}")
+            return Finding("", UNIT_TEST_FAILED, f"The test “{self.description}” failed: {problem}")
         count = "1 unit test" if len(problems) == 1 else f"{len(problems):,} unit tests"
-        return Finding(f"{count}: {self.says}")
+        return Finding(f"{count}: {self.description}")
 
 
-def afterwards(one: Step) -> Look:
+@aliases(one="test")
+def after_searches(test: ExerciseTest) -> ExerciseCheck:
     """Wrap one unit test as a check, so that any failure from the searches is reported first."""
-    return ByHand(one.says, lambda: (one,))
+    return GeneratedTests(description_of(test), lambda: (test,))
 
 
-Case: TypeAlias = tuple[Sequence[Event | Crash], Sequence[Want] | Like]
+Case: TypeAlias = tuple[Sequence[Event | Crash], Sequence[Assertion] | AssertionsFromReference]
 """A test case: a sequence of events, and the assertions on the result."""
 
 
+@aliases(says="description", because="explanation", tells="event_descriptions")
 def in_every_case(
-    says: str,
+    description: str,
     node: Callable[[Answer], Node],
     cases: Callable[[], Iterable[Case]],
-    because: str = "",
-    tells: Words | None = None,
-) -> Look:
+    explanation: str = "",
+    event_descriptions: EventDescriptions | None = None,
+) -> ExerciseCheck:
     """Create a check that runs one unit test for each of many cases.
 
     A single example is rarely enough, because an answer that always picks the first, last or
@@ -349,35 +388,42 @@ def in_every_case(
     reported.
 
     Args:
-        says: The expected behavior, as a clause.
+        description: The expected behavior, as a clause.
         node: A function that builds the node from the learner's class.
         cases: A function that returns the cases, for example by calling `in_every_order`.
-        because: The rule from the paper, which is appended to the failure message.
-        tells: Event descriptions, as for `Try`.
+        explanation: The rule from the paper, which is appended to the failure message.
+        event_descriptions: Event descriptions, as for `UnitTest`.
 
     Returns:
-        A check to list in `Exercise.looks`.
+        A check to list in `Exercise.checks`.
     """
-    return ByHand(
-        says,
-        lambda: (Try(says, node, (*how,), wants, because, tells) for how, wants in cases()),
+    return GeneratedTests(
+        description,
+        lambda: (
+            UnitTest(description, node, (*events,), assertions, explanation, event_descriptions)
+            for events, assertions in cases()
+        ),
     )
 
 
+@aliases(happens="events", most="length_max", wants="assertions", first="setup")
 def in_every_order(
-    happens: Sequence[Event | Crash], most: int, wants: Like, first: Sequence[Event] = ()
+    events: Sequence[Event | Crash],
+    length_max: int,
+    assertions: AssertionsFromReference,
+    setup: Sequence[Event] = (),
 ) -> Iterator[Case]:
     """Generate a test case for every sequence of the given events, including repeats.
 
-    If `wants` compares with the reference solution, impossible sequences are skipped when the tests
-    run. For example, a timer can't fire after the reference solution has canceled it.
+    If `assertions` compares with the reference solution, impossible sequences are skipped when the
+    tests run. For example, a timer can't fire after the reference solution has canceled it.
 
     Args:
-        happens: The events to choose from.
-        most: The maximum length of a sequence. Shorter sequences come first.
-        wants: The assertions for every case, such as `same("number")`.
-        first: Events to deliver before each sequence.
+        events: The events to choose from.
+        length_max: The maximum length of a sequence. Shorter sequences come first.
+        assertions: The assertions for every case, such as `same("number")`.
+        setup: Events to deliver before each sequence.
     """
-    for length in range(1, most + 1):
-        for order in product(happens, repeat=length):
-            yield (*first, *order), wants
+    for length in range(1, length_max + 1):
+        for order in product(events, repeat=length):
+            yield (*setup, *order), assertions

@@ -8,6 +8,7 @@ from typing import Any
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import History, Operation
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.spec import Get, Put
 from clusterlab.exercises.exercise import Quiz
@@ -17,14 +18,15 @@ from clusterlab.histories.verdict import Verdict
 OPERATION = re.compile(r"(\w+) (\w)(=| is )(\S+) (\d+)-(\d*)(\??)")
 
 
-def histories(asks: str, text: str) -> dict[str, Verdict]:
+@aliases(asks="question")
+def parse_histories(question: str, text: str) -> dict[str, Verdict]:
     """Parse histories from a string such as `A: ann x=1 0-9, bob x is 1 5-8`.
 
     `x=1` is a write and `x is 1` is a read. `x is nothing` is a read that found no value. The
     numbers are the start and end times, and a trailing `?` marks an operation that got no response.
 
     Args:
-        asks: The question to show with each history.
+        question: The question to show with each history.
         text: The histories, each starting on a new line with a one-character name.
 
     Returns:
@@ -39,12 +41,12 @@ def histories(asks: str, text: str) -> dict[str, Verdict]:
             returned = None if verb == "=" or value == "nothing" else value
             times = int(begin), int(end) if end else None
             operations.append(Operation(client, call, *times, "info" if lost else "ok", returned))
-        found[name] = Verdict(None, f"{name}: {asks}", history=History(operations))
+        found[name] = Verdict(None, f"{name}: {question}", history=History(operations))
     return found
 
 
 @dataclass(frozen=True)
-class Classified(Feedback):
+class LabelFeedback(Feedback):
     """Feedback that also displays the checker's verdict on the mislabeled history."""
 
     verdict: Verdict | None = field(default=None, repr=False)
@@ -57,8 +59,9 @@ class Classified(Feedback):
             display(self.verdict)  # type: ignore[no-untyped-call]
 
 
+@aliases(words="labels", disagrees="check_label", told="verb", form="label_format", judge="check")
 @dataclass(frozen=True)
-class Classifying:
+class LabelingQuiz:
     """A quiz in which the learner chooses a label for each of several histories."""
 
     name: str
@@ -67,67 +70,68 @@ class Classifying:
     """The histories by name. Each is wrapped in an undecided verdict, so that it can be drawn."""
     kind: str
     """What messages call a label, such as "consistency model"."""
-    words: tuple[str, ...]
-    disagrees: Callable[[Any, str], tuple[str, Verdict | None] | None]
+    labels: tuple[str, ...]
+    check_label: Callable[[Any, str], tuple[str, Verdict | None] | None]
     """A function that checks a history's label, and returns None if the label is correct.
 
     For a wrong label, the function returns an explanation and a verdict to display. The explanation
     is appended to the history's name to form a sentence.
     """
-    told: str = "is"
+    verb: str = "is"
     """The verb that joins a history's name to its label, as in "A is linearizable"."""
-    form: str = ""
+    label_format: str = ""
     """A description of the valid labels, for use when there are too many to list."""
     synonyms: Mapping[str, str] = field(default_factory=dict)
     """Other accepted spellings, in lowercase, each with the label that it stands for."""
 
-    def judge(self, said: Mapping[str, str]) -> Classified:
+    @aliases(said="answer")
+    def check(self, answer: Mapping[str, str]) -> LabelFeedback:
         """Check the labels, stopping at the first wrong label.
 
         Raises:
-            ScenarioError: `said` isn't a dict, or it contains an unknown history or label.
+            ScenarioError: `answer` isn't a dict, or it contains an unknown history or label.
         """
-        if not isinstance(said, Mapping):
+        if not isinstance(answer, Mapping):
             raise ScenarioError(
                 f"Pass a dict with a {self.kind} for each history, such as "
-                f'{{"A": "{self.words[-2]}", ...}}.'
+                f'{{"A": "{self.labels[-2]}", ...}}.'
             )
-        for name in said:
+        for name in answer:
             check_name(name, tuple(self.histories), "history")
-        said = {name: self._known(word) for name, word in said.items()}
+        answer = {name: self._known(word) for name, word in answer.items()}
         correct: list[str] = []
-        for name, word in said.items():
+        for name, word in answer.items():
             shown = self.histories[name]
-            if wrong := self.disagrees(getattr(shown, "history", shown), word):
+            if wrong := self.check_label(getattr(shown, "history", shown), word):
                 sentence, verdict = wrong
                 message = f"{name} {sentence}"
-                return Classified(self.name, False, message, tuple(correct), verdict=verdict)
-            correct.append(f"{name} {self.told} {word}")
-        missing = [name for name in self.histories if name not in said]
+                return LabelFeedback(self.name, False, message, tuple(correct), verdict=verdict)
+            correct.append(f"{name} {self.verb} {word}")
+        missing = [name for name in self.histories if name not in answer]
         if missing:
             message = f"You still need to classify {', '.join(missing)}. Choose {self._choice()}."
-            return Classified(self.name, False, message, tuple(correct))
-        return Classified(self.name, True, "", tuple(correct))
+            return LabelFeedback(self.name, False, message, tuple(correct))
+        return LabelFeedback(self.name, True, "", tuple(correct))
 
     def _choice(self) -> str:
         """Describe the valid labels, as a phrase that can follow "Choose"."""
-        return self.form or f"one of {', '.join(self.words)}"
+        return self.label_format or f"one of {', '.join(self.labels)}"
 
     def _known(self, word: str) -> str:
         """Return a label's canonical spelling, ignoring case and extra spaces."""
         typed = " ".join(str(word).split()).casefold()
         if typed in self.synonyms:
             return self.synonyms[typed]
-        for label in self.words:
+        for label in self.labels:
             if label.casefold() == typed:
                 return label
-        near = next((label for label in self.words if _is_misspelled(typed, label)), "")
+        near = next((label for label in self.labels if _is_misspelled(typed, label)), "")
         hint = f" Did you mean {near}?" if near else ""
         raise ScenarioError(f"There is no {self.kind} {word!r}. Choose {self._choice()}.{hint}")
 
     def quiz(self) -> Quiz:
         """Wrap this quiz so that it can be listed in `EXERCISES`."""
-        return Quiz(self.name, lambda: Shown(self.histories), self.judge)
+        return Quiz(self.name, lambda: HistoryDisplay(self.histories), self.check)
 
 
 def _is_misspelled(typed: str, word: str) -> bool:
@@ -137,7 +141,7 @@ def _is_misspelled(typed: str, word: str) -> bool:
     return alike and all(get_close_matches(actual, [expected]) for actual, expected in pairs)
 
 
-class Shown:
+class HistoryDisplay:
     """Displays all of a quiz's histories in a notebook."""
 
     def __init__(self, histories: Mapping[str, Verdict]) -> None:
