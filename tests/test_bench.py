@@ -43,10 +43,10 @@ def test_a_target_applies_to_our_metric_or_to_the_ratio(target, peer, met) -> No
 
 def test_the_table_lists_each_metric_once_with_missed_targets_and_skipped_parts() -> None:
     section = Section("Part", notes=["so"])
-    for what, ms, peer in (("a", 11, "x"), ("a", 11, "y"), ("b", 12, "x"), ("a", 13, "x")):
-        section.add(what, "ms", ms, peer, [1.0])
+    for label, ms, peer in (("a", 11, "x"), ("a", 11, "y"), ("b", 12, "x"), ("a", 13, "x")):
+        section.add(label, "ms", ms, peer, [1.0])
     section.add("speed", "1/s", 5, target="≥ 9,000")
-    assert section.skip_if_missing("pytest", "no_such_module", what="the peer")
+    assert section.skip_if_missing("pytest", "no_such_module", label="the peer")
     console = Console(file=StringIO(), width=120)
     console.print(table(section))
     shown = console.file.getvalue()  # type: ignore[attr-defined]

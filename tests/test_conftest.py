@@ -98,16 +98,16 @@ def test_only_marked_processes_are_found(monkeypatch: pytest.MonkeyPatch) -> Non
     session = mark_session()
     waits = [sys.executable, "-c", "input()"]
     ours = subprocess.Popen(waits, stdin=subprocess.PIPE)
-    theirs = subprocess.Popen(waits, stdin=subprocess.PIPE, env={**os.environ, MARK: "another"})
+    foreign = subprocess.Popen(waits, stdin=subprocess.PIPE, env={**os.environ, MARK: "another"})
     try:
         assert [process.pid for process in marked_processes(session)] == [ours.pid]
         kill_all(leaked_processes(session, timeout_s=0))
         assert not psutil.pid_exists(ours.pid)
         assert leaked_processes(session, timeout_s=0) == []
-        assert theirs.poll() is None
+        assert foreign.poll() is None
     finally:
         ours.communicate()
-        theirs.communicate()
+        foreign.communicate()
 
 
 def test_a_golden_file_is_compared_and_rewritten_on_request(tmp_path: Path) -> None:

@@ -96,7 +96,7 @@ def test_the_top_level_has_only_the_expected_entries() -> None:
 
 def test_no_file_contains_a_machine_specific_path() -> None:
     ones = ("cd /" + "root/project", "'/" + "home/ann/x'", "C:" + "\\Users\\ann")
-    assert all(MACHINE_PATH.search(one) for one in ones)
+    assert all(MACHINE_PATH.search(node) for node in ones)
     assert not any(map(MACHINE_PATH.search, ("/home/jovyan/labs", "example.org/home/page")))
     found = []
     for path in tracked():
@@ -104,7 +104,7 @@ def test_no_file_contains_a_machine_specific_path() -> None:
             lines = (ROOT / path).read_text(encoding="utf-8").splitlines()
         except UnicodeDecodeError:  # a binary file, such as a picture
             continue
-        found += [f"{path}:{n}" for n, one in enumerate(lines, 1) if MACHINE_PATH.search(one)]
+        found += [f"{path}:{n}" for n, line in enumerate(lines, 1) if MACHINE_PATH.search(line)]
     assert not found, f"They mean nothing elsewhere: {found}"
 
 
@@ -127,23 +127,25 @@ def texts_of(path: Path, text: str) -> Iterator[str]:
 
 
 def test_sentences_for_learners_name_their_subject() -> None:
-    told = [
-        one
-        for one in sources(".py")
-        if one[0].parts[1] in ("course", "exercises", "interviews", "experiments")
+    with_text = [
+        source
+        for source in sources(".py")
+        if source[0].parts[1] in ("course", "exercises", "interviews", "experiments")
     ]
-    told += [(path, path.read_text("utf-8")) for path in (ROOT / "solutions").glob("*/*.ipynb")]
+    with_text += [
+        (path, path.read_text("utf-8")) for path in (ROOT / "solutions").glob("*/*.ipynb")
+    ]
     found = [
-        (str(path), *VAGUE_SENTENCE.findall(one))
-        for path, text in told
-        for one in texts_of(path, text)
+        (str(path), *VAGUE_SENTENCE.findall(piece))
+        for path, text in with_text
+        for piece in texts_of(path, text)
     ]
-    assert [one for one in found if len(one) > 1] == []
+    assert [item for item in found if len(item) > 1] == []
 
 
 def test_outcomes_have_the_attributes_that_notebooks_use() -> None:
     """Nothing else may use it, so that it looks as if nobody did."""
-    offered = {*dir(Outcome), *(one.name for one in fields(Outcome))}
+    offered = {*dir(Outcome), *(field.name for field in fields(Outcome))}
     missing = []
     for path in (ROOT / "solutions").glob("*/*.ipynb"):
         code = "\n".join(
@@ -153,6 +155,12 @@ def test_outcomes_have_the_attributes_that_notebooks_use() -> None:
         )
         for name in re.findall(r"^(\w+) = run_experiment\(", code, re.MULTILINE):
             made = re.findall(rf"^{name} = (\w+)", code, re.MULTILINE)
-            asked = re.findall(rf"\b{name}\.(\w+)", code) if {*made} == {"run_experiment"} else ()
-            missing += [f"{path.stem}: {name}.{one}" for one in asked if one not in offered]
+            attribute = (
+                re.findall(rf"\b{name}\.(\w+)", code) if {*made} == {"run_experiment"} else ()
+            )
+            missing += [
+                f"{path.stem}: {name}.{attribute}"
+                for attribute in attribute
+                if attribute not in offered
+            ]
     assert not missing, "\n".join(missing)

@@ -127,8 +127,8 @@ def violations(package: Path) -> list[str]:
         if part not in MAY_IMPORT:
             found.append(f"{path.name}:1: {part} has no place among the layers: add it")
             continue
-        told = [(line, problem(part, name, package)) for line, name in imports(path)]
-        found += [f"{path.relative_to(package)}:{line}: {why}" for line, why in told if why]
+        checked = [(line, problem(part, name, package)) for line, name in imports(path)]
+        found += [f"{path.relative_to(package)}:{line}: {why}" for line, why in checked if why]
     return found
 
 
@@ -141,7 +141,11 @@ def cycles(package: Path) -> list[list[str]]:
             target = name if name in known else name.rpartition(".")[0]
             if target in known and target != module:
                 graph.add_edge(module, target)
-    return sorted(sorted(one) for one in nx.strongly_connected_components(graph) if len(one) > 1)
+    return sorted(
+        sorted(component)
+        for component in nx.strongly_connected_components(graph)
+        if len(component) > 1
+    )
 
 
 def test_imports_follow_the_layers_and_have_no_cycles() -> None:

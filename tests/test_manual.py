@@ -111,8 +111,8 @@ def test_the_lesson_plans_name_questions_of_every_lab() -> None:
     rows = dict(re.findall(r"^\| (\d\d) [^|]+ \| ([^|]+) \|", plans, re.MULTILINE))
     assert not [*unlisted(ROOT / "solutions")]
     for lab, row in rows.items():
-        asked = re.findall(r"`([^`]+)`", row)
-        assert set(asked) <= set(asked_in(lab)), lab
+        names = re.findall(r"`([^`]+)`", row)
+        assert set(names) <= set(asked_in(lab)), lab
 
 
 def test_every_fault_and_every_protocol_has_a_row() -> None:
@@ -121,7 +121,7 @@ def test_every_fault_and_every_protocol_has_a_row() -> None:
         return " ".join(re.findall(r"^\| ([^|]+)", text, re.MULTILINE))
 
     assert not [kind for kind in FAULT_KINDS if kind not in heads("faults.md")]
-    homes = {one.base.__module__.split(".", 2)[2] for one in TARGETS.values()}
+    homes = {target.base.__module__.split(".", 2)[2] for target in TARGETS.values()}
     rows = heads("protocols.md")
     assert not [home for home in homes if not any(part in rows for part in home.split("."))]
 

@@ -129,7 +129,7 @@ def test_the_package_declares_what_it_imports_and_imports_what_it_declares() -> 
     imported = imported_distributions("clusterlab")
     extras = {"real": ("real", "cassandra"), "interviews": ("deck",)}
     undeclared = [
-        one for one in imported if one[0] not in declared(*extras.get(one[1].parts[1], ()))
+        name for name in imported if name[0] not in declared(*extras.get(name[1].parts[1], ()))
     ]
     assert [(name, path) for name, path in undeclared if really_imports(path, name)] == []
     started_as_programs = {"ipykernel", "jupyterlab", "pytest"}
@@ -151,16 +151,16 @@ def test_the_locks_have_what_pyproject_asks_for_and_agree(python: str, system: s
     here = environment(python, system)
     locked, servers = pins(LOCK, python, system), pins(REAL, python, system)
     driver = pins(CASSANDRA, python, system)
-    for lock, asked in ((locked, RUNTIME + EXTRAS), (servers, SERVERS), (driver, DRIVER)):
-        wanted = [r for r in asked if r.marker is None or r.marker.evaluate(here)]
+    for lock, requirements in ((locked, RUNTIME + EXTRAS), (servers, SERVERS), (driver, DRIVER)):
+        wanted = [r for r in requirements if r.marker is None or r.marker.evaluate(here)]
         assert wanted
         for requirement in wanted:
             version = lock.get(canonicalize_name(requirement.name))
             assert version is not None, f"{requirement} is not locked: run 'make lock'"
             assert requirement.specifier.contains(version), f"{requirement} got {version}"
-    for one, other in itertools.combinations((locked, servers, driver), 2):
-        both = one.keys() & other.keys()
-        assert {name: one[name] for name in both} == {name: other[name] for name in both}
+    for first, other in itertools.combinations((locked, servers, driver), 2):
+        both = first.keys() & other.keys()
+        assert {name: first[name] for name in both} == {name: other[name] for name in both}
     assert not {"rfc3987-syntax", "lark"} & locked.keys(), "they slow Ray down"
 
 
@@ -211,7 +211,7 @@ def test_the_wheel_holds_every_file_of_the_package(tmp_path: Path) -> None:
         assert "clusterlab = clusterlab.cli:main" in archive.read(entry_points).decode()
     package = Path(clusterlab.__file__).parent
     labs = {
-        f"clusterlab/labs/{one.relative_to(ROOT / 'labs')}" for one in ROOT.glob("labs/*/*.ipynb")
+        f"clusterlab/labs/{path.relative_to(ROOT / 'labs')}" for path in ROOT.glob("labs/*/*.ipynb")
     }
     assert labs
     assert labs <= packed, "`clusterlab lab` works where only the wheel is"

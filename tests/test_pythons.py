@@ -16,8 +16,8 @@ def test_the_supported_versions_match_requires_python_and_can_be_found() -> None
     assert pythons.named() == [f"3.{n}" for n in range(30) if f"3.{n}.5" in allowed]
     python = pythons.find(pythons.OURS)
     assert python is not None
-    told = subprocess.run([python, "--version"], capture_output=True, text=True, check=True)
-    assert told.stdout.startswith(f"Python {pythons.OURS}.")
+    result = subprocess.run([python, "--version"], capture_output=True, text=True, check=True)
+    assert result.stdout.startswith(f"Python {pythons.OURS}.")
     assert pythons.find("3.99") is None
 
 
@@ -28,10 +28,10 @@ def test_all_places_name_the_same_pythons() -> None:
     places = [pythons.ROOT / "Makefile", pythons.ROOT / "tests" / "conftest.py"]
     places += [*(pythons.ROOT / "docs").glob("*.md"), *(pythons.ROOT / "clusterlab").rglob("*.py")]
     wrong = {
-        str(place): said
+        str(place): mention
         for place in places
-        for said in re.findall(r"3\.1\d to 3\.1\d|<= \(3, 1\d\)", place.read_text("utf-8"))
-        if said not in right
+        for mention in re.findall(r"3\.1\d to 3\.1\d|<= \(3, 1\d\)", place.read_text("utf-8"))
+        if mention not in right
     }
     assert not wrong, f"pyproject.toml says {sorted(right)}, and other places {wrong}"
     makefile = places[0].read_text("utf-8")

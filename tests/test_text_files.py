@@ -146,8 +146,8 @@ def test_any_node_or_learner_name_gets_a_distinct_file_name(tmp_path: Path) -> N
         ):
             path.touch(exist_ok=False)
         assert list((tmp_path / "disks").glob(f"{file_stem(name)}.*.journal")) == [path]
-    alike = ("n1", "N1", "\N{LATIN SMALL LETTER U WITH DIAERESIS}", "u\N{COMBINING DIAERESIS}")
-    assert len({normalize("NFD", file_stem(name)).casefold() for name in alike}) == 4, "on macOS"
+    similar = ("n1", "N1", "\N{LATIN SMALL LETTER U WITH DIAERESIS}", "u\N{COMBINING DIAERESIS}")
+    assert len({normalize("NFD", file_stem(name)).casefold() for name in similar}) == 4, "on macOS"
     save_pages([Grade(StudentWork(name, False, {}), {}, {}, 0) for name in learners], tmp_path)
     index = (tmp_path / "index.html").read_text()
     pages = set(re.findall("<td><a href='(.*?)'>", index))

@@ -45,10 +45,10 @@ def main(arguments: list[str] | None = None) -> int:
     """Run the chosen parts; returns 0 unless one fails (missed targets are only reported)."""
     options = _options(arguments)
     progress = Console(stderr=True, highlight=False)
-    begun = time.monotonic()
+    start_s = time.monotonic()
     plan = machine.BenchPlan(
         options.quick,
-        lambda text: progress.print(f"[dim]{time.monotonic() - begun:4.0f} s  {text} ...[/]"),
+        lambda text: progress.print(f"[dim]{time.monotonic() - start_s:4.0f} s  {text} ...[/]"),
     )
     for name in ("SIGTERM", "SIGHUP"):
         if hasattr(signal, name):
@@ -108,7 +108,7 @@ def _measure(options: argparse.Namespace, plan: machine.BenchPlan) -> int:
             found = {
                 "machine": here,
                 "quick": options.quick,
-                "sections": [one.as_json() for one in sections],
+                "sections": [section.as_json() for section in sections],
             }
             options.json.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
     return 1 if failed else 0

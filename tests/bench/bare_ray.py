@@ -25,9 +25,9 @@ def round_trips_ms(calls: int) -> list[float]:
         def call(self, other: Any, times: int) -> list[float]:
             taken = []
             for _ in range(times):
-                begun = time.perf_counter()
+                start_s = time.perf_counter()
                 ray.get(other.echo.remote(b"x" * 100))
-                taken.append((time.perf_counter() - begun) * 1000)
+                taken.append((time.perf_counter() - start_s) * 1000)
             return taken
 
     as_actor = ray.remote(num_cpus=0)

@@ -143,7 +143,7 @@ def measure(plan: BenchPlan) -> Section:
 
     seconds, rounds = (3.0, 1) if plan.quick else (5.0, 3)
     runs: dict[str, Callable[[], Any]] = {"a call": lambda: statistics.median(round_trips_ms(2000))}
-    has_peer = not section.skip_if_missing("pysyncobj", what="the peer")
+    has_peer = not section.skip_if_missing("pysyncobj", label="the peer")
     for case in CASES:
         runs[case.what] = partial(ours, case, seconds)
         if has_peer:
@@ -156,9 +156,9 @@ def measure(plan: BenchPlan) -> Section:
     section.add("1 client: one commit", "ms", alone_ms, *peer, f"≤ {ROUND_TRIPS_MAX}x")
     for case in CASES:
         name = "pysyncobj tuned" if case.tuned else "pysyncobj as it comes"
-        theirs = found.get(f"{case.what}, pysyncobj", [])
+        peer_results = found.get(f"{case.what}, pysyncobj", [])
         for column, unit, value in COLUMNS:
-            values = map(value, found[case.what]), name, map(value, theirs)
+            values = map(value, found[case.what]), name, map(value, peer_results)
             section.add(f"{case.what}: {column}", unit, *values)
     section.notes += [
         f"{rounds} round(s) of new clusters, {seconds:.0f} s of writing, a closed loop a client.",

@@ -59,7 +59,8 @@ def chatty_cluster(nodes: int, every_ms: int, words: int) -> BaseCluster:
     delay = (2000, 2000) if nodes > 5 else (20, 40)
     pace = {"every_ms": every_ms, "words": words}
     nodes = [
-        ChattyNode(one, peers=tuple(peer for peer in names if peer != one), **pace) for one in names
+        ChattyNode(name, peers=tuple(peer for peer in names if peer != name), **pace)
+        for name in names
     ]
     return Cluster(nodes, engine="sim", network=Network(delay_ms=delay))
 

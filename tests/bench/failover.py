@@ -33,19 +33,25 @@ def measure(plan: BenchPlan) -> Section:
 
     kills, rounds = (2, 1) if plan.quick else (4, 2)
     runs: dict[str, Any] = {"ours": partial(ours, kills), "Ray": partial(bare_kill_times_ms, kills)}
-    if not section.skip_if_missing("pysyncobj", what="the peer"):
+    if not section.skip_if_missing("pysyncobj", label="the peer"):
         runs["pysyncobj"] = partial(pysyncobj, kills)
     plan.on_progress("death: starting Ray")
     connect()
     found = plan.interleave(f"death, {kills} kills", rounds, runs)
-    mine, bare, theirs = (
-        [*itertools.chain(*found.get(one, ()))] for one in ("ours", "Ray", "pysyncobj")
+    our_results, bare, peer_results = (
+        [*itertools.chain(*found.get(system, ()))] for system in ("ours", "Ray", "pysyncobj")
     )
     name = f"Ray {version('ray')}: ray.kill of an empty actor"
-    section.add("kill() to the death of the process", "ms", [ms for ms, _ in mine], name, bare)
+    section.add(
+        "kill() to the death of the process", "ms", [ms for ms, _ in our_results], name, bare
+    )
     name = f"pysyncobj {version('pysyncobj')}, 3 servers"
-    section.add("no write acknowledged", "s", [gap for _, gap in mine], name, theirs)
-    timeouts = [gap / TIMEOUT_MAX_S for _, gap in mine], name, [gap / PEERS_MAX_S for gap in theirs]
+    section.add("no write acknowledged", "s", [gap for _, gap in our_results], name, peer_results)
+    timeouts = (
+        [gap / TIMEOUT_MAX_S for _, gap in our_results],
+        name,
+        [gap / PEERS_MAX_S for gap in peer_results],
+    )
     section.add("  in election timeouts (the longest)", "", *timeouts)
     section.notes += [
         f"{kills * rounds} kills each. Election timeouts: 150 to 300 ms (pysyncobj: 400 to 1,400).",
@@ -63,10 +69,10 @@ def ours(kills: int) -> list[tuple[float, float]]:
         for _ in range(kills):
             cluster.run(1000)
             leader = cluster.run_until_leader()
-            death = exit_time(cluster.pid(leader))
+            exited = exit_time(cluster.pid(leader))
             killed_ms, killed = cluster.now_ms, time.monotonic()
             cluster.kill(leader)
-            died_ms = (death.result() - killed) * 1000
+            died_ms = (exited.result() - killed) * 1000
             cluster.run_until_leader()
             cluster.run(QUIET_S * 1000 / 2)
             acks = [(op.returned_ms or 0.0) / 1000 for op in cluster.history.ok()]
@@ -86,10 +92,10 @@ def bare_kill_times_ms(kills: int) -> list[float]:
     took = []
     for _ in range(kills):
         actor = ray.remote(num_cpus=0)(Empty).remote()
-        death = exit_time(ray.get(actor.pid.remote()))
+        exited = exit_time(ray.get(actor.pid.remote()))
         killed = time.monotonic()
         ray.kill(actor)
-        took.append((death.result() - killed) * 1000)
+        took.append((exited.result() - killed) * 1000)
     return took
 
 
@@ -99,7 +105,7 @@ def pysyncobj(kills: int) -> list[float]:
     with SyncObjCluster() as cluster:
         for _ in range(kills):
             leader = cluster.wait_until_ready()
-            survivor = next(one for name, one in cluster.servers.items() if name != leader)
+            survivor = next(server for name, server in cluster.servers.items() if name != leader)
             survivor.pace(EVERY_MS)
             time.sleep(1)
             killed = time.monotonic()

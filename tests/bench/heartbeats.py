@@ -132,7 +132,7 @@ def compare_with_simpy(
 
     The first of ours keeps a trace and the last one nothing: these two have a target.
     """
-    if section.skip_if_missing("simpy", what="the peer"):
+    if section.skip_if_missing("simpy", label="the peer"):
         runs = {name: run for name, run in runs.items() if name != "SimPy"}
     rates = {}
     for name, found in plan.interleave("simulator", 3 if plan.quick else 5, runs).items():

@@ -25,22 +25,22 @@ def measure(plan: BenchPlan) -> Section:
     with tempfile.TemporaryDirectory() as name:
         clone = Path(name) / "clone"
         plan.on_progress("install: a clone, and `make lab`")
-        begun = time.monotonic()
+        start_s = time.monotonic()
         subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
-        _add_results(section, "git clone, make lab", clone, ["make", "lab"], begun)
+        _add_results(section, "git clone, make lab", clone, ["make", "lab"], start_s)
     with tempfile.TemporaryDirectory() as name:
         plan.on_progress("install: a wheel, and `clusterlab lab`")
         wheels, empty = Path(name) / "wheels", Path(name) / "empty"
         build = ["wheel", "--no-deps", "--no-build-isolation", "-w", wheels, ROOT]
         subprocess.run([sys.executable, *PIP, *build], check=True)
         empty.mkdir()
-        begun = time.monotonic()
+        start_s = time.monotonic()
         subprocess.run([sys.executable, "-m", "venv", empty / "env"], check=True)
         programs = empty / "env" / "bin"
         install = [programs / "python", *PIP, "install", "--no-cache-dir", *wheels.glob("*.whl")]
         subprocess.run(install, check=True)
         command = [str(programs / "clusterlab"), "lab"]
-        _add_results(section, "pip install, clusterlab lab", empty, command, begun)
+        _add_results(section, "pip install, clusterlab lab", empty, command, start_s)
     section.notes.append(
         "Nothing is cached; how long the download takes depends on the way to the package index."
     )
@@ -48,7 +48,7 @@ def measure(plan: BenchPlan) -> Section:
 
 
 def _add_results(
-    section: Section, what: str, folder: Path, command: list[str], begun: float
+    section: Section, label: str, folder: Path, command: list[str], start_s: float
 ) -> None:
     """Wait for a leader on the screen, and add the times and sizes to the section."""
     from tests.labs.jupyter import browser_page, started, wait_for_leader
@@ -57,15 +57,15 @@ def _add_results(
         browser_page() as page,
         started(folder, command, limit_s=LIMIT_S, **NO_CACHE_ENVIRONMENT) as (url, server),
     ):
-        up = time.monotonic() - begun
+        up = time.monotonic() - start_s
         wait_for_leader(page, url)
-        seconds = time.monotonic() - begun
+        seconds = time.monotonic() - start_s
         members = process_tree(server.pid)
         memory = sum(pss_mib(member.pid) for member in members)
     psutil.wait_procs(members, timeout=20)
     libraries = next(folder.glob("*env/lib/python*/site-packages"))
     on_disk = sum(file.stat().st_size for file in libraries.rglob("*") if file.is_file()) / MIB
-    section.add(what, "s", seconds)
+    section.add(label, "s", seconds)
     section.add("  until JupyterLab is up", "s", up)
     section.add("  memory of all processes (PSS)", "MiB", memory)
     section.add("  packages on disk", "MiB", on_disk)

@@ -47,8 +47,8 @@ def measure(plan: BenchPlan) -> Section:
                 rounds = [_check(path) for _ in range(1 if plan.quick else 3)]
                 verdicts, seconds[count], megabytes[count] = zip(*rounds, strict=True)
                 assert set(verdicts) == {is_valid}
-            what = f"{LARGE:,} transactions: {name}"
-            section.add(what, "s", seconds[LARGE], target="≤ 10")
+            label = f"{LARGE:,} transactions: {name}"
+            section.add(label, "s", seconds[LARGE], target="≤ 10")
             section.add("  peak memory", "MB", megabytes[LARGE], target="≤ 1,000")
             growth = [a / b for a, b in zip(seconds[LARGE], seconds[SMALL], strict=True)]
             section.add(f"  time relative to {SMALL:,}", "times", growth, target="≤ 15")

@@ -60,8 +60,8 @@ def measure(plan: BenchPlan) -> Section:
     totals = map(sum, ours), name, map(sum, bare)
     section.add("cold: all together", "s", *totals, f"≤ {SECONDS_MAX}")
     for i, stage in enumerate(STAGES):
-        mine, theirs = ([run[i] for run in runs] for runs in (ours, bare))
-        section.add(f"  {stage}", "s", mine, "likewise", theirs)
+        our_results, peer_results = ([run[i] for run in runs] for runs in (ours, bare))
+        section.add(f"  {stage}", "s", our_results, "likewise", peer_results)
     appear, run, leader = zip(*read, strict=True)
     actors = "a cold, bare Ray, 5 empty actors", [times[-1] for times in bare]
     section.add(f"after {READING_S} s of reading: the nodes appear", "s", appear, target="≤ 1")

@@ -83,9 +83,9 @@ def cpu_time_s(pids: Iterable[int]) -> float:
 def timed(run: Callable[[], T]) -> tuple[T, float]:
     """Call `run`; returns its result and the processor time that it took (s)."""
     gc.collect()
-    begun = time.process_time()
+    start_s = time.process_time()
     result = run()
-    return result, time.process_time() - begun
+    return result, time.process_time() - start_s
 
 
 def pss_mib(pid: int) -> float:

@@ -41,9 +41,9 @@ def _run(section: Section, name: str, settings: dict, store: Path) -> None:
     from clusterlab.maelstrom import Options, run_test
 
     options = Options(**settings, recovery_time=1, init_timeout=60)
-    said: list[float] = []
+    message_times: list[float] = []
     report = run_test(
-        node("timed"), options, store=store, on_progress=lambda _: said.append(time.time())
+        node("timed"), options, store=store, on_progress=lambda _: message_times.append(time.time())
     )
     assert report.strict.ok, str(report)
     assert report.folder is not None
@@ -55,4 +55,4 @@ def _run(section: Section, name: str, settings: dict, store: Path) -> None:
         section.add(f"{name}: added delay, median", "ms", median(delays), target="≤ 5")
         section.add(f"{name}: added delay, p99", "ms", quantiles(delays, n=100)[-1])
     last_reply = max(float(words[1]) for words in lines if words[0] == "replied")
-    section.add(f"{name}: last reply to verdict", "s", said[-1] - last_reply, target="≤ 3")
+    section.add(f"{name}: last reply to verdict", "s", message_times[-1] - last_reply, target="≤ 3")

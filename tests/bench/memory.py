@@ -32,12 +32,14 @@ def measure(plan: BenchPlan) -> Section:
         return section
     kinds = {kind: partial(measure_memory, kind) for kind in ("ours", "ray")}
     found = plan.interleave("memory", 1 if plan.quick else 2, kinds)
-    mine, theirs = ([sum(parts.values()) for parts in rounds] for rounds in found.values())
+    our_results, peer_results = (
+        [sum(parts.values()) for parts in rounds] for rounds in found.values()
+    )
     name = f"Ray {version('ray')}, 5 empty actors"
-    section.add("all processes", "MiB", mine, name, theirs, f"≤ {MIB_MAX}")
+    section.add("all processes", "MiB", our_results, name, peer_results, f"≤ {MIB_MAX}")
     for part in PARTS:
-        mine, theirs = ([parts[part] for parts in rounds] for rounds in found.values())
-        section.add(f"  {part}", "MiB", mine, "likewise", theirs)
+        our_results, peer_results = ([parts[part] for parts in rounds] for rounds in found.values())
+        section.add(f"  {part}", "MiB", our_results, "likewise", peer_results)
     section.notes.append(
         "Ours: five Raft nodes and the process of the clients, after an election and 20 writes."
     )

@@ -39,7 +39,7 @@ def simpy(requests: int) -> RunStats:
     env, draw, fly = simpy_network(LATENCY_MS)
     balancer, users = sp.Store(env), sp.Store(env)
     servers = [sp.Store(env) for _ in range(SERVERS)]
-    under_way = [0] * SERVERS
+    in_flight = [0] * SERVERS
     answered: list[tuple[float, float]] = []
 
     def arrive() -> Generator[Any, Any, None]:
@@ -51,12 +51,12 @@ def simpy(requests: int) -> RunStats:
         while True:
             kind, number, since, server = yield balancer.get()
             if kind == "work":
-                one, other = int(draw.random() * SERVERS), int(draw.random() * SERVERS)
-                server = one if under_way[one] <= under_way[other] else other
-                under_way[server] += 1
+                first, other = int(draw.random() * SERVERS), int(draw.random() * SERVERS)
+                server = first if in_flight[first] <= in_flight[other] else other
+                in_flight[server] += 1
                 env.process(fly(servers[server], ("work", number, since, server)))
             else:
-                under_way[server] -= 1
+                in_flight[server] -= 1
                 env.process(fly(users, (kind, number, since, server)))
 
     def serve(me: int) -> Generator[Any, Any, None]:

@@ -66,7 +66,7 @@ class Section:
 
     def add(
         self,
-        what: str,
+        label: str,
         unit: str,
         ours: float | Iterable[float],
         peer_name: str = "",
@@ -75,17 +75,17 @@ class Section:
     ) -> None:
         """Add a line with the values of all rounds, or with a single value."""
         values = (ours,) if isinstance(ours, int | float) else tuple(ours)
-        theirs = tuple(peer)
-        name = peer_name if theirs else ""
-        self.lines.append(Comparison(what, unit, values, name, theirs, target))
+        peer_results = tuple(peer)
+        name = peer_name if peer_results else ""
+        self.lines.append(Comparison(label, unit, values, name, peer_results, target))
 
-    def skip_if_missing(self, *modules: str, what: str = "everything") -> bool:
-        """Whether one of these modules is missing; the report then says that `what` is left out."""
-        missing = next((one for one in modules if not is_installed(one)), None)
+    def skip_if_missing(self, *modules: str, label: str = "everything") -> bool:
+        """Whether one of these modules is missing. If so, report that `label` was skipped."""
+        missing = next((module for module in modules if not is_installed(module)), None)
         if missing is not None:
-            self.skipped.append(f"{what}: {missing} is not installed: run `make setup`.")
+            self.skipped.append(f"{label}: {missing} is not installed: run `make setup`.")
         elif "playwright" in modules and find_browser() is None:
-            self.skipped.append(f"{what}: {MISSING}")
+            self.skipped.append(f"{label}: {MISSING}")
         else:
             return False
         return True

@@ -15,14 +15,18 @@ def measure(plan: BenchPlan) -> Section:
     """Measure both in turns, and check that they count the same states and transitions."""
     section = Section("Search: two proposers and two acceptors, multiset network (CPU time)")
     rounds, learners = (1, 0) if plan.quick else (3, 1)
-    world: dict[str, Any] = {"invoke": PROPOSALS, "timers": 0}
+    settings: dict[str, Any] = {"invoke": PROPOSALS, "timers": 0}
     ours_per_s, bare_per_s, naive_per_s = [], [], []
     states = 0
     for number in range(1, rounds + 1):
         plan.on_progress(f"search beside a naive one, round {number} of {rounds}")
-        naive, naive_s = timed(lambda: Naive(paxos_cluster(2, 2, learners), "multiset", **world))
+        naive, naive_s = timed(lambda: Naive(paxos_cluster(2, 2, learners), "multiset", **settings))
         for rates, checked in ((ours_per_s, True), (bare_per_s, False)):
-            options: dict[str, Any] = {**world, "network": "multiset", "check_determinism": checked}
+            options: dict[str, Any] = {
+                **settings,
+                "network": "multiset",
+                "check_determinism": checked,
+            }
             ours, ours_s = timed(lambda o=options: explore(paxos_cluster(2, 2, learners), **o))
             assert (ours.states, ours.transitions) == (naive.states, naive.transitions)
             rates.append(ours.transitions / ours_s)

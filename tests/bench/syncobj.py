@@ -24,8 +24,8 @@ class Server:
 
         class Store(SyncObj):  # type: ignore[misc]
             def __init__(self) -> None:
-                mine, *others = addresses
-                super().__init__(mine, others, SyncObjConf(**(TUNED if tuned else {})))
+                own_address, *others = addresses
+                super().__init__(own_address, others, SyncObjConf(**(TUNED if tuned else {})))
                 self.values: dict[str, str] = {}
 
             @replicated  # type: ignore[untyped-decorator]
@@ -56,7 +56,7 @@ class Server:
         done = threading.Event()
 
         def again(caller: int, number: int) -> None:
-            begun = time.perf_counter()
+            start_s = time.perf_counter()
 
             def over(_result: Any, error: int) -> None:
                 if time.monotonic() >= end:
@@ -65,7 +65,7 @@ class Server:
                         done.set()
                     return
                 if error == 0:
-                    latencies.append((time.perf_counter() - begun) * 1000)
+                    latencies.append((time.perf_counter() - start_s) * 1000)
                 again(caller, number + 1)
 
             self._node.put(f"c{caller}", f"c{caller}:{number}", callback=over)
@@ -166,4 +166,4 @@ def free_addresses(count: int) -> list[str]:
     """Addresses on this machine with free ports."""
     with contextlib.ExitStack() as stack:
         found = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [f"127.0.0.1:{one.getsockname()[1]}" for one in found]
+        return [f"127.0.0.1:{sock.getsockname()[1]}" for sock in found]

@@ -47,11 +47,11 @@ def measure(plan: BenchPlan) -> Section:
             for events in LENGTHS:
                 plan.on_progress(f"pictures: a recorded run of {events:,} events")
                 _measure_replay(section, page, folder, events, 2 if plan.quick else 5)
-            if not section.skip_if_missing("ray", what="clicks"):
+            if not section.skip_if_missing("ray", label="clicks"):
                 plan.on_progress("pictures: clicks that kill")
                 took_ms = _measure_kills(page, 2 if plan.quick else 5)
-                what = "click on a node to the end of its process"
-                section.add(what, "ms", took_ms, target=f"≤ {CLICK_MS}")
+                label = "click on a node to the end of its process"
+                section.add(label, "ms", took_ms, target=f"≤ {CLICK_MS}")
     section.notes.append(
         "Rendered in software; kernel, server and browser share the machine. Latency: from the "
         "event in the kernel to the end of the frame that shows it."
@@ -64,9 +64,9 @@ def _show(page: Page, code: str) -> None:
     from tests.labs.jupyter import add_cell
 
     cell = add_cell(page, code)
-    picture = cell.locator(".clusterlab-view, .cl-placeholder")
-    picture.wait_for(timeout=LIMIT_MS)
-    picture.scroll_into_view_if_needed(timeout=LIMIT_MS)
+    view = cell.locator(".clusterlab-view, .cl-placeholder")
+    view.wait_for(timeout=LIMIT_MS)
+    view.scroll_into_view_if_needed(timeout=LIMIT_MS)
     page.wait_for_function("bench.ready()", timeout=LIMIT_MS)
 
 
@@ -83,10 +83,10 @@ def _measure_live(
     samples = folder / "samples.txt"
     run_cell(page, f"watched.stop({str(samples)!r})")
     delays = latencies(frames, _samples(samples))
-    what = f"{nodes} nodes, {rate:,} events/s"
+    label = f"{nodes} nodes, {rate:,} events/s"
     if flying > 100:
-        what += f", {flying:,} messages on their way"
-    section.add(f"{what}: frames", "1/s", _per_second(frames), target=f"≥ {FRAMES_PER_S}")
+        label += f", {flying:,} messages on their way"
+    section.add(f"{label}: frames", "1/s", _per_second(frames), target=f"≥ {FRAMES_PER_S}")
     section.add("  event to screen, median", "ms", statistics.median(delays))
     p95 = statistics.quantiles(delays, n=20)[-1]
     section.add("  event to screen, p95", "ms", p95, target=f"≤ {LATENCY_MS}")
@@ -124,12 +124,12 @@ def _measure_replay(
     """Measure the time until a recorded run is shown, and the frame rate while scrubbing."""
     from tests.labs.jupyter import run_cell
 
-    asked = folder / "asked.txt"
+    requested = folder / "asked.txt"
     made = run_cell(page, f"trace = event_generator.trace_of({events}); len(trace)")
     page.evaluate("bench.opening()")
-    _show(page, f"view = event_generator.show_timed(trace, {str(asked)!r}); view")
+    _show(page, f"view = event_generator.show_timed(trace, {str(requested)!r}); view")
     shown_ms: float = page.evaluate("bench.opened")
-    took_s = (shown_ms - float(asked.read_text())) / 1000
+    took_s = (shown_ms - float(requested.read_text())) / 1000
     page.wait_for_timeout(500)
     scrubbed: list[Any] = page.evaluate(f"bench.scrub({seconds})")
     run_cell(page, "view.close(); 1")
@@ -153,12 +153,12 @@ def _measure_kills(page: Page, kills: int) -> list[float]:
         name = f"n{number % 5 + 1}"
         node = page.locator(f'.clusterlab-view [data-node="{name}"]').last
         expect(node).to_have_attribute("data-health", "up", timeout=LIMIT_MS)
-        death = exit_time(int(run_cell(page, f"live.pid('{name}')")))
+        exited = exit_time(int(run_cell(page, f"live.pid('{name}')")))
         node.scroll_into_view_if_needed()
         page.wait_for_timeout(1000)
         wall_ms = (time.time() - time.monotonic()) * 1000
         node.click()
-        died_ms = death.result() * 1000 + wall_ms
+        died_ms = exited.result() * 1000 + wall_ms
         took.append(died_ms - page.evaluate("bench.clicked.at(-1)"))
         page.wait_for_timeout(500)
         node.click()  # a second click restarts it

@@ -15,18 +15,18 @@ ALONE = ["--workers", "1"]
 
 
 def test_a_passing_check_reports_its_properties_and_injected_faults(command):
-    told = command("check", "paxos", "--seeds", "6", *ALONE)
-    said = ("HELD in all 6 seeds.", "Faults injected: ", "Operations: ok ", "Decides 6")
-    assert all(words in told for words in (*said, "Ran 6 seeds"))
+    output = command("check", "paxos", "--seeds", "6", *ALONE)
+    expected = ("HELD in all 6 seeds.", "Faults injected: ", "Operations: ok ", "Decides 6")
+    assert all(words in output for words in (*expected, "Ran 6 seeds"))
 
 
 def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, command):
-    what = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
-    arguments = ["check", what, "--seeds", "2", "--nodes", "3", "--save", str(tmp_path / "runs")]
-    told = command(*arguments, *ALONE, code=cli.FAILED)
-    assert "VIOLATED by 2 of 2 seeds" in told
-    assert "MonotonicAcrossRestarts (2 of 2 seeds, first at seed 0): n" in told
-    assert f"check {what} --nodes 3 --first-seed 0 --seeds 1" in told
+    target = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
+    arguments = ["check", target, "--seeds", "2", "--nodes", "3", "--save", str(tmp_path / "runs")]
+    output = command(*arguments, *ALONE, code=cli.FAILED)
+    assert "VIOLATED by 2 of 2 seeds" in output
+    assert "MonotonicAcrossRestarts (2 of 2 seeds, first at seed 0): n" in output
+    assert f"check {target} --nodes 3 --first-seed 0 --seeds 1" in output
     (saved,) = (tmp_path / "runs").iterdir()
     assert saved.name == "clusterlab.course.planted_bugs.raft_election.ForgetsItsVote-0.jsonl"
     trace = Trace.load(saved)
@@ -36,18 +36,28 @@ def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, comman
 
 @pytest.mark.slow
 def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
-    what = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
-    arguments = ["check", what, "--seeds", "1", "--nodes", "3", "--save", str(tmp_path), "--shrink"]
-    told = command(*arguments, *ALONE, code=cli.FAILED)
-    assert "Kept 1 of " in told
-    assert " faults." in told
-    assert any(f"{node} crashes" in told for node in ("n1", "n2", "n3"))
-    assert "MonotonicAcrossRestarts is violated: n" in told
-    assert "vote in term 1 changed" in told
+    target = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
+    arguments = [
+        "check",
+        target,
+        "--seeds",
+        "1",
+        "--nodes",
+        "3",
+        "--save",
+        str(tmp_path),
+        "--shrink",
+    ]
+    output = command(*arguments, *ALONE, code=cli.FAILED)
+    assert "Kept 1 of " in output
+    assert " faults." in output
+    assert any(f"{node} crashes" in output for node in ("n1", "n2", "n3"))
+    assert "MonotonicAcrossRestarts is violated: n" in output
+    assert "vote in term 1 changed" in output
     scenario = (
         tmp_path / "clusterlab.course.planted_bugs.raft_election.ForgetsItsVote-0-shortest.txt"
     )
-    assert f"The scenario is in {scenario}" in told
+    assert f"The scenario is in {scenario}" in output
     found = play_scenario(scenario, ForgetsItsVote.group(3), raft.SAFETY)
     assert found.violation is not None
     assert len(found.path) == 2
@@ -64,7 +74,7 @@ def test_json_output_contains_only_the_report(capsys):
 
 
 @pytest.mark.parametrize(
-    ("arguments", "sentence"),
+    ("arguments", "message"),
     [
         (["paxoss"], "Did you mean paxos?"),
         (["paxos", "--seeds", "0"], "--seeds must be greater"),
@@ -79,18 +89,18 @@ def test_json_output_contains_only_the_report(capsys):
         (["paxos", "--save", "README.md/runs"], "a folder that you can write to"),
     ],
 )
-def test_bad_arguments_give_one_error_message_and_exit_2(arguments, sentence, command):
-    told = command("check", *arguments, code=cli.USAGE)
-    assert sentence in told
-    assert "Traceback" not in told
+def test_bad_arguments_give_one_error_message_and_exit_2(arguments, message, command):
+    output = command("check", *arguments, code=cli.USAGE)
+    assert message in output
+    assert "Traceback" not in output
 
 
 def test_an_unreachable_ray_cluster_is_reported(command):
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # and does not listen
         address = f"127.0.0.1:{silent.getsockname()[1]}"
-        told = command("check", "paxos", "--address", address, code=cli.USAGE)
-    assert f"No Ray cluster responded at '{address}'" in told
+        output = command("check", "paxos", "--address", address, code=cli.USAGE)
+    assert f"No Ray cluster responded at '{address}'" in output
 
 
 def test_an_interrupt_prints_partial_results_and_exits_130(monkeypatch, capsys):

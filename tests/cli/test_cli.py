@@ -16,11 +16,11 @@ from clusterlab.experiments.raft.failover import RaftFailover
 
 def test_a_run_prints_its_progress_and_is_saved(command, tmp_path):
     trace, page = tmp_path / "run.jsonl", tmp_path / "run.html"
-    told = command(
+    output = command(
         "run", "raft-failover", "--seed", "4", "--trace", str(trace), "--html", str(page)
     )
     for words in ("is elected leader", "partitioned", "passed", "Faults injected: "):
-        assert words in told
+        assert words in output
     assert Trace.load(trace).notes("leader")
     assert "<html" in page.read_text()[:500]
     assert not list(tmp_path.glob("*.part"))
@@ -29,14 +29,14 @@ def test_a_run_prints_its_progress_and_is_saved(command, tmp_path):
 def test_version_is_printed_and_no_arguments_print_help(capsys, monkeypatch):
     monkeypatch.setattr("sys.argv", ["clusterlab", "--version"])
     version = f"clusterlab {clusterlab.__version__}\n"
-    for run, told in (
+    for run, expected in (
         (cli.main, version),
         (lambda: runpy.run_module("clusterlab", run_name="__main__"), version),
         (lambda: cli.main([]), "run an experiment"),
     ):
         with pytest.raises(SystemExit, match="0"):
             run()
-        assert told in capsys.readouterr().out
+        assert expected in capsys.readouterr().out
 
 
 def test_json_output_contains_only_json(capsys):
@@ -49,12 +49,12 @@ def test_json_output_contains_only_json(capsys):
 
 @pytest.mark.long
 def test_several_seeds_end_with_a_summary(command):
-    told = command("run", "raft-failover", "--seeds", "3")
+    output = command("run", "raft-failover", "--seeds", "3")
     for words in ("seed 2: passed", "Faults injected in 3 runs", "All 3 seeds passed."):
-        assert words in told
-    told = command("run", "merkle-trees", "--seeds", "2")
-    assert "seed 1: passed; operations: none" in told
-    assert "Faults injected in 2 runs: none" in told
+        assert words in output
+    output = command("run", "merkle-trees", "--seeds", "2")
+    assert "seed 1: passed; operations: none" in output
+    assert "Faults injected in 2 runs: none" in output
 
 
 def test_a_failed_check_exits_1_and_prints_how_to_reproduce_it(monkeypatch, command):
@@ -63,13 +63,13 @@ def test_a_failed_check_exits_1_and_prints_how_to_reproduce_it(monkeypatch, comm
             return [Check("water is wet", False, "it was dry")]
 
     monkeypatch.setitem(CATALOGUE, "raft-failover", Broken)
-    told = command("run", "raft-failover", "--seed", "9", code=cli.FAILED)
+    output = command("run", "raft-failover", "--seed", "9", code=cli.FAILED)
     for words in ("FAILED", "it was dry", "--seed 9 --trace"):
-        assert words in told
+        assert words in output
 
 
 @pytest.mark.parametrize(
-    ("arguments", "sentence"),
+    ("arguments", "message"),
     [
         (["run", "raft-fail"], "Did you mean raft-failover?"),
         (["run", "raft-failover", "--trace", "no/such/x.jsonl"], "no/such doesn't exist"),
@@ -79,31 +79,31 @@ def test_a_failed_check_exits_1_and_prints_how_to_reproduce_it(monkeypatch, comm
         (["lab", "99"], "No lab starts with '99'"),
     ],
 )
-def test_bad_arguments_give_one_error_message_and_exit_2(arguments, sentence, command):
-    told = command(*arguments, code=cli.USAGE)
-    assert sentence in told
-    assert "Traceback" not in told
+def test_bad_arguments_give_one_error_message_and_exit_2(arguments, message, command):
+    output = command(*arguments, code=cli.USAGE)
+    assert message in output
+    assert "Traceback" not in output
 
 
 @pytest.mark.parametrize(
-    ("error", "code", "sentence"),
+    ("error", "code", "message"),
     [
         (EngineUnavailable("Run `make setup`."), cli.USAGE, "EngineUnavailable: Run `make setup`."),
         (KeyboardInterrupt(), cli.INTERRUPTED, "Interrupted."),
     ],
 )
-def test_an_error_during_a_run_gives_a_clear_message(monkeypatch, command, error, code, sentence):
+def test_an_error_during_a_run_gives_a_clear_message(monkeypatch, command, error, code, message):
     def run(self, **options):
         raise error
 
     monkeypatch.setattr(RaftFailover, "run", run)
-    assert sentence in command("run", "raft-failover", "--engine", "live", code=code)
+    assert message in command("run", "raft-failover", "--engine", "live", code=code)
 
 
 def test_experiments_are_listed_with_their_questions(command):
-    told = command("experiments")
-    assert not [name for name in CATALOGUE if name not in told]
-    assert "Does Raft lose acknowledged writes" in told
+    output = command("experiments")
+    assert not [name for name in CATALOGUE if name not in output]
+    assert "Does Raft lose acknowledged writes" in output
 
 
 def test_doctor_prints_a_report(capsys, monkeypatch):
@@ -118,18 +118,18 @@ def test_run_all_continues_after_an_experiment_that_times_out(monkeypatch, comma
     for name in list(CATALOGUE):
         if name != "split-brain-witness":
             monkeypatch.delitem(CATALOGUE, name)
-    one = CATALOGUE["split-brain-witness"]
-    script, runs = one.script, []
+    experiment = CATALOGUE["split-brain-witness"]
+    script, runs = experiment.script, []
 
-    def waits_in_vain_at_first(self, cluster, story):
+    def waits_in_vain_at_first(self, cluster, context):
         runs.append(self)
         if len(runs) == 1:
             cluster.run_until(lambda: False, 10, "a miracle")
-        script(self, cluster, story)
+        script(self, cluster, context)
 
-    monkeypatch.setattr(one, "script", waits_in_vain_at_first)
-    told = command("run", "all", "--seeds", "3", code=cli.FAILED)
-    assert "after 10 ms waiting for a miracle" in told
-    assert "split-brain-witness: 2 of 3 passed" in told
-    assert "clusterlab run split-brain-witness --engine sim --seed 0" in told
+    monkeypatch.setattr(experiment, "script", waits_in_vain_at_first)
+    output = command("run", "all", "--seeds", "3", code=cli.FAILED)
+    assert "after 10 ms waiting for a miracle" in output
+    assert "split-brain-witness: 2 of 3 passed" in output
+    assert "clusterlab run split-brain-witness --engine sim --seed 0" in output
     assert "split-brain-witness: 1 of 1 passed" in command("run", "all")

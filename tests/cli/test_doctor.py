@@ -52,7 +52,7 @@ def test_a_healthy_machine_needs_no_fixes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("changes", "name", "status", "mend"),
+    ("changes", "name", "status", "advice"),
     [
         ({"python": (3, 10, 13)}, "Python", "fail", "Install Python 3.11"),
         ({"python": (3, 15, 0)}, "Python", "fail", "Install Python 3.11"),
@@ -76,11 +76,11 @@ def test_a_healthy_machine_needs_no_fixes() -> None:
     ],
 )
 def test_each_problem_gives_exactly_one_result_with_a_fix(
-    changes: dict[str, object], name: str, status: str, mend: str
+    changes: dict[str, object], name: str, status: str, advice: str
 ) -> None:
     [finding] = problems(**changes)
     assert (finding.name, finding.status) == (name, status)
-    assert mend in finding.fix
+    assert advice in finding.fix
     assert finding.fix.endswith(".")
 
 
@@ -90,7 +90,7 @@ def test_class_size_is_limited_by_memory_and_for_live_clusters_by_cpu() -> None:
         (1_600, 8, 1_600 // doctor.LIVE_LEARNER_MIB),
     ):
         seen = dataclasses.replace(HEALTHY, memory_free_mib=memory_mib, cpu_cores=processors)
-        (room,) = [one for one in doctor.diagnose(seen) if one.name == "Class capacity"]
+        (room,) = [result for result in doctor.diagnose(seen) if result.name == "Class capacity"]
         assert room.detail.startswith(f"{memory_mib // doctor.LEARNER_MIB} learners")
         assert f"or {live:.0f} with live" in room.detail
 
@@ -122,10 +122,10 @@ def test_ray_processes_without_a_driver_are_orphans(
     raylet = ProcessInfo(70, parent, "raylet", "/x/raylet --node_ip_address=127.0.0.1")
     processes = (*others, raylet, ProcessInfo(80, 70, "python", "ray::NodeHost"))
     assert doctor.orphans(processes) == ([70, 80] if is_left else [])
-    told = [
+    results = [
         (finding.status, "kill 70 80" in finding.fix) for finding in problems(processes=processes)
     ]
-    assert told == ([("warn", True)] if is_left else [])
+    assert results == ([("warn", True)] if is_left else [])
 
 
 def test_the_process_list_includes_this_process() -> None:

@@ -117,7 +117,7 @@ def recorded(
     random = Random(seed)
     spec = KeyValue()
     moments: list[tuple[float, int]] = []
-    begun: list[list[Any]] = []
+    started: list[list[Any]] = []
     free_ms = [random.random() * 10 for _ in range(clients)]
     for number in range(operations):
         client = min(range(clients), key=free_ms.__getitem__)
@@ -136,17 +136,17 @@ def recorded(
         if not answered:
             moment = invoked + random.choice((random.random() * 100, float("inf")))
         moments.append((moment, number))
-        begun.append([f"c{client}", call, invoked, invoked + length if answered else None, None])
+        started.append([f"c{client}", call, invoked, invoked + length if answered else None, None])
         free_ms[client] = invoked + length + random.random()
     state = spec.initial()
     for moment, number in sorted(moments):
         if moment < float("inf"):
-            state, begun[number][4] = spec.apply(state, begun[number][1])
+            state, started[number][4] = spec.apply(state, started[number][1])
     return [
         op(client, call, invoked, returned, value)
         if returned is not None
         else op(client, call, invoked, None, None, "info")
-        for client, call, invoked, returned, value in begun
+        for client, call, invoked, returned, value in started
     ]
 
 

@@ -54,4 +54,4 @@ def test_concurrent_appends_do_not_need_a_state_for_every_order():
 def test_a_violation_shows_the_value_that_its_own_order_produces():
     history = [op("c", AppendText("x", text), 0, 1) for text in "abc"]
     verdict = check_linearizability([*history, op("c", Get("x"), 2, 3, "cbx")], TextStore())
-    assert verdict.expected_result == "".join(one.call.value for one in verdict.order)
+    assert verdict.expected_result == "".join(operation.call.value for operation in verdict.order)

@@ -115,9 +115,9 @@ def test_misuse_gives_an_error_message_and_exit_2(
     options: str, words: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run_check(STALE, options, tmp_path) == 2
-    told = capsys.readouterr().err
-    assert words in unwrapped(told)
-    assert "Traceback" not in told
+    stderr = capsys.readouterr().err
+    assert words in unwrapped(stderr)
+    assert "Traceback" not in stderr
 
 
 @pytest.mark.parametrize("check", ["linearizable", "sequential"])
@@ -138,16 +138,16 @@ def test_an_interrupted_check_keeps_partial_results_and_exits_2(
     model = reader.MODELS["register"]._replace(spec=Weary())
     monkeypatch.setitem(reader.MODELS, "register", model)
     assert run_check(STALE, f"--model register --check {check}", tmp_path) == 2
-    told = unwrapped(capsys.readouterr().out)
-    assert "unknown: the check was interrupted." in told
-    assert "an order explains 1 of 3 responses" in told
-    assert "Let it run longer" in told
+    output = unwrapped(capsys.readouterr().out)
+    assert "unknown: the check was interrupted." in output
+    assert "an order explains 1 of 3 responses" in output
+    assert "Let it run longer" in output
 
 
 def test_the_svg_chart_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    picture = tmp_path / "verdict.svg"
-    assert run_check(STALE, f"--model register --svg {picture}", tmp_path) == 1
-    assert picture.read_text(encoding="utf-8").startswith("<svg")
+    svg_path = tmp_path / "verdict.svg"
+    assert run_check(STALE, f"--model register --svg {svg_path}", tmp_path) == 1
+    assert svg_path.read_text(encoding="utf-8").startswith("<svg")
     assert "The diagram is in" in capsys.readouterr().out
     assert run_check(STALE, f"--model register --svg {tmp_path / 'no' / 'x.svg'}", tmp_path) == 2
 
@@ -176,8 +176,8 @@ def test_a_nonempty_initial_state_gets_a_hint_about_the_initial_option(
     text: str, options: str, initial: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run_check(text, options, tmp_path) == 1
-    told = unwrapped(capsys.readouterr().out)
-    assert f"before recording began, add --initial '{initial}'" in told
+    output = unwrapped(capsys.readouterr().out)
+    assert f"before recording began, add --initial '{initial}'" in output
     for known in (initial, "unknown"):
         assert run_check(text, f"{options} --initial {known}", tmp_path) == 0
 
@@ -194,9 +194,9 @@ def test_only_a_violation_exits_with_1(
 
     monkeypatch.setattr("clusterlab.histories.checks.check_file", fail)
     assert run_check(OWN, "--model register", tmp_path) == 3
-    told = capsys.readouterr().err
-    assert told.count("\n") == 1
-    assert "Traceback" not in told
+    stderr = capsys.readouterr().err
+    assert stderr.count("\n") == 1
+    assert "Traceback" not in stderr
 
 
 def test_an_oversized_history_is_refused_immediately(

@@ -34,7 +34,10 @@ def go(*operations):
 
 
 def flat(*operations):
-    return [{"start": 10 * i, "end": 10 * i + 5, **one} for i, one in enumerate(operations, 1)]
+    return [
+        {"start": 10 * i, "end": 10 * i + 5, **operation}
+        for i, operation in enumerate(operations, 1)
+    ]
 
 
 def write(value, **fields):

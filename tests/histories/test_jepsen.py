@@ -230,9 +230,9 @@ def test_edn_is_read(text: str, value: Any) -> None:
     ],
 )
 def test_invalid_edn_is_reported_with_its_line(text: str, why: str) -> None:
-    with pytest.raises(TraceError) as told:
+    with pytest.raises(TraceError) as raised:
         list(read_edn(text, "h.edn"))
-    assert why in str(told.value)
+    assert why in str(raised.value)
 
 
 def test_a_missing_file_gives_a_clear_error(capsys: pytest.CaptureFixture[str]) -> None:

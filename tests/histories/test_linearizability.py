@@ -131,19 +131,19 @@ def test_the_checker_agrees_with_the_oracle(name: str) -> None:
 
 def _check_failing_operation(
     order: Sequence[Operation],
-    misfit: Operation | None,
+    failing: Operation | None,
     history: Sequence[Operation],
     spec: Spec,
 ) -> None:
     """Check that all operations that returned before the misfit can be ordered."""
-    assert misfit is not None
-    assert misfit.returned_ms is not None
-    assert misfit not in order
-    part = [o for o in history if spec.part(o.call) == spec.part(misfit.call)]
+    assert failing is not None
+    assert failing.returned_ms is not None
+    assert failing not in order
+    part = [o for o in history if spec.part(o.call) == spec.part(failing.call)]
     earlier = [
         o
         for o in part
-        if o.outcome == "ok" and o.returned_ms is not None and o.returned_ms < misfit.returned_ms
+        if o.outcome == "ok" and o.returned_ms is not None and o.returned_ms < failing.returned_ms
     ]
     assert all(o in order for o in earlier)
     assert legal(order, [o for o in part if o in order], spec)
@@ -190,12 +190,12 @@ def test_the_order_shows_which_unknown_operations_took_effect() -> None:
 
 
 def test_a_violation_has_the_longest_legal_order_and_the_failing_operation() -> None:
-    one, two = op("c1", Put("x", 1), 0, 10), op("c1", Put("x", 2), 20, 30)
+    first, two = op("c1", Put("x", 1), 0, 10), op("c1", Put("x", 2), 20, 30)
     stale, later = op("c2", Get("x"), 40, 50, 1), op("c2", Get("x"), 60, 70, 2)
     other = op("c3", Put("y", 1), 0, 100)
-    verdict = check_linearizability([one, two, stale, later, other], KeyValue())
+    verdict = check_linearizability([first, two, stale, later, other], KeyValue())
     assert verdict.violation
-    assert verdict.order == (one, two)
+    assert verdict.order == (first, two)
     assert verdict.failing_operation == stale
     assert (verdict.part, verdict.expected_result) == ("x", 2)
     assert (
@@ -335,7 +335,7 @@ class UnpartitionedStore(Register):
 
 
 @pytest.mark.parametrize(
-    ("operation", "spec", "sentence"),
+    ("operation", "spec", "message"),
     [
         (op("c1", Add(1), 0, 1), KeyValue(), r"KeyValue\(\) can't apply c1's Add\(amount=1\)"),
         (op("c1", Write(1), 0, 1), UnpartitionedStore(), r"the key of Write\(value=1\)"),
@@ -345,8 +345,8 @@ class UnpartitionedStore(Register):
         ("read", Register(), "but it contains 'read'"),
     ],
 )
-def test_a_malformed_history_is_rejected(operation: Operation, spec: Spec, sentence: str) -> None:
-    with pytest.raises(ScenarioError, match=sentence):
+def test_a_malformed_history_is_rejected(operation: Operation, spec: Spec, message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
         check_linearizability([operation], spec)
     with pytest.raises(ScenarioError, match="states_max must be at least 1"):
         check_linearizability([], spec, states_max=0)

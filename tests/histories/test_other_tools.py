@@ -156,7 +156,7 @@ def test_histories_from_other_tools_get_the_correct_verdict(name: str, tmp_path:
 
 
 @pytest.mark.parametrize(
-    ("text", "mend"),
+    ("text", "advice"),
     [
         ('{"op":"write","value":1,"start":"2026-01-05T10:00:00Z","end":"2026-01-05T11:00:01"}',
          "give every time a zone"),
@@ -167,7 +167,7 @@ def test_histories_from_other_tools_get_the_correct_verdict(name: str, tmp_path:
     ],
 )  # fmt: skip
 def test_an_uninterpretable_history_is_refused_with_a_fix(
-    text: str, mend: str, tmp_path: Path
+    text: str, advice: str, tmp_path: Path
 ) -> None:
-    with pytest.raises(TraceError, match=mend):
+    with pytest.raises(TraceError, match=advice):
         verdict_of(text, "register", tmp_path)

@@ -37,7 +37,7 @@ def valid(history: list[Operation], spec: Spec) -> bool | None:
         assert legal(verdict.order, history, spec, in_program_order)
     else:
         assert verdict.failing_operation is not None
-        part = [o for o in history if any(o is one for one in verdict.order)]
+        part = [o for o in history if any(o is operation for operation in verdict.order)]
         assert legal(verdict.order, part, spec, in_program_order)
     return ok_or_unknown(verdict)
 
@@ -70,10 +70,10 @@ class TwoQueues:
         return {}
 
     def apply(self, state: dict[str, Any], call: Message) -> tuple[dict[str, Any], Any]:
-        name, what = call.value if isinstance(call, Enqueue) else (call.key, None)  # type: ignore[attr-defined]
+        name, value = call.value if isinstance(call, Enqueue) else (call.key, None)  # type: ignore[attr-defined]
         queue = state.get(name, ())
         if isinstance(call, Enqueue):
-            return {**state, name: (*queue, what)}, None
+            return {**state, name: (*queue, value)}, None
         return ({**state, name: queue[1:]}, queue[0]) if queue else (state, None)
 
     def part(self, call: Message) -> None:
@@ -132,13 +132,13 @@ def by_another_clock(history: list[Operation], late_ms: int) -> list[Operation]:
     """The history with later times of one client, which change nothing for each alone."""
     return [
         replace(
-            one,
-            invoked_ms=one.invoked_ms + late_ms,
-            returned_ms=None if one.returned_ms is None else one.returned_ms + late_ms,
+            operation,
+            invoked_ms=operation.invoked_ms + late_ms,
+            returned_ms=None if operation.returned_ms is None else operation.returned_ms + late_ms,
         )
-        if one.client == "q"
-        else one
-        for one in history
+        if operation.client == "q"
+        else operation
+        for operation in history
     ]
 
 

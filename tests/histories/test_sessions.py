@@ -36,7 +36,7 @@ def run(*steps: tuple[str, Any, Any]) -> list[Operation]:
 
 
 def violated(history: Iterable[Operation], **options: Any) -> list[str]:
-    return [breach.property for breach in check_sessions(history, **options).violations]
+    return [violation.property for violation in check_sessions(history, **options).violations]
 
 
 # ---- the examples of Terry et al. 1994, section 3 ------------------------------------------------
@@ -77,8 +77,8 @@ def test_writes_follow_reads_article_and_reply_example() -> None:
         ("c", Get("article"), None),
     )
     assert violated(history) == [f"{MONOTONIC_READS} or {WRITES_FOLLOW_READS}"]
-    sentence = check_sessions(history).violations[0].explanation
-    assert sentence == (
+    message = check_sessions(history).violations[0].explanation
+    assert message == (
         "b read '?' at 'article', then wrote '!' to 'reply', then c read '!' at 'reply', "
         "then read None at 'article'."
     )
@@ -106,7 +106,7 @@ def test_a_read_may_miss_a_write_with_an_unknown_outcome() -> None:
 def test_reads_of_unwritten_and_future_values_are_violations() -> None:
     history = run(("a", Get("x"), 7), ("b", Get("x"), 1), ("a", Put("x", 1), None))
     verdict = check_sessions(history)
-    assert [breach.explanation for breach in verdict.violations] == [
+    assert [violation.explanation for violation in verdict.violations] == [
         "a read 7 at 'x', which was never written.",
         "b read 1 at 'x', before any client started to write it.",
     ]
@@ -224,8 +224,8 @@ def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
         smallest = [s for s in impossible if not any(set(t) < set(s) for t in impossible)]
         assert sorted(named) == sorted(smallest)
         assert ok_or_unknown(verdict) is (None if not verdict.checked else not impossible)
-        for breach in verdict.violations:
-            part = [o for o in history if any(o is b for b in breach.operations)]
+        for violation in verdict.violations:
+            part = [o for o in history if any(o is b for b in violation.operations)]
             assert part
         tally.update(named)
 

@@ -24,15 +24,17 @@ def history(*events: tuple[Any, ...]) -> list[Operation]:
     """
     operations: list[Operation] = []
     pending: dict[Any, int] = {}
-    for at_ms, (process, what, *rest) in enumerate(events):
-        if isinstance(what, Message):
+    for at_ms, (process, action, *rest) in enumerate(events):
+        if isinstance(action, Message):
             pending[process] = len(operations)
-            operations.append(op(str(process), what, at_ms, None, None, "info"))
+            operations.append(op(str(process), action, at_ms, None, None, "info"))
         else:
             i = pending.pop(process)
-            begun = operations[i]
-            end_ms = None if what == "info" else at_ms
-            operations[i] = op(begun.client, begun.call, begun.invoked_ms, end_ms, *rest, what)
+            started = operations[i]
+            end_ms = None if action == "info" else at_ms
+            operations[i] = op(
+                started.client, started.call, started.invoked_ms, end_ms, *rest, action
+            )
     return operations
 
 

@@ -33,11 +33,11 @@ def operations(read: int) -> Rows:
 def events(read: int) -> Rows:
     """The same as rows for each invocation and return, with the read first."""
     rows = []
-    for one in operations(read)[::-1]:
-        told = one["value"] if one["op"] == "write" else one["result"]
-        client = {"a": 0 if one["value"] == 1 else 1, "b": 2}[one["client"]]
-        asked = (client, "invoke", one["op"], one["value"], one["start"])
-        rows += [asked, (client, "ok", one["op"], told, one["end"])]
+    for operation in operations(read)[::-1]:
+        result = operation["value"] if operation["op"] == "write" else operation["result"]
+        client = {"a": 0 if operation["value"] == 1 else 1, "b": 2}[operation["client"]]
+        invocation = (client, "invoke", operation["op"], operation["value"], operation["start"])
+        rows += [invocation, (client, "ok", operation["op"], result, operation["end"])]
     return [dict(zip(EVENTS, row, strict=True)) for row in rows]
 
 
@@ -228,9 +228,9 @@ def test_ambiguous_input_is_refused_with_its_cause(
 ) -> None:
     file = tmp_path / "history"
     file.write_text(written)
-    with pytest.raises(ScenarioError) as told:
+    with pytest.raises(ScenarioError) as raised:
         check_file(file, model)
-    assert why in str(told.value)
+    assert why in str(raised.value)
     assert cli.main(["judge", str(file), "--model", model]) == 2
     assert "Traceback" not in capsys.readouterr().err
 

@@ -40,8 +40,8 @@ def test_every_design_question_has_a_walkthrough_and_key_terms():
 
 def test_estimates_use_only_numbers_that_the_interviewer_gave():
     for question in in_topic("design"):
-        asked = [question.text, question.probe, *(ask for ask, _ in question.follow_ups)]
-        known = digits(" ".join([*asked, UNIT_CONVERSIONS]))
+        texts = [question.text, question.probe, *(ask for ask, _ in question.follow_ups)]
+        known = digits(" ".join([*texts, UNIT_CONVERSIONS]))
         for label, expression, result in question.calculations:
             assert digits(expression.replace("** 0.5", "")) <= known, (question.name, label)
             known |= digits(result)

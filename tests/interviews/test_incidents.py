@@ -26,11 +26,13 @@ def test_the_correct_first_action_helps_most_and_only_the_correct_fix_holds(name
     ]
     assert (after.incorrect, -after.share) < (before.incorrect, -before.share), (before, after)
     assert all(
-        (after.incorrect, -after.share) < (one.incorrect, -one.share) for _, one in others
+        (after.incorrect, -after.share) < (counts.incorrect, -counts.share) for _, counts in others
     ), others
     incident.mitigate(alarm, incident.mitigations[0])
     cured = [incident.apply_fix(alarm.fork(), move) for move in incident.fixes]
-    assert [incident.is_fixed(one) for one in cured] == [True] + [False] * (len(cured) - 1), cured
+    assert [incident.is_fixed(counts) for counts in cured] == [True] + [False] * (len(cured) - 1), (
+        cured
+    )
 
 
 def test_every_incident_has_its_question_its_lab_and_its_source():
@@ -57,7 +59,9 @@ def test_every_incident_explains_its_key_terms_and_how_it_differs_from_its_sourc
         assert incident.differences, name
 
 
-@pytest.mark.parametrize("name", [name for name, one in incidents().items() if "%" in one.alert])
+@pytest.mark.parametrize(
+    "name", [name for name, incident in incidents().items() if "%" in incident.alert]
+)
 def test_the_failure_rate_in_an_alert_matches_the_simulation(name):
     play = IncidentAttempt(name)
     end_ms = play.scene.now_ms - play.incident.within_ms
@@ -86,19 +90,19 @@ def test_the_terminal_ignores_bad_input_and_resumes_after_quitting(typed):
 
 
 def test_in_a_notebook_a_double_click_chooses_once_and_the_debrief_links_to_the_source():
-    desk = IncidentPanel("every-release")
-    for look in desk.checks.children[:4]:
+    panel = IncidentPanel("every-release")
+    for look in panel.checks.children[:4]:
         look.click()
-        assert desk.output.children
-    assert not desk.play.scene.record_messages(100).of(*FAULT_KINDS), "symptoms only"
-    incident = desk.play.incident
+        assert panel.output.children
+    assert not panel.play.scene.record_messages(100).of(*FAULT_KINDS), "symptoms only"
+    incident = panel.play.incident
     for right in (incident.mitigations[0].label, incident.causes[0], incident.fixes[0].label):
-        (button,) = [one for one in desk.choices.children if one.description == right]
+        (button,) = [child for child in panel.choices.children if child.description == right]
         button.click()
         button.click()
-    assert [*desk.play.tries.values()] == [1, 1, 1]
-    assert incident.postmortem.url in desk.choices.children[0].value
-    assert incident.terms[0] in desk.choices.children[0].value
+    assert [*panel.play.tries.values()] == [1, 1, 1]
+    assert incident.postmortem.url in panel.choices.children[0].value
+    assert incident.terms[0] in panel.choices.children[0].value
     assert not unfinished()
     assert "solved" in repr(interview.incidents())
 
@@ -114,7 +118,7 @@ def test_invalid_saved_steps_are_ignored():
 
 def test_the_longest_option_is_not_usually_the_correct_one():
     cases = incidents().values()
-    causes = [one.causes for one in cases]
-    cures = [[move.label for move in one.fixes] for one in cases]
-    for lists in (causes, cures):
+    causes = [case.causes for case in cases]
+    fixes = [[move.label for move in case.fixes] for case in cases]
+    for lists in (causes, fixes):
         assert sum(max(some, key=len) == some[0] for some in lists) <= len(cases) / 2

@@ -30,23 +30,23 @@ ROOT = Path(__file__).parents[2]
 
 def test_every_question_has_an_experiment_in_its_lab_and_answer_points():
     labs = {path.name[:2]: path.read_text("utf-8") for path in ROOT.glob("solutions/*/*.ipynb")}
-    for one in questions().values():
-        assert one.experiment in labs[one.lab], (
-            f"{one.name}: let lab {one.lab} run {one.experiment}"
+    for question in questions().values():
+        assert question.experiment in labs[question.lab], (
+            f"{question.name}: let lab {question.lab} run {question.experiment}"
         )
-        assert one.experiment in known(), one.name
-        assert one.experiment in CATALOGUE or (RUNS / f"{one.experiment}.json.gz").exists(), (
-            one.name
-        )
-        assert one.level in LEVELS, one.name
-        assert 3 <= len(one.points) <= 5, one.name
-        assert 1 <= len(one.follow_ups) <= 3, one.name
+        assert question.experiment in known(), question.name
+        assert (
+            question.experiment in CATALOGUE or (RUNS / f"{question.experiment}.json.gz").exists()
+        ), question.name
+        assert question.level in LEVELS, question.name
+        assert 3 <= len(question.points) <= 5, question.name
+        assert 1 <= len(question.follow_ups) <= 3, question.name
         for text in (
-            one.text,
-            one.probe,
-            *one.points,
-            one.mistake,
-            *(text for both in one.follow_ups for text in both),
+            question.text,
+            question.probe,
+            *question.points,
+            question.mistake,
+            *(text for both in question.follow_ups for text in both),
         ):
             assert re.match(r"^['A-Z0-9].*[.?]$", text), text
 
@@ -57,48 +57,50 @@ NUMBER = re.compile(r"(?<!\w)(?:\d[\d,]*(?:\.\d+)?(?= ?%)|\d[\d,]*\.\d+|\d[\d,]*
 
 def numbers_in(text):
     """The numbers in a text that are figures; years are left out."""
-    found = {float(one.replace(",", "")) for one in NUMBER.findall(text)}
-    return {one for one in found if not 1990 <= one <= 2030}
+    found = {float(number.replace(",", "")) for number in NUMBER.findall(text)}
+    return {number for number in found if not 1990 <= number <= 2030}
 
 
 def test_every_number_has_a_calculation_or_a_source():
-    for one in questions().values():
-        known_figures = set(numbers_in(one.text))
-        for what, how, comes_to in one.calculations:
+    for question in questions().values():
+        known_figures = set(numbers_in(question.text))
+        for label, how, comes_to in question.calculations:
             (stated, *_) = re.findall(r"\d[\d,]*(?:\.\d+)?", comes_to)
             value = eval(how, {"__builtins__": {}})
             assert value == pytest.approx(float(stated.replace(",", "")), rel=0.05), (
-                one.name,
-                what,
+                question.name,
+                label,
             )
-            known_figures |= numbers_in(f"{what} {how.replace('_', '')} {comes_to}")
+            known_figures |= numbers_in(f"{label} {how.replace('_', '')} {comes_to}")
         known_figures |= {100 * number for number in known_figures if number < 1}
-        answered = [*one.points, *(answer for _, answer in one.follow_ups)]
-        asked = numbers_in(" ".join(ask for ask, _ in one.follow_ups))
-        missing = numbers_in(" ".join(answered)) - known_figures - asked
-        assert not missing or one.source, (one.name, missing)
+        answered = [*question.points, *(answer for _, answer in question.follow_ups)]
+        in_questions = numbers_in(" ".join(ask for ask, _ in question.follow_ups))
+        missing = numbers_in(" ".join(answered)) - known_figures - in_questions
+        assert not missing or question.source, (question.name, missing)
 
 
 def test_there_are_enough_questions_and_no_duplicates():
     assert len(questions()) >= 100
-    by_topic = Counter(one.topic for one in questions().values())
+    by_topic = Counter(question.topic for question in questions().values())
     assert min(by_topic[topic] for topic in topics()) >= 5
-    assert max(Counter(one.experiment for one in questions().values()).values()) <= 3
-    asked = [one.text for one in questions().values()]
+    assert max(Counter(question.experiment for question in questions().values()).values()) <= 3
+    texts = [question.text for question in questions().values()]
     for path in (ROOT / "solutions").glob("*/*.ipynb"):  # labs end with further questions
         text = "".join("".join(cell["source"]) for cell in json.loads(path.read_text())["cells"])
-        asked += re.findall(r"<summary>\d\. (.*?)</summary>", text)
-    assert len(asked) > len(questions()) + 50
-    assert len(asked) == len(set(asked))
+        texts += re.findall(r"<summary>\d\. (.*?)</summary>", text)
+    assert len(texts) > len(questions()) + 50
+    assert len(texts) == len(set(texts))
 
 
 def test_questions_are_escaped_in_html(monkeypatch):
-    one = questions()["fencing"]._replace(text="Is <b> 'fencing'?", points=("<script>", "<i>"))
-    html = interview.QuestionList([one, one])._repr_mimebundle_()["text/html"]
+    question = questions()["fencing"]._replace(text="Is <b> 'fencing'?", points=("<script>", "<i>"))
+    html = interview.QuestionList([question, question])._repr_mimebundle_()["text/html"]
     assert "&lt;script&gt;" in html
     assert "Is &lt;b&gt;" in html
-    assert escape(one.probe) in html  # the last point answers it
-    assert not re.search(r"<script|<i>(?!mid-level)", html.replace(f"<i>{escape(one.probe)}", ""))
+    assert escape(question.probe) in html  # the last point answers it
+    assert not re.search(
+        r"<script|<i>(?!mid-level)", html.replace(f"<i>{escape(question.probe)}", "")
+    )
     assert "What is fencing" in repr(interview.questions("split-brain"))
     with pytest.raises(UnknownName, match="Did you mean split-brain"):
         interview.questions("splitbrain")
@@ -107,28 +109,28 @@ def test_questions_are_escaped_in_html(monkeypatch):
 # ---- an interview --------------------------------------------------------------------------------
 
 
-def answered(under_way: Interview, share: float) -> str:
+def answered(session: Interview, share: float) -> str:
     """Answer a question and its follow-ups with a share of the points; returns its name."""
-    turn = under_way.turn
+    turn = session.turn
     assert turn is not None
-    while under_way.turn and under_way.turn.number == turn.number:
-        points = len(under_way.turn.points)
-        under_way.record_answer([number < share * points for number in range(points)])
+    while session.turn and session.turn.number == turn.number:
+        points = len(session.turn.points)
+        session.record_answer([number < share * points for number in range(points)])
     return turn.question.name
 
 
 def test_topics_alternate_at_the_chosen_level():
-    under_way = Interview(60, level="senior", random=Random(1))
-    asked = [questions()[answered(under_way, 1)] for _ in topics()]
-    assert {one.topic for one in asked} == {*topics()}
-    assert {one.level for one in asked} == {"senior"}
+    session = Interview(60, level="senior", random=Random(1))
+    selected = [questions()[answered(session, 1)] for _ in topics()]
+    assert {question.topic for question in selected} == {*topics()}
+    assert {question.level for question in selected} == {"senior"}
 
 
 def test_failed_questions_come_first_next_time_and_passed_ones_last():
     first = Interview(60, ["cap"])
     well = [answered(first, 1), answered(first, 1)]
     badly = answered(first, 0)
-    assert [one.question.name for one in first.failed_answers()] == [badly]
+    assert [answer.question.name for answer in first.failed_answers()] == [badly]
     assert due_count() == 1
 
     second = Interview(60, ["cap"])
@@ -143,21 +145,21 @@ def test_failed_questions_come_first_next_time_and_passed_ones_last():
 
 def test_only_answering_uses_time_and_the_last_answer_is_scored():
     seconds = count(step=50)
-    under_way = Interview(5, clock=lambda: next(seconds))  # each look at the clock takes 50 s
-    assert under_way.left_s == 250
-    under_way.stop_clock()
-    assert under_way.left_s == under_way.left_s == 200, "it stands while somebody reads"
-    under_way.record_answer([False] + [True] * (len(under_way.turn.points) - 1))
-    assert under_way.turn.follow_up == 1
-    assert under_way.left_s == 150
+    session = Interview(5, clock=lambda: next(seconds))  # each look at the clock takes 50 s
+    assert session.left_s == 250
+    session.stop_clock()
+    assert session.left_s == session.left_s == 200, "it stands while somebody reads"
+    session.record_answer([False] + [True] * (len(session.turn.points) - 1))
+    assert session.turn.follow_up == 1
+    assert session.left_s == 150
     for _ in range(3):
-        under_way.left_s  # noqa: B018 - reads the clock
-    under_way.record_answer([True])
-    assert under_way.turn is None
-    (answer,) = under_way.answers
+        session.left_s  # noqa: B018 - reads the clock
+    session.record_answer([True])
+    assert session.turn is None
+    (answer,) = session.answers
     assert answer.is_strong
     assert answer.score < 1
-    assert "1 of 1" in repr(under_way.table())
+    assert "1 of 1" in repr(session.table())
 
 
 def test_invalid_interview_settings_give_a_clear_error():
@@ -191,10 +193,10 @@ def test_notes_appear_beside_the_points_and_missed_points_at_the_end():
     assert "a &lt; b" in studio.written.value
     studio.points[0].value = True
     studio.end.click()
-    told = studio.result.value
-    assert escape(of.points[0]) not in told
-    assert all(escape(point) in told for point in of.points[1:-1])
-    assert escape(of.points[-1]) not in told, "it was not asked"
+    results = studio.result.value
+    assert escape(of.points[0]) not in results
+    assert all(escape(point) in results for point in of.points[1:-1])
+    assert escape(of.points[-1]) not in results, "it was not asked"
 
 
 def test_a_corrupt_progress_file_does_not_stop_an_interview():
@@ -246,17 +248,17 @@ def test_the_review_interval_grows_with_each_pass():
 
 
 def test_no_answer_is_shown_before_it_is_asked_for():
-    under_way = Interview(60, ["cap"], level="junior")
-    one = under_way.turn.question
-    assert under_way.turn.points == one.points[:-1]
-    under_way.record_answer([True] * (len(one.points) - 1))
-    assert not under_way.answers[0].is_strong, "it was not asked for yet"
-    assert under_way.turn.text == one.probe
-    assert one.points[-1] in under_way.turn.points[0]
-    assert not under_way.turn.is_last
-    under_way.record_answer([True])
-    assert under_way.answers[0].missed_points == []
-    assert under_way.answers[0].is_strong
+    session = Interview(60, ["cap"], level="junior")
+    question = session.turn.question
+    assert session.turn.points == question.points[:-1]
+    session.record_answer([True] * (len(question.points) - 1))
+    assert not session.answers[0].is_strong, "it was not asked for yet"
+    assert session.turn.text == question.probe
+    assert question.points[-1] in session.turn.points[0]
+    assert not session.turn.is_last
+    session.record_answer([True])
+    assert session.answers[0].missed_points == []
+    assert session.answers[0].is_strong
 
 
 def test_the_deck_is_reproducible(tmp_path):
@@ -267,7 +269,9 @@ def test_the_deck_is_reproducible(tmp_path):
     assert first == second
     with zipfile.ZipFile(tmp_path / "1.apkg") as deck:
         media = json.loads(deck.read("media"))
-        runs = {one.experiment for one in questions().values() if one.topic == "election"}
+        runs = {
+            question.experiment for question in questions().values() if question.topic == "election"
+        }
         assert len(media) == len(runs)
         assert all(b"<svg" in deck.read(name) for name in media)
     with pytest.raises(ScenarioError, match="doesn't exist"):

@@ -101,15 +101,15 @@ class Learner:
     def run(self, place: int) -> str | None:
         """Run a cell; returns its error as one sentence, or None if it worked."""
         cell = self.cells[place]
-        begun = time.monotonic()
+        start_s = time.monotonic()
         outputs = execute(self._client, cell)
-        took_s = time.monotonic() - begun
-        said = "".join(one.get("text", "") for one in outputs)
-        errors = [one for one in outputs if one.output_type == "error"]
+        took_s = time.monotonic() - start_s
+        output = "".join(output.get("text", "") for output in outputs)
+        errors = [output for output in outputs if output.output_type == "error"]
         if errors and errors[0].ename == "KeyboardInterrupt":
             self._note(place, f"did not end within {took_s:.0f} s")
             return ""
-        if took_s > SILENT_S and not said.strip():
+        if took_s > SILENT_S and not output.strip():
             self._note(place, f"silent for {took_s:.0f} s")
         if not errors:
             return None
@@ -122,37 +122,37 @@ class Learner:
     def run_twice(self, place: int) -> None:
         """Run a cell twice: if it worked, it must work again; else follow its advice."""
         worked = self.run(place) is None
-        said = self.run(place)
-        if worked and said and "stopped" in said:
-            self._note(place, f"works only once: {said}")
-        elif said:
+        output = self.run(place)
+        if worked and output and "stopped" in output:
+            self._note(place, f"works only once: {output}")
+        elif output:
             self.run_with_help(place)
 
     def run_with_help(self, place: int, rounds: int = 4) -> None:
         """Run a cell; while it names other cells to run first, run those and try again."""
-        said = self.run(place)
+        output = self.run(place)
         for _ in range(rounds):
-            if not said or " first." not in said:
+            if not output or " first." not in output:
                 return
             advised = [
-                self._beginning(text) for text in ADVICE.findall(said.partition("Run the")[2])
+                self._beginning(text) for text in ADVICE.findall(output.partition("Run the")[2])
             ]
-            before = [one for one in advised if one is not None and one != place]
-            if "starting at" in said and before:
+            before = [advice for advice in advised if advice is not None and advice != place]
+            if "starting at" in output and before:
                 before = [*range(before[0], place)]
-            for one in before:
-                self.run(one)
-            said = self.run(place)
-        self._note(place, f"does not help: {said}")
+            for earlier in before:
+                self.run(earlier)
+            output = self.run(place)
+        self._note(place, f"does not help: {output}")
 
     def _beginning(self, text: str) -> int | None:
-        found = (i for i, one in enumerate(self.cells) if one.source.strip().startswith(text))
+        found = (i for i, cell in enumerate(self.cells) if cell.source.strip().startswith(text))
         return next(found, None)
 
-    def _note(self, place: int, trouble: str) -> None:
+    def _note(self, place: int, problem: str) -> None:
         beginning = self.cells[place].source.strip().partition("\n")[0][:60]
-        trouble = re.sub(r"\x1b\[[\d;]*m", "", trouble)
-        self.problems.append(f"{self.lab}, {self.how}, `{beginning}`: {trouble[:400]}")
+        problem = re.sub(r"\x1b\[[\d;]*m", "", problem)
+        self.problems.append(f"{self.lab}, {self.how}, `{beginning}`: {problem[:400]}")
 
 
 def run_out_of_order(lab: str, client: NotebookClient, folder: Path) -> list[str]:
@@ -182,16 +182,16 @@ def main() -> int:
     parser.add_argument("labs", nargs="*", default=[name[:2] for name in NAMES])
     parser.add_argument("--engine", choices=("sim", "live"), default="sim")
     options = parser.parse_args()
-    troubles = 0
+    problem_count = 0
     with tempfile.TemporaryDirectory() as folder, kernel(options.engine, Path(folder)) as client:
         for lab in options.labs:
-            begun = time.monotonic()
+            start_s = time.monotonic()
             found = run_out_of_order(lab, client, Path(folder))
-            troubles += len(found)
-            found.append(f"{lab}: {len(found)} found in {time.monotonic() - begun:.0f} s")
+            problem_count += len(found)
+            found.append(f"{lab}: {len(found)} found in {time.monotonic() - start_s:.0f} s")
             sys.stdout.write("\n".join([*found, ""]))
             sys.stdout.flush()
-    return 1 if troubles else 0
+    return 1 if problem_count else 0
 
 
 if __name__ == "__main__":

@@ -38,10 +38,10 @@ def lab_server(
     the port: Jupyter tells its address before it listens, and two that start at the same moment
     would tell the same one.
     """
-    desk = folder / "my-labs"
-    if not desk.exists():
-        shutil.copytree(folder / "labs", desk)
-    (notebook,) = desk.glob(f"{lab}*/*.ipynb")
+    workspace = folder / "my-labs"
+    if not workspace.exists():
+        shutil.copytree(folder / "labs", workspace)
+    (notebook,) = workspace.glob(f"{lab}*/*.ipynb")
     begin = "import pathlib, sys; from clusterlab.workspace.my_labs import open_lab; "
     begin += "open_lab(pathlib.Path(sys.argv[1]), port=0, browser=False)"
     command = [sys.executable, "-c", begin, str(notebook)]

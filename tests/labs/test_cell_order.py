@@ -13,16 +13,20 @@ def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):
     """Nothing of ours is imported then; the kernel has loaded the guide as it started."""
     client = client_of(allow_errors=True)
     learner = Learner("00", client, tmp_path)
-    (place,) = (i for i, one in enumerate(learner.cells) if "history.acknowledged())" in one.source)
+    (place,) = (
+        i for i, cell in enumerate(learner.cells) if "history.acknowledged())" in cell.source
+    )
     slider = "from ipywidgets import interact\n\n@interact(n=(1, 3))\ndef turn(n): observe(n)"
     with client.setup_kernel(cwd=str(tmp_path)):
         (output,) = execute(client, learner.cells[place])
         execute(client, nbformat.v4.new_code_cell(slider))
     assert len(output.traceback) == 1, "run `make setup`: it installs what a kernel loads first"
     assert "isn't defined yet. Run the cells above this one, starting at `" in output.traceback[0]
-    shown = (one for state in client.widget_state.values() for one in state.get("outputs", ()))
-    ((told,),) = (one["traceback"] for one in shown)
-    assert "`observe` isn't defined yet. Run the cell that begins with `from clusterlab" in told
+    shown = (
+        output for state in client.widget_state.values() for output in state.get("outputs", ())
+    )
+    ((line,),) = (output["traceback"] for output in shown)
+    assert "`observe` isn't defined yet. Run the cell that begins with `from clusterlab" in line
 
 
 def test_a_cluster_ends_when_the_cell_that_shows_it_runs_again(tmp_path):

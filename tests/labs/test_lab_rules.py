@@ -20,8 +20,8 @@ def text_of(name, cell_type):
 
 
 def predictions(name):
-    asked = re.findall(r'predict\("([^"]+)"', text_of(name, "code"))
-    return {question: find_question(question) for question in asked}
+    names = re.findall(r'predict\("([^"]+)"', text_of(name, "code"))
+    return {question: find_question(question) for question in names}
 
 
 def is_given_away_by_length(question):
@@ -55,9 +55,9 @@ def test_every_wrong_option_has_its_own_hint(name):
 
 @pytest.mark.parametrize("name", NAMES)
 def test_the_correct_option_is_not_usually_the_longest(name):
-    asked = predictions(name)
-    longest = [key for key, question in asked.items() if is_given_away_by_length(question)]
-    assert len(longest) <= len(asked) / 2, longest
+    names = predictions(name)
+    longest = [key for key, question in names.items() if is_given_away_by_length(question)]
+    assert len(longest) <= len(names) / 2, longest
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -150,5 +150,5 @@ def test_an_unsolved_lab_runs_and_points_to_the_missing_answers(kernel, name):
         if re.search(r"check_exercise\(.*, My", cell.source):
             # In some exercises code is to be mended, not written.
             empty = "YOUR CODE HERE" in cell.source
-            said = "is still empty" if empty else ": not passed yet."
-            assert said in shown(cell), shown(cell)
+            expected = "is still empty" if empty else ": not passed yet."
+            assert expected in shown(cell), shown(cell)

@@ -25,9 +25,11 @@ def puzzles_of(lab):
     for index, (code, hints) in enumerate(pairwise(sources)):
         if re.search(r"(?m)^game = (puzzles\.|be_the_network)", code):
             steps = re.findall(r"(?m)^\d+\. (.*)", hints.partition("<summary>Solution")[2])
-            asked = re.match(r'observe\("(.+)", game\)', sources[index + 2])
+            question = re.match(r'observe\("(.+)", game\)', sources[index + 2])
             program = f"{imports}\n{code.replace('cluster.stop()', '')}"
-            yield pytest.param(program, steps, asked and asked[1], id=f"{lab}-{cells[index]['id']}")
+            yield pytest.param(
+                program, steps, question and question[1], id=f"{lab}-{cells[index]['id']}"
+            )
 
 
 PUZZLES = [puzzle for lab in NAMES if lab[:2] in LABS for puzzle in puzzles_of(lab)]
@@ -59,19 +61,19 @@ def play(game, step):
         game.restart(node)
 
 
-@pytest.mark.parametrize(("code", "steps", "asked"), PUZZLES)
-def test_the_solution_reaches_the_goal_with_its_last_step(code, steps, asked):
+@pytest.mark.parametrize(("code", "steps", "question"), PUZZLES)
+def test_the_solution_reaches_the_goal_with_its_last_step(code, steps, question):
     game = start(code)
     for step in steps:
         assert not game.reached
         play(game, step)
     assert game.reached
     assert len(game.moves) <= MOVES_MAX
-    if asked:
-        assert find_question(asked).shown_by(game) == find_question(asked).answer
+    if question:
+        assert find_question(question).shown_by(game) == find_question(question).answer
     game.reset()
     assert not game.reached
-    assert not asked or find_question(asked).shown_by(game) is None
+    assert not question or find_question(question).shown_by(game) is None
 
 
 @pytest.mark.parametrize(

@@ -57,9 +57,9 @@ class ViewControls:
         """Run a cell that shows a picture, and scroll to it."""
         shown = add_cell(page, code).locator(".cl-node, .cl-placeholder").first
         shown.wait_for()  # five processes start, perhaps among many
-        picture = cls(page)
-        picture.scroll_into_view()
-        return picture
+        view = cls(page)
+        view.scroll_into_view()
+        return view
 
     def scroll_into_view(self) -> None:
         """Scroll to the picture, since a notebook draws only what is near the window."""

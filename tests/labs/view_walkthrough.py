@@ -44,19 +44,19 @@ WRITTEN = "view.timeline.records.filter(r => r.kind === 'return' && r.data.outco
 
 def walk_through_view(page: Page, folder: Path) -> None:
     """Show a new cluster at the end of the notebook, and do with its picture what learners do."""
-    picture = ViewControls.of(page, START)
-    picture.wait_for("view.theme && !view.theme.dark")
-    watch_a_commit(picture)
-    kill_the_leader(picture)
-    sides = partition_by_a_line(picture)
-    rewind_and_open_event(picture)
+    view = ViewControls.of(page, START)
+    view.wait_for("view.theme && !view.theme.dark")
+    watch_a_commit(view)
+    kill_the_leader(view)
+    sides = partition_by_a_line(view)
+    rewind_and_open_event(view)
     # With a wall, a dead node's history and a chosen event, all colours are in sight.
     assert serious_violations(page, ".clusterlab-view") == []
     choose_theme(page, "dark")
-    picture.wait_for("view.theme.dark")
+    view.wait_for("view.theme.dark")
     assert serious_violations(page, ".clusterlab-view") == []
-    resume_and_heal(picture)
-    move_the_cursor_in_a_chart(picture)
+    resume_and_heal(view)
+    move_the_cursor_in_a_chart(view)
     watch_chart_grow(page)
 
     saved = folder / "run.html"
@@ -64,72 +64,72 @@ def walk_through_view(page: Page, folder: Path) -> None:
     drawn = run_cell(page, "[e.data['groups'] for e in cluster.trace.of('partition')]")
     assert [sorted(map(sorted, groups)) for groups in literal_eval(drawn)] == [sides]
     run_cell(page, "cluster.stop(); 1")
-    expect(picture.root.get_by_role("note")).to_contain_text("has stopped")
+    expect(view.root.get_by_role("note")).to_contain_text("has stopped")
     browser = page.context.browser
     assert browser is not None
     play_without_a_network(browser, saved)
 
 
-def watch_a_commit(picture: ViewControls) -> None:
-    picture.wait_for(LEADER)
-    expect(picture[".cl-tag.cl-client"]).to_contain_text("✓ Put(")
+def watch_a_commit(view: ViewControls) -> None:
+    view.wait_for(LEADER)
+    expect(view[".cl-tag.cl-client"]).to_contain_text("✓ Put(")
 
 
-def kill_the_leader(picture: ViewControls) -> None:
-    asked = "{node: cluster.pid(node) for node in cluster.servers}"
-    pids = literal_eval(run_cell(picture.page, asked))
-    picture.scroll_into_view()
-    leader = picture.wait_for(LEADER)
+def kill_the_leader(view: ViewControls) -> None:
+    code = "{node: cluster.pid(node) for node in cluster.servers}"
+    pids = literal_eval(run_cell(view.page, code))
+    view.scroll_into_view()
+    leader = view.wait_for(LEADER)
     process = psutil.Process(pids[leader])
-    picture.node(leader).click()
-    expect(picture.node(leader)).to_have_attribute("data-health", "dead")
+    view.node(leader).click()
+    expect(view.node(leader)).to_have_attribute("data-health", "dead")
     process.wait(30)
-    picture.wait_for(f"{LEADER} && {LEADER} !== given", leader)
-    picture.node(leader).click()
-    expect(picture.servers(health="up")).to_have_count(5)
+    view.wait_for(f"{LEADER} && {LEADER} !== given", leader)
+    view.node(leader).click()
+    expect(view.servers(health="up")).to_have_count(5)
 
 
-def partition_by_a_line(picture: ViewControls) -> list[list[str]]:
-    servers = picture.ring()
-    old = servers.index(picture.wait_for(LEADER))
+def partition_by_a_line(view: ViewControls) -> list[list[str]]:
+    servers = view.ring()
+    old = servers.index(view.wait_for(LEADER))
     few = [servers[old], servers[(old + 1) % len(servers)]]
-    picture.isolate_by_line(few)
-    picture.wait_for("view.model.groups.length === 2")
-    groups = picture.js("view.model.groups.map(g => g.filter(n => view.model.servers.includes(n)))")
+    view.isolate_by_line(few)
+    view.wait_for("view.model.groups.length === 2")
+    groups = view.js("view.model.groups.map(g => g.filter(n => view.model.servers.includes(n)))")
     sides = sorted(map(sorted, groups))
     assert sides == sorted([sorted(few), sorted(set(servers) - set(few))])
     leads = "view.model.nodes.get(name).role === 'leader'"
-    picture.wait_for(f"view.model.servers.some(name => !given.includes(name) && {leads})", few)
-    return sorted(map(sorted, picture.js("view.model.groups")))
+    view.wait_for(f"view.model.servers.some(name => !given.includes(name) && {leads})", few)
+    return sorted(map(sorted, view.js("view.model.groups")))
 
 
-def rewind_and_open_event(picture: ViewControls) -> None:
+def rewind_and_open_event(view: ViewControls) -> None:
     """Move the cursor into the past, and open an event there."""
     share = f"({WRITTEN}[0].at_ms - view.clock.from) / (view.clock.to - view.clock.from)"
-    picture[".cl-slider"].fill(str(1000 * picture.js(share)))
-    expect(picture["[data-do=live]"]).to_have_attribute("aria-pressed", "false")
-    there, heard = picture.js("[view.cursor.atMs, view.timeline.records.length]")
-    picture.wait_for("view.timeline.records.length > given + 50", heard)
-    assert picture.js("view.cursor.atMs") == there < picture.js("view.clock.to")
+    view[".cl-slider"].fill(str(1000 * view.js(share)))
+    expect(view["[data-do=live]"]).to_have_attribute("aria-pressed", "false")
+    there, record_count = view.js("[view.cursor.atMs, view.timeline.records.length]")
+    view.wait_for("view.timeline.records.length > given + 50", record_count)
+    assert view.js("view.cursor.atMs") == there < view.js("view.clock.to")
 
-    seq = picture.wait_for(EVENT_WITH_CAUSE)
-    picture.click_event(seq)
-    picture.wait_for("view.tape.chosen?.seq === given", seq)
-    assert picture.js("view.tape.chosen.before.size") > 0
-    expect(picture[".cl-detail"]).to_contain_text("receives")
-    expect(picture[".cl-changes dt"]).not_to_have_count(0)
+    seq = view.wait_for(EVENT_WITH_CAUSE)
+    view.click_event(seq)
+    view.wait_for("view.tape.chosen?.seq === given", seq)
+    assert view.js("view.tape.chosen.before.size") > 0
+    expect(view[".cl-detail"]).to_contain_text("receives")
+    expect(view[".cl-changes dt"]).not_to_have_count(0)
 
 
-def resume_and_heal(picture: ViewControls) -> None:
+def resume_and_heal(view: ViewControls) -> None:
     """Return to the present and heal the network; writes are acknowledged again."""
-    picture.press("live")
-    expect(picture["[data-do=live]"]).to_have_attribute("aria-pressed", "true")
-    picture.wait_for("view.clock.following && view.model.groups.length === 2")
-    picture.press("heal")
-    picture.wait_for("view.model.groups.length === 0")
-    picture.wait_for(LEADER)
+    view.press("live")
+    expect(view["[data-do=live]"]).to_have_attribute("aria-pressed", "true")
+    view.wait_for("view.clock.following && view.model.groups.length === 2")
+    view.press("heal")
+    view.wait_for("view.model.groups.length === 0")
+    view.wait_for(LEADER)
     written = f"{WRITTEN}.length"
-    picture.wait_for(f"{written} > given", picture.js(written))
+    view.wait_for(f"{written} > given", view.js(written))
 
 
 def watch_chart_grow(page: Page) -> None:
@@ -137,13 +137,13 @@ def watch_chart_grow(page: Page) -> None:
     expect(chart).to_contain_text("1 task completed by 1 worker")
 
 
-def move_the_cursor_in_a_chart(picture: ViewControls) -> None:
-    chart = add_cell(picture.page, "charts.availability(cluster.trace)")
+def move_the_cursor_in_a_chart(view: ViewControls) -> None:
+    chart = add_cell(view.page, "charts.availability(cluster.trace)")
     plot = chart.locator(".jp-RenderedPlotly .nsewdrag")
     plot.click(position={"x": 100, "y": 100})
-    picture.wait_for("!view.clock.following && view.clock.shown < view.clock.to / 2")
+    view.wait_for("!view.clock.following && view.clock.shown < view.clock.to / 2")
     line = chart.locator(".clusterlab-cursor")
-    shown = picture.js("`${Math.round(view.clock.shown).toLocaleString('en-US')} ms`")
+    shown = view.js("`${Math.round(view.clock.shown).toLocaleString('en-US')} ms`")
     expect(line).to_have_text(shown)
     offset = line.bounding_box()["x"] - plot.bounding_box()["x"]  # type: ignore[index]
     assert offset == pytest.approx(100, abs=2)
@@ -154,25 +154,27 @@ def play_without_a_network(browser: Browser, saved: Path) -> None:
     context = browser.new_context(offline=True, color_scheme="light")
     page = context.new_page()
     requests: list[str] = []
-    troubles: list[str] = []
+    errors: list[str] = []
     page.on("request", lambda request: requests.append(request.url))
-    page.on("pageerror", lambda error: troubles.append(str(error)))
-    page.on("console", lambda said: troubles.append(said.text) if said.type == "error" else None)
+    page.on("pageerror", lambda error: errors.append(str(error)))
+    page.on(
+        "console", lambda message: errors.append(message.text) if message.type == "error" else None
+    )
     page.goto(saved.as_uri())
-    picture = ViewControls(page)
-    expect(picture.servers()).to_have_count(5)
-    picture.wait_for("view.clock.playing && view.cursor.atMs > view.clock.from")
-    picture.press("play")
-    expect(picture["[data-do=play]"]).to_have_text("Play")
-    picture[".cl-slider"].fill("500")
-    middle = picture.js("view.cursor.atMs")
-    expect(picture.node("n1")).to_be_visible()
+    view = ViewControls(page)
+    expect(view.servers()).to_have_count(5)
+    view.wait_for("view.clock.playing && view.cursor.atMs > view.clock.from")
+    view.press("play")
+    expect(view["[data-do=play]"]).to_have_text("Play")
+    view[".cl-slider"].fill("500")
+    middle = view.js("view.cursor.atMs")
+    expect(view.node("n1")).to_be_visible()
     assert serious_violations(page) == []
     page.emulate_media(color_scheme="dark")
-    picture.wait_for("view.theme.dark")
+    view.wait_for("view.theme.dark")
     assert serious_violations(page) == []
-    picture.press("play")
-    picture.wait_for("view.cursor.atMs > given", middle)
+    view.press("play")
+    view.wait_for("view.cursor.atMs > given", middle)
     context.close()
     assert requests == [saved.as_uri()]
-    assert troubles == []
+    assert errors == []

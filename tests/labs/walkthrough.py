@@ -151,32 +151,32 @@ class LabWalkthrough:
 
     def act(self, tag: str) -> None:
         """Do what the tag of a cell says with the mouse."""
-        what, _, node = tag.partition(":")
-        if what not in ("click", "cut", "ahead", "break"):
+        action, _, node = tag.partition(":")
+        if action not in ("click", "cut", "ahead", "break"):
             return
         self.cell(self.shown).locator(f"{LARGE}, .cl-placeholder").scroll_into_view_if_needed()
-        picture = ViewControls(self.page)
-        picture.scroll_into_view()
+        view = ViewControls(self.page)
+        view.scroll_into_view()
         # Only the middle of a high picture is visible now; while its nodes are not, it is docked.
-        picture.root.evaluate("view => view.scrollIntoView()")
-        if what == "break":
-            inject_faults(picture, self.folder)
+        view.root.evaluate("view => view.scrollIntoView()")
+        if action == "break":
+            inject_faults(view, self.folder)
             return
-        if what == "cut":
-            picture.press("partition")
-            picture.wait_for("view.model.groups.length === 2")
-            picture.page.wait_for_timeout(1000)
-            picture.root.screenshot(path=self.folder / "hand-cut.png")
+        if action == "cut":
+            view.press("partition")
+            view.wait_for("view.model.groups.length === 2")
+            view.page.wait_for_timeout(1000)
+            view.root.screenshot(path=self.folder / "hand-cut.png")
             return
-        if what == "ahead":
-            picture.node(node).click(button="right")
+        if action == "ahead":
+            view.node(node).click(button="right")
             self.page.get_by_role("menuitem", name="Clock 500 ms ahead").click()
             self.page.wait_for_timeout(1000)
-            picture.root.screenshot(path=self.folder / "hand-ahead.png")
+            view.root.screenshot(path=self.folder / "hand-ahead.png")
             return
-        name = picture.wait_for("view.model.leader()?.name") if node == "leader" else node
-        picture.node(name).click()
-        expect(picture.node(name)).to_have_attribute("data-health", "dead")
+        name = view.wait_for("view.model.leader()?.name") if node == "leader" else node
+        view.node(name).click()
+        expect(view.node(name)).to_have_attribute("data-health", "dead")
 
     def read(self, index: int, *, to_the_end: bool = False) -> None:
         """Take screenshots of the pages that are complete up to the end of this cell."""
@@ -225,31 +225,31 @@ def drag_slider(figure: Locator, screenshot: Path) -> None:
     figure.screenshot(path=screenshot)
 
 
-def inject_faults(picture: ViewControls, folder: Path) -> None:
+def inject_faults(view: ViewControls, folder: Path) -> None:
     """Kill and restart a node, pause one, cut the network and heal it, with the mouse."""
-    picture.press("heal")
-    first = picture.servers(health="up").first.get_attribute("data-node")
+    view.press("heal")
+    first = view.servers(health="up").first.get_attribute("data-node")
     assert first is not None
-    picture.node(first).click()
-    expect(picture.node(first)).to_have_attribute("data-health", "dead")
-    picture.page.wait_for_timeout(2500)
-    picture.root.screenshot(path=folder / "hand-1-killed.png")
-    picture.node(first).click()
-    expect(picture.node(first)).to_have_attribute("data-health", "up")
-    if not picture["[data-tool=pause]"].is_visible():
-        picture["[data-unfold=tools]"].click()
-    picture["[data-tool=pause]"].click()
-    picture.node(first).click()
-    expect(picture.node(first)).to_have_attribute("data-health", "paused")
-    picture.page.wait_for_timeout(2500)
-    picture.root.screenshot(path=folder / "hand-2-paused.png")
-    picture.node(first).click()
-    expect(picture.node(first)).to_have_attribute("data-health", "up")
-    picture.isolate_by_line([first])
-    picture.wait_for("view.model.groups.length === 2")
-    picture.page.wait_for_timeout(2500)
-    picture.root.screenshot(path=folder / "hand-3-cut.png")
-    picture.press("heal")
+    view.node(first).click()
+    expect(view.node(first)).to_have_attribute("data-health", "dead")
+    view.page.wait_for_timeout(2500)
+    view.root.screenshot(path=folder / "hand-1-killed.png")
+    view.node(first).click()
+    expect(view.node(first)).to_have_attribute("data-health", "up")
+    if not view["[data-tool=pause]"].is_visible():
+        view["[data-unfold=tools]"].click()
+    view["[data-tool=pause]"].click()
+    view.node(first).click()
+    expect(view.node(first)).to_have_attribute("data-health", "paused")
+    view.page.wait_for_timeout(2500)
+    view.root.screenshot(path=folder / "hand-2-paused.png")
+    view.node(first).click()
+    expect(view.node(first)).to_have_attribute("data-health", "up")
+    view.isolate_by_line([first])
+    view.wait_for("view.model.groups.length === 2")
+    view.page.wait_for_timeout(2500)
+    view.root.screenshot(path=folder / "hand-3-cut.png")
+    view.press("heal")
 
 
 if __name__ == "__main__":

@@ -119,8 +119,10 @@ def append(body):
 
 
 def poll(body):
-    asked = body["offsets"].items()
-    return {"msgs": {k: [entry for entry in logs.get(k, ()) if entry[0] >= at] for k, at in asked}}
+    requested = body["offsets"].items()
+    return {
+        "msgs": {k: [entry for entry in logs.get(k, ()) if entry[0] >= at] for k, at in requested}
+    }
 
 
 def list_committed(body):

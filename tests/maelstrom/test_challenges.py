@@ -62,7 +62,9 @@ def test_every_challenge_has_the_settings_of_its_official_command(parse):
     for name, commands in OFFICIAL.items():
         official = [Options(**_settings(parse(*shlex.split(text)))) for text in commands]
         assert runs_of(name, {}) == official
-        assert [Options(**_settings(parse(*flags_for(one)))) for one in official] == official
+        assert [
+            Options(**_settings(parse(*flags_for(settings)))) for settings in official
+        ] == official
 
 
 def test_changed_settings_are_named_and_faults_suspend_the_targets():

@@ -46,7 +46,11 @@ def test_network_faults_apply_between_nodes_and_are_recorded(tmp_path):
             cluster.skew("n0", 5)
     assert type_errors(cluster.trace) == []
     fired = Trace.load(cluster.trace.save(tmp_path / "trace.jsonl")).fault_counts()
-    assert [fired[f"message {fate}"] for fate in ("partition", "lost", "duplicated")] == [1, 1, 1]
+    assert [fired[f"message {reason}"] for reason in ("partition", "lost", "duplicated")] == [
+        1,
+        1,
+        1,
+    ]
     with pytest.raises(ClusterStopped):
         cluster.kill("n0")
 

@@ -89,8 +89,8 @@ def test_a_read_from_seq_kv_is_called_stale_only_if_it_was():
         for value in range(40):
             ask("n0", type="write", value=value)
         assert explain_read("n0") == (39, [])
-        value, (sentence,) = explain_read("n1")
-    assert f'seq-kv returned a stale value for key "x": {value} instead of 39' in sentence
+        value, (message,) = explain_read("n1")
+    assert f'seq-kv returned a stale value for key "x": {value} instead of 39' in message
 
 
 def test_dropped_messages_are_not_cited_for_a_problem_within_one_reply():
@@ -118,7 +118,9 @@ def test_a_manual_request_does_not_cause_a_violation(workload, name, request_):
         cluster.request("n0", request_, SLOW_MS)
         report = finish(cluster, workload)
     assert not report.findings.strict
-    assert not [one for one in report.findings.problems if "no successful" not in one.kind]
+    assert not [
+        problem for problem in report.findings.problems if "no successful" not in problem.kind
+    ]
 
 
 def test_a_service_ignores_an_unknown_message_and_warns_once():

@@ -65,8 +65,8 @@ def test_a_node_that_puts_data_in_its_types_cant_fill_the_memory():
 
 def test_latency_is_reported_for_each_type_of_successful_operation():
     ops = in_order([op(0, "add", 1) for _ in range(100)] + [op(0, "add", 1, outcome="info")])
-    for number, one in enumerate(ops):
-        one.returned_ms = one.invoked_ms + number + 1
+    for number, operation in enumerate(ops):
+        operation.returned_ms = operation.invoked_ms + number + 1
     report = check_ops(ops, Options("g-counter"), {})
     assert "add: median 51 ms, p95 96 ms, p99 100 ms, maximum 100 ms" in str(report)
 
@@ -78,13 +78,13 @@ def test_latency_is_reported_for_each_type_of_successful_operation():
 def test_a_tester_that_stalls_says_that_it_was_overloaded():
     stalls = [0.3]
 
-    def say(line):
+    def on_progress(line):
         if "echo_ok" in line and stalls:
             time.sleep(stalls.pop())  # on the thread that routes the messages
 
     options = Options("echo", node_count=1, operation_count=3, log_net_send=True, **UNTIMED)
     with ProgramCluster(node(), 1, init_timeout=SLOW_S) as cluster:
-        cluster.run_workload(options, say)
+        cluster.run_workload(options, on_progress)
         assert "The tester was overloaded" in str(cluster.check())
 
 

@@ -19,9 +19,9 @@ def op(node, f, value=None, result=SAME, outcome="ok", error=None, **extra):
 
 def in_order(ops):
     """Let the operations run one after another, 100 ms apart."""
-    for number, one in enumerate(ops):
-        one.index, one.return_index = 2 * number, 2 * number + 1
-        one.invoked_ms, one.returned_ms = 100 * number, 100 * number + 10
+    for number, operation in enumerate(ops):
+        operation.index, operation.return_index = 2 * number, 2 * number + 1
+        operation.invoked_ms, operation.returned_ms = 100 * number, 100 * number + 10
     return ops
 
 
@@ -39,7 +39,7 @@ def found(report):
     """The kinds of problems that Maelstrom finds, and those that only the strict check finds."""
     assert "Strict verdict" in str(report)
     lists = (report.findings.problems, report.findings.strict)
-    return tuple(" ".join(sorted({one.kind for one in problems})) for problems in lists)
+    return tuple(" ".join(sorted({problem.kind for problem in problems})) for problems in lists)
 
 
 def test_an_echo_must_come_back_unchanged(check):
@@ -178,8 +178,8 @@ def test_kafka_anomalies(check, ops, kinds):
 
 
 def txn(node, *steps, **extra):
-    asked = [[f, key, None if f == "r" else value] for f, key, value in steps]
-    return op(node, "txn", asked, [*map(list, steps)], **extra)
+    requests = [[f, key, None if f == "r" else value] for f, key, value in steps]
+    return op(node, "txn", requests, [*map(list, steps)], **extra)
 
 
 @pytest.mark.parametrize(

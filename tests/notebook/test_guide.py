@@ -52,7 +52,7 @@ def shell(tmp_path, monkeypatch):
         "def lower(number):\n    return floor(number)",
         "lower(2.5)",
     ]
-    written = {"cells": [{"cell_type": "code", "source": [one]} for one in cells]}
+    written = {"cells": [{"cell_type": "code", "source": [cell]} for cell in cells]}
     (tmp_path / "lab.ipynb").write_text(json.dumps(written))
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("clusterlab.notebook.guide._released_cells", lambda: frozenset(cells))
@@ -60,8 +60,8 @@ def shell(tmp_path, monkeypatch):
 
 
 def test_after_a_restart_the_hint_names_the_cells_that_define_missing_names(shell):
-    said = "`made` isn't defined yet. Run the cell{} first."
-    assert shell.run("made.append(3)") == said.format(
+    expected = "`made` isn't defined yet. Run the cell{} first."
+    assert shell.run("made.append(3)") == expected.format(
         "s that begin with `from math import floor` and `made = [floor(2.5)]`"
     )
     shell.run("def lower(number):\n    return floor(number)")
@@ -69,8 +69,8 @@ def test_after_a_restart_the_hint_names_the_cells_that_define_missing_names(shel
         "`floor` isn't defined yet. Run the cell that begins with `from math import floor` first."
     )
     shell.run("from math import floor")
-    assert shell.run("made.append(3)") == said.format(" that begins with `made = [floor(2.5)]`")
-    assert shell.run("made.append(4)  # changed") == said.format(
+    assert shell.run("made.append(3)") == expected.format(" that begins with `made = [floor(2.5)]`")
+    assert shell.run("made.append(4)  # changed") == expected.format(
         " that begins with `made = [floor(2.5)]`"
     )
 
@@ -78,14 +78,14 @@ def test_after_a_restart_the_hint_names_the_cells_that_define_missing_names(shel
 def test_a_skipped_cell_is_named_if_the_object_it_changes_was_recreated(shell):
     for source in ("from math import floor", "made = [floor(2.5)]"):
         shell.run(source)
-    said = (
+    expected = (
         "This cell depends on earlier ones. Run the cell that begins with `made.append(3)` first."
     )
-    assert shell.run("made[1]") == said
+    assert shell.run("made[1]") == expected
     shell.run("made.append(3)")
     assert shell.run("made[1]") is None
     shell.run("made = [floor(2.5)]")
-    assert shell.run("made[1]") == said
+    assert shell.run("made[1]") == expected
 
 
 def test_a_learners_own_mistake_gets_no_hint(shell):
@@ -108,9 +108,9 @@ def test_a_stopped_cluster_gets_a_hint_about_the_cell_that_creates_it(shell):
 def test_the_next_exercise_is_detected_in_advance(shell, tmp_path):
     task = "class Mine(Acceptor):\n    ...\n\ncheck_exercise('14/acceptor', Mine)"
     sources = ["first = 1", "second = 2", task, "third = 3"]
-    written = {"cells": [{"cell_type": "code", "source": [one]} for one in sources]}
+    written = {"cells": [{"cell_type": "code", "source": [source]} for source in sources]}
     (tmp_path / "lab.ipynb").write_text(json.dumps(written))
-    ahead = [exercise_ahead(one, None) for one in sources]
+    ahead = [exercise_ahead(source, None) for source in sources]
     assert ahead == ["", "14/acceptor", "14/acceptor", ""]
     assert exercise_ahead(task.replace("...", "pass  # tried"), None) == "14/acceptor"
     assert exercise_ahead(task, Feedback("14/acceptor", ok=True, sentence="")) == ""

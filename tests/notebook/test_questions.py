@@ -23,10 +23,10 @@ def asked_in_labs(how):
 
 
 def test_every_question_exists_is_asked_once_and_answered_from_a_run():
-    asked = asked_in_labs("predict")
-    assert len(asked) == len(set(asked))
-    assert not set(asked) - known().keys() - set(questions())
-    assert not set(asked_in_labs("observe")) ^ set(asked), "each predict has its observe"
+    in_labs = asked_in_labs("predict")
+    assert len(in_labs) == len(set(in_labs))
+    assert not set(in_labs) - known().keys() - set(questions())
+    assert not set(asked_in_labs("observe")) ^ set(in_labs), "each predict has its observe"
 
 
 def test_every_answer_is_one_of_its_options():

@@ -42,7 +42,9 @@ def test_the_command_opens_no_jmx_port():
 def test_every_jar_of_the_selected_release_has_a_checksum():
     pom = ET.parse(installation.HERE / "pom.xml")
     assert installation.version() == pom.findtext(".//{*}dependency/{*}version")
-    assert all(re.fullmatch("[0-9a-f]{64}", one) for one in installation.pinned().values())
+    assert all(
+        re.fullmatch("[0-9a-f]{64}", checksum) for checksum in installation.pinned().values()
+    )
 
 
 def test_changed_missing_and_extra_jars_are_found(tmp_path, monkeypatch):
@@ -151,7 +153,7 @@ def test_an_unreachable_coordinator_is_skipped():
 
 
 @pytest.mark.parametrize(
-    ("operation", "asked"),
+    ("operation", "expected"),
     [
         (Put("x", 0), ("UPDATE", ["0", "x"], "QUORUM")),
         (PutAt("x", None, "ALL"), ("DELETE", ["x"], "ALL")),
@@ -160,10 +162,10 @@ def test_an_unreachable_coordinator_is_skipped():
         (CompareAndSet("x", None, "'"), ("UPDATE", ['"\'"', "x", None], "QUORUM")),
     ],
 )
-def test_keys_and_values_are_sent_as_parameters_at_the_chosen_level(operation, asked):
+def test_keys_and_values_are_sent_as_parameters_at_the_chosen_level(operation, expected):
     line = FakeConnection([{"value": None, "[applied]": True}])
     session(line).execute(operation, 10)
-    assert line.asked == [asked]
+    assert line.asked == [expected]
 
 
 @pytest.mark.parametrize("operation", [Add(), Put(1, 1), Put("x", b""), GetAt("x", "ANY")])

@@ -40,7 +40,7 @@ def test_the_model_gives_the_same_results_as_the_real_server(name, seed):
         checks, model = ON_REAL_SERVERS[name]().results(cluster, RunContext(Random(0)))
     assert all(check.ok for check in checks)
     # The model has no Unavailable error, so its clients time out.
-    assert model == {key: TIMED_OUT if one == REJECTED else one for key, one in real.items()}
+    assert model == {key: TIMED_OUT if value == REJECTED else value for key, value in real.items()}
 
 
 def test_a_quorum_read_repairs_a_stale_replica_before_it_returns():

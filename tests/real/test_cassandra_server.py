@@ -26,8 +26,8 @@ class TestOneCluster:
         for name in cluster.servers:
             [process] = cluster.members.processes(name)
             sockets = process.net_connections("inet")
-            assert {one.laddr.ip for one in sockets} == {"127.0.0.1"}
-            assert sum(one.status == psutil.CONN_LISTEN for one in sockets) == 2
+            assert {socket.laddr.ip for socket in sockets} == {"127.0.0.1"}
+            assert sum(socket.status == psutil.CONN_LISTEN for socket in sockets) == 2
 
     def test_only_the_clusters_password_works(self, cluster):
         assert cluster.ask("n1", "SELECT role FROM system_auth.roles") == [{"role": "root"}]

@@ -90,11 +90,11 @@ def test_a_paused_leader_is_replaced(etcd: EtcdCluster) -> None:
 
 def test_everything_listens_on_the_loopback_only(etcd: EtcdCluster) -> None:
     found = {
-        one.laddr.ip
+        connection.laddr.ip
         for name in etcd.servers
         for process in etcd.members.processes(name)
-        for one in process.net_connections(kind="inet")
-        if one.status == "LISTEN"
+        for connection in process.net_connections(kind="inet")
+        if connection.status == "LISTEN"
     }
     assert found == {"127.0.0.1"}
 

@@ -24,10 +24,10 @@ needs_servers = pytest.mark.skipif(
 )
 
 
-def wait_for(condition: Callable[[], Any], what: str) -> None:
+def wait_for(condition: Callable[[], Any], description: str) -> None:
     end = time.monotonic() + LIMIT_S
     while not condition():
-        assert time.monotonic() < end, f"{what} did not come in {LIMIT_S} s"
+        assert time.monotonic() < end, f"{description} did not come in {LIMIT_S} s"
         time.sleep(0.01)
 
 
@@ -36,9 +36,9 @@ def make(tmp_path: Path) -> Callable[..., Pod]:
     """A function that starts a pod on a machine without a control plane."""
 
     def pod(**fields: Any) -> Pod:
-        thing = manifests.single_pod("web-1", "web", **fields)
-        thing["metadata"] |= {"uid": "1", "namespace": "default"}
-        made = Pod(thing, tmp_path, 1, {}, lambda: None)
+        manifest = manifests.single_pod("web-1", "web", **fields)
+        manifest["metadata"] |= {"uid": "1", "namespace": "default"}
+        made = Pod(manifest, tmp_path, 1, {}, lambda: None)
         made.start()
         return made
 
@@ -103,10 +103,10 @@ class FakeApi:
         self.cut = False
         self.said: list[tuple[str, Any]] = []
 
-    def _record(self, *what: Any) -> None:
+    def _record(self, *report: Any) -> None:
         if self.cut:
             raise TimeoutError
-        self.said.append(what)  # type: ignore[arg-type]
+        self.said.append(report)  # type: ignore[arg-type]
 
     def patch(self, _: str, name: str, change: Any, *__: Any, **___: Any) -> None:
         self._record(name, change["status"]["conditions"][0]["status"])
@@ -121,9 +121,9 @@ def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
     monkeypatch.chdir(tmp_path)
     api = FakeApi()
     machine = Kubelet(api, "n1", 1, 5, {})  # type: ignore[arg-type]
-    thing = manifests.single_pod("db-0", "db") | {"status": {}}
-    thing["metadata"] |= {"uid": "first", "namespace": "default"}
-    machine.reconcile([thing])
+    manifest = manifests.single_pod("db-0", "db") | {"status": {}}
+    manifest["metadata"] |= {"uid": "first", "namespace": "default"}
+    machine.reconcile([manifest])
     (first,) = machine.pods.values()
     wait_for(lambda: first.ready, "its start")
     machine.report()
@@ -135,7 +135,7 @@ def test_a_partitioned_node_keeps_running_its_pods_and_reports_later(
     machine.report()
     api.cut = False
     # Meanwhile the pod was deleted by force, and a new one has its name.
-    machine.reconcile([{**thing, "metadata": {**thing["metadata"], "uid": "second"}}])
+    machine.reconcile([{**manifest, "metadata": {**manifest["metadata"], "uid": "second"}}])
     first.join(LIMIT_S)
     second = machine.pods["second"]
     wait_for(lambda: second.ready, "the new one")
@@ -194,12 +194,12 @@ def test_a_cluster_serves_requests_survives_a_partition_and_cleans_up() -> None:
         assert pod in cluster.run_kubectl("get pods")
         with pytest.raises(ScenarioError, match=r"get nonsense: .*resource type"):
             cluster.run_kubectl("get nonsense")
-        heard = {
-            one.laddr.ip
+        addresses = {
+            connection.laddr.ip
             for process in working_in(str(root))
-            for one in process.net_connections(kind="inet")
-            if one.status == "LISTEN"
+            for connection in process.net_connections(kind="inet")
+            if connection.status == "LISTEN"
         }
-        assert heard == {"127.0.0.1"}
+        assert addresses == {"127.0.0.1"}
     assert not root.exists()
     assert not list(working_in(str(root)))

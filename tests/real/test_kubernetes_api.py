@@ -58,8 +58,8 @@ class Server(BaseHTTPRequestHandler):
             self.wfile.write(b"0\r\n\r\n")
             return
         known = self.headers["Authorization"] == "Bearer secret"
-        told = {"items": [pod("a")], "metadata": {"resourceVersion": "7"}}
-        text = json.dumps(told if known else {"message": "who are you?"}).encode()
+        listing = {"items": [pod("a")], "metadata": {"resourceVersion": "7"}}
+        text = json.dumps(listing if known else {"message": "who are you?"}).encode()
         self.send_response(200 if known else 401)
         self.send_header("Content-Length", str(len(text)))
         if self.path.startswith("/api/v1/nodes"):

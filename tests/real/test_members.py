@@ -105,5 +105,5 @@ def test_a_socket_is_found_while_other_files_are_closed(monkeypatch: pytest.Monk
     """Else nobody knows who speaks, and a cut lets it pass."""
     files = Path.iterdir
     monkeypatch.setattr(Path, "iterdir", lambda self: iter([self / "closed", *files(self)]))
-    with socket.socket() as one:
-        assert has_socket(psutil.Process(), os.fstat(one.fileno()).st_ino)
+    with socket.socket() as connection:
+        assert has_socket(psutil.Process(), os.fstat(connection.fileno()).st_ino)

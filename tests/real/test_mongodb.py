@@ -18,8 +18,8 @@ def roles(outcome: Outcome) -> list[str]:
     states = outcome.trace.of("state")
     old = next(event.node for event in states if event.data["role"] in ("leader", "primary"))
     known = {"leader": "primary", "primary": "primary", "secondary": "secondary"}
-    told = [known.get(str(event.data["role"])) for event in states if event.node == old]
-    seen = [role for role, _ in groupby(filter(None, told))]
+    seen_roles = [known.get(str(event.data["role"])) for event in states if event.node == old]
+    seen = [role for role, _ in groupby(filter(None, seen_roles))]
     return seen[seen.index("primary") :]
 
 
@@ -48,6 +48,6 @@ def test_the_model_matches_the_real_server_in_the_cap_comparison(name: str) -> N
         assert more < 10
         assert more > -10 or SYSTEMS[name].store.consistent is None
         assert bool(model["lost updates"]) == bool(real["lost updates"])
-    stale = [one["linearizable"] is False for one in models]
+    stale = [model["linearizable"] is False for model in models]
     assert any(stale) or real["linearizable"] is not False
     assert not any(stale) or not SYSTEMS[name].store.consistent

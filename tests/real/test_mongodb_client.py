@@ -23,8 +23,8 @@ NOT_PRIMARY = {"ok": 0, "code": 10107, "errmsg": "not primary"}
 class FakeMembers:
     """Three fake members; `replies` has the answer of each to commands other than `hello`."""
 
-    def __init__(self, says: Mapping[int, Callable[[], Reply]]) -> None:
-        self.replies = says
+    def __init__(self, replies: Mapping[int, Callable[[], Reply]]) -> None:
+        self.replies = replies
         self.primary = 1
         self.asked: list[tuple[int, str]] = []
 

@@ -58,8 +58,8 @@ def test_postgresql_tools_are_found_through_a_symlink(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("key", ["sync_standby", "quorum_standby"])
 def test_both_of_patronis_names_for_a_synchronous_replica_are_recognized(key: str) -> None:
-    said = {"state": "running", "role": "replica", "replication_state": "streaming", key: True}
-    assert postgres.status_from_patroni(said)["synchronous"]
+    report = {"state": "running", "role": "replica", "replication_state": "streaming", key: True}
+    assert postgres.status_from_patroni(report)["synchronous"]
 
 
 def test_on_macos_haproxy_comes_from_homebrew(
@@ -81,10 +81,10 @@ def test_without_an_installer_the_error_lists_alternatives(
     program_in(no_servers / "bin", "etcd")
     (no_servers / "bin" / "postgres").symlink_to(no_servers / "gone")
     assert install.main() == 1
-    said = capsys.readouterr().err
-    assert "valkey-server and postgres could not be installed: micromamba, mamba" in said
-    assert "sudo apt install" in said
-    assert "Kubernetes could not be installed" in said
+    stderr = capsys.readouterr().err
+    assert "valkey-server and postgres could not be installed: micromamba, mamba" in stderr
+    assert "sudo apt install" in stderr
+    assert "Kubernetes could not be installed" in stderr
     (no_servers / "bin" / "postgres").unlink()
     for name in ("valkey-server", "postgres"):
         program_in(no_servers / "bin", name)

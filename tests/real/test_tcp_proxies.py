@@ -16,7 +16,7 @@ from clusterlab.real.tcp_proxies import TcpProxies
 
 @pytest.fixture
 def proxies() -> Iterator[TcpProxies]:
-    proxies = TcpProxies(Switch(Network(delay_ms=(0, 0))), lambda theirs, ours: "found")
+    proxies = TcpProxies(Switch(Network(delay_ms=(0, 0))), lambda source_port, ours: "found")
     yield proxies
     proxies.close()
 
@@ -26,10 +26,10 @@ def echo() -> Iterator[int]:
     """The port of a server that sends back what it receives."""
     with socket.create_server((HOST, 0)) as server:
 
-        def serve(one: socket.socket) -> None:
-            with one:
-                while data := one.recv(1000):
-                    one.sendall(data)
+        def serve(connection: socket.socket) -> None:
+            with connection:
+                while data := connection.recv(1000):
+                    connection.sendall(data)
 
         def accept() -> None:
             try:
@@ -87,14 +87,14 @@ def test_a_new_connection_hangs_during_a_partition_instead_of_being_refused(
 def test_a_slow_link_delays_one_way_and_keeps_the_order(proxies: TcpProxies, echo: int) -> None:
     proxies.apply(Link("c1", "n1", delay_ms=(100, 150)))
     with socket.create_connection((HOST, proxies.open("n1", echo, "c1"))) as connection:
-        begun = time.monotonic()
+        start_s = time.monotonic()
         for piece in (b"a", b"b", b"c"):
             connection.sendall(piece)
-        heard = b""
-        while len(heard) < 3:
-            heard += connection.recv(10)
-        assert heard == b"abc"
-        assert time.monotonic() - begun >= 0.1
+        received = b""
+        while len(received) < 3:
+            received += connection.recv(10)
+        assert received == b"abc"
+        assert time.monotonic() - start_s >= 0.1
 
 
 def test_the_source_of_a_connection_to_a_shared_proxy_is_identified(

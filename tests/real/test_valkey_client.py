@@ -20,7 +20,7 @@ def server(answers: Mapping[str, bytes]) -> Iterator[tuple[int, list[str]]]:
 
     Yields its port and the words that it has heard.
     """
-    heard: list[str] = []
+    commands: list[str] = []
 
     def serve(listener: socket.socket) -> None:
         while True:
@@ -31,15 +31,15 @@ def server(answers: Mapping[str, bytes]) -> Iterator[tuple[int, list[str]]]:
             with line, line.makefile("rb") as file:
                 while count := file.readline():
                     parts = [file.readline() and file.readline() for _ in range(int(count[1:]))]
-                    heard.append(parts[0].decode().strip())
-                    if not answers.get(heard[-1], OK):
+                    commands.append(parts[0].decode().strip())
+                    if not answers.get(commands[-1], OK):
                         break
-                    line.sendall(answers.get(heard[-1], OK))
+                    line.sendall(answers.get(commands[-1], OK))
 
     with socket.create_server((HOST, 0)) as listener:
         thread = threading.Thread(target=serve, args=(listener,), daemon=True)
         thread.start()
-        yield listener.getsockname()[1], heard
+        yield listener.getsockname()[1], commands
         listener.shutdown(socket.SHUT_RDWR)
         thread.join(5)
 
@@ -50,12 +50,12 @@ def server(answers: Mapping[str, bytes]) -> Iterator[tuple[int, list[str]]]:
     ids=["too few", "gone", "refused"],
 )
 def test_a_write_with_an_unknown_replica_count_has_an_unknown_outcome(answer: bytes) -> None:
-    with server({"WAIT": answer}) as (port, heard):
+    with server({"WAIT": answer}) as (port, commands):
         session = ValkeySession({"m1": port}, {}, 1, "secret")
         with pytest.raises(OSError, match=r".+"):  # not Refused: it may have had an effect
             session.execute(Put("x", 1), 1)
         session.close()
-        assert heard == ["AUTH", "SET", "WAIT"], "on one connection: WAIT speaks of no other"
+        assert commands == ["AUTH", "SET", "WAIT"], "on one connection: WAIT speaks of no other"
 
 
 def test_an_ask_redirect_applies_to_one_request() -> None:

@@ -55,7 +55,7 @@ def test_real_servers_use_the_tiers_in_their_trace() -> None:
     shown = arrangements("auto", ("a", "b", "c"), trace)
     assert shown["layout"] == "tiers"
     assert shown["links"] == [["a", "b"], ["a", "c"]]
-    (places,) = [one["places"] for one in shown["layouts"] if one["name"] == "tiers"]
+    (places,) = [layout["places"] for layout in shown["layouts"] if layout["name"] == "tiers"]
     assert places["a"][0] < min(places["b"][0], places["c"][0])
 
 
@@ -71,15 +71,15 @@ def test_tiers_go_from_left_to_right_as_requests_do() -> None:
     assert links == [["lb", "n1"], ["lb", "n2"], ["lb", "n3"], ["users", "lb"]]
     shards = Simulation(SlotServer.group(3))
     assert arrangements("auto", shards.servers, shards.trace)["links"] == [], "they only answer"
-    alike = Cluster(Raft.group(3), engine="sim")
-    assert arrange("auto", alike.servers, alike.trace) is None
+    uniform = Cluster(Raft.group(3), engine="sim")
+    assert arrange("auto", uniform.servers, uniform.trace) is None
 
 
 def test_a_client_is_placed_in_the_region_that_it_talks_to() -> None:
-    film = Cluster(Raft.group(5), engine="sim")
-    film.add_client(Client("fans", servers=("n1", "n2")))
-    film.add_client(Client("critic", servers=FIVE))
-    laid = arrange(REGIONS, FIVE, film.trace)
+    raft = Cluster(Raft.group(5), engine="sim")
+    raft.add_client(Client("fans", servers=("n1", "n2")))
+    raft.add_client(Client("critic", servers=FIVE))
+    laid = arrange(REGIONS, FIVE, raft.trace)
     assert laid is not None
     assert laid.positions["fans"][0] < 0.5
     assert "critic" not in laid.positions
@@ -114,7 +114,7 @@ def test_an_invalid_layout_gives_a_clear_error(layout: LayoutName, words: str) -
 def test_the_browser_gets_all_layouts_and_starts_with_the_requested_one() -> None:
     given = arrangements(REGIONS, FIVE)
     assert given["layout"] == "regions"
-    assert [one["name"] for one in given["layouts"]] == ["line", "tree", "force", "regions"]
+    assert [layout["name"] for layout in given["layouts"]] == ["line", "tree", "force", "regions"]
     assert arrangements("ring", FIVE)["layout"] == "ring"
 
 

@@ -106,7 +106,7 @@ def test_roles_faults_timers_disks_and_clocks_have_their_marks(
     bodies = screen.page.locator(".cl-body").evaluate_all(
         "all => all.map(b => [b.getAttribute('d'), b.style.fill])"
     )
-    assert len({shape for shape, _ in bodies}) == len({colour for _, colour in bodies}) == 5
+    assert len({shape for shape, _ in bodies}) == len({color for _, color in bodies}) == 5
 
 
 def test_a_live_view_follows_the_clock_and_a_short_delivery_leaves_a_glow(
@@ -206,8 +206,8 @@ def test_the_theme_follows_the_system_or_jupyterlab(show_page: Any) -> None:
     screen.page.emulate_media(color_scheme="dark")
     assert seen() == ("rgb(22, 25, 29)", True)
     screen.page.emulate_media(color_scheme="light")
-    for name, colour in (("--jp-layout-color0", "#111111"), ("--jp-ui-font-color0", "#eeeeee")):
-        screen.js("document.documentElement.style.setProperty(...given)", [name, colour])
+    for name, color in (("--jp-layout-color0", "#111111"), ("--jp-ui-font-color0", "#eeeeee")):
+        screen.js("document.documentElement.style.setProperty(...given)", [name, color])
     assert seen() == ("rgb(17, 17, 17)", True)
 
 
@@ -281,13 +281,13 @@ def compare_causes(screen: Screen, trace: Trace) -> None:
 
 def check_rewinding(screen: Screen, count: int) -> None:
     """Check that each moment looks the same from both sides, although it is made from copies."""
-    looks = (
+    snapshot = (
         "JSON.stringify([[...view.model.nodes.values()].map(n => [{...n}, [...n.timers]]),"
         " [...view.model.flying.keys()], view.model.groups, [...view.model.links]])"
     )
     places = [count // 7 * i for i in range(1, 8)]
-    there = [screen.js(f"(view.show(0, given, false), {looks})", place) for place in places]
-    back = [screen.js(f"(view.show(0, given, false), {looks})", at) for at in places[::-1]]
+    there = [screen.js(f"(view.show(0, given, false), {snapshot})", place) for place in places]
+    back = [screen.js(f"(view.show(0, given, false), {snapshot})", at) for at in places[::-1]]
     assert there == back[::-1]
     assert len(set(there)) == len(there)
 

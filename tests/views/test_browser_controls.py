@@ -237,5 +237,5 @@ def test_two_views_of_a_run_share_a_cursor_until_they_are_closed(show_page: Any)
     frame = screen.js("view.frame")
     screen.wait(200)
     assert screen.js("view.frame") == frame, "no further frame was asked for"
-    told = screen.js("window.clusterlab.channel.sent.filter(m => m.do === 'bye').length")
-    assert told == 2, "the kernel hears of both"
+    goodbyes = screen.js("window.clusterlab.channel.sent.filter(m => m.do === 'bye').length")
+    assert goodbyes == 2, "the kernel hears of both"

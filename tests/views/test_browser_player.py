@@ -60,11 +60,11 @@ def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: A
         "state change": "20 ms: n2 is now: leader · epoch 3 · 2 done.",
         "violation": "There is no later violation.",
     }
-    for over, said in stops.items():
+    for over, expected in stops.items():
         screen.js("view.seek(0)")
         screen.page.get_by_label("Step size").select_option(over)
         screen.button("step").click()
-        assert screen.status == said
+        assert screen.status == expected
 
     screen.node("n2").click()
     keyboard.press("k")
@@ -110,8 +110,10 @@ def test_question_mark_lists_the_shortcuts_and_tab_follows_reading_order(
         ".filter(e => e.getClientRects().length && e.tabIndex >= 0)"
         ".map(e => e.dataset.do ?? e.dataset.node ?? e.type ?? e.tagName.toLowerCase())"
     )
-    places = [order.index(next(one for one in order if one in FIVE))]
-    places += [order.index(one) for one in ("step-back", "play", "step", "seek", "search", "svg")]
+    places = [order.index(next(item for item in order if item in FIVE))]
+    places += [
+        order.index(action) for action in ("step-back", "play", "step", "seek", "search", "svg")
+    ]
     assert places == sorted(places)
 
 
@@ -166,13 +168,13 @@ def test_search_finds_events_and_jumps_between_matches(show_page: Any) -> None:
     }.items():
         box.fill(query)
         assert screen.js("view.search.seqs") == found, query
-    for query, mend in {
+    for query, advice in {
         "kind:delivr": "There is no kind delivr. Try kind:deliver, or one of start, deliver,",
         "knd:deliver": "There is no key knd. Try kind:deliver, or one of kind, node, from,",
         "node:": "Add a value after node:, as in node:n1.",
     }.items():
         box.fill(query)
-        assert screen.js("view.search.problem").startswith(mend)
+        assert screen.js("view.search.problem").startswith(advice)
 
     keyboard, hits = screen.page.keyboard, screen.page.locator(".cl-hits")
     screen.js("view.seek(0)")

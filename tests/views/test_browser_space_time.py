@@ -83,16 +83,16 @@ def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
 def test_a_pending_operation_lasts_while_a_reply_is_still_possible(show_page: Any) -> None:
     """A client hears nothing more of what was broken off, but of each of several at once."""
     builder = TraceBuilder(clients=("c1", "c2"))
-    one, other = Put("x", 1), Put("x", 2)
+    first, other = Put("x", 1), Put("x", 2)
     for client, answer in (("c1", {}), ("c2", {"operation": other})):
-        builder.at(10).add(client, "invoke", operation=one)
+        builder.at(10).add(client, "invoke", operation=first)
         builder.at(500).add(client, "invoke", operation=other)
         builder.at(520).add(client, "return", outcome="ok", value=None, **answer)
     builder.at(9000).add("n1", "note", name="end", data=None)
     screen = show_page(builder.trace)
     assert screen.js("view.model.longestWait()") == ["c2", 8990]
-    builder.add("c2", "return", outcome="ok", value=None, operation=one)
-    builder.add("c2", "invoke", operation=one)
+    builder.add("c2", "return", outcome="ok", value=None, operation=first)
+    builder.add("c2", "invoke", operation=first)
     builder.at(9010).add("c2", "kill", effects=None)
     builder.at(20000).add("n1", "note", name="end", data=None)
     screen = show_page(builder.trace)

@@ -101,10 +101,10 @@ def entries(screen: Screen, node: str) -> list[str]:
     return list(row.evaluate_all("cells => cells.map(c => c.firstChild?.data).filter(Boolean)"))
 
 
-def marked(screen: Screen, what: str) -> set[tuple[str, str]]:
+def marked(screen: Screen, css_class: str) -> set[tuple[str, str]]:
     """The nodes and fields of the cells in the table that have this mark."""
-    cells = screen.page.locator(f".cl-fields td[data-{what}]").evaluate_all(DATA)
-    return {(one["node"], one["field"]) for one in cells}
+    cells = screen.page.locator(f".cl-fields td[data-{css_class}]").evaluate_all(DATA)
+    return {(cell["node"], cell["field"]) for cell in cells}
 
 
 def moment(screen: Screen, trace: Trace, number: int) -> None:
@@ -123,15 +123,15 @@ def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
         expect(cell(screen, node, field)).to_have_text(text)
     expect(screen.page.locator(".cl-fields th[data-health=dead]")).to_contain_text("crashed")
 
-    said = screen.page.locator(".cl-whole")
+    tooltip = screen.page.locator(".cl-whole")
     cell(screen, "a", "name").hover()
-    expect(said).to_contain_text("a.name = 'a:2'; was 'a:1' until event")
+    expect(tooltip).to_contain_text("a.name = 'a:2'; was 'a:1' until event")
     cell(screen, "a", "name").focus()
     screen.page.keyboard.press("ArrowRight")
-    expect(said).to_contain_text("b.name = 'b:3'")
+    expect(tooltip).to_contain_text("b.name = 'b:3'")
     for _ in range(3):
         screen.page.keyboard.press("ArrowDown")
-    expect(said).to_contain_text("b.lines 2: Line(epoch=2, text='b:2')")
+    expect(tooltip).to_contain_text("b.lines 2: Line(epoch=2, text='b:2')")
     expect(screen.page.locator(".cl-scroll [tabindex='0']")).to_have_count(1)
 
     moment(screen, run, 0)
@@ -143,7 +143,7 @@ def test_the_table_has_every_field_follows_the_cursor_and_shows_full_values(
     moment(screen, run, 1)
     expect(cell(screen, "a", "name")).to_have_attribute("data-differs", "")
     cell(screen, "a", "name").hover()
-    expect(said).to_contain_text("differs from 'a:1'")
+    expect(tooltip).to_contain_text("differs from 'a:1'")
     expect(screen.page.locator(".cl-statenote")).to_contain_text("Compared with")
     moment(screen, run, 0)
     expect(cell(screen, "a", "name")).not_to_have_attribute("data-differs", "")
@@ -157,7 +157,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     assert entries(screen, "b") == ["1", "2", "3"]
     row = screen.page.locator('.cl-log tr[data-node="a"]')
     expect(row.locator(".cl-marks")).to_have_text("sealed 1read 1")
-    marks = [one.get("marks") for one in row.locator("td[data-index]").evaluate_all(DATA)]
+    marks = [data.get("marks") for data in row.locator("td[data-index]").evaluate_all(DATA)]
     assert marks == ["12", None, None]
     grounds = row.locator("td[data-index]").evaluate_all(
         "cells => cells.map(cell => cell.style.background)"
@@ -179,7 +179,7 @@ def test_logs_are_rows_of_numbered_cells_that_can_be_compared_and_saved(
     assert marked(screen, "differs") >= {("b", "name"), ("b", "heard")}
     assert "a" not in {node for node, _ in marked(screen, "differs")}
     logs = screen.page.locator(".cl-log td[data-differs]").evaluate_all(DATA)
-    assert [one["index"] for one in logs] == ["1", "2", "3"]
+    assert [log["index"] for log in logs] == ["1", "2", "3"]
     moment(screen, run, 1)
     signs = ET.fromstring(screen.js("view.svgOf('state')")).itertext()
     assert {"●", "≠"} <= set(signs), "those of a log stand at the edges of its cells"
@@ -212,11 +212,11 @@ def test_a_long_log_shows_its_newest_entries_and_values_stay_text(show_state: Op
 
 def answer(screen: Screen, values: FieldHistory) -> list[dict[str, Any]]:
     """Answer the page's requests for values, as the kernel does; returns the requests."""
-    asked = [one for one in screen.sent if one["do"] == "values"]
-    for one in asked:
-        screen.send_to_page(values.answer(one))
+    requests = [request for request in screen.sent if request["do"] == "values"]
+    for request in requests:
+        screen.send_to_page(values.answer(request))
     screen.wait(400)
-    return asked
+    return requests
 
 
 def test_values_are_requested_when_the_panel_opens_and_then_continuously(show_state: Open) -> None:
@@ -224,15 +224,15 @@ def test_values_are_requested_when_the_panel_opens_and_then_continuously(show_st
     values = FieldHistory(cluster.trace)
     screen = show_state(cluster.trace, live=True)
     expect(screen.page.locator(".cl-statenote")).to_have_text("Waiting for the kernel …")
-    (asked,) = answer(screen, values)
-    assert asked["from"] == 0
+    (request,) = answer(screen, values)
+    assert request["from"] == 0
     expect(cell(screen, "a", "name")).to_have_text("'nobody'")
     assert answer(screen, values) == [], "it has them all"
     begin = len(cluster.trace)
     cluster.run(300)
     screen.send_events(cluster.trace.events[begin:], cluster.now_ms)
-    (asked,) = answer(screen, values)
-    assert asked["onwards"]
+    (request,) = answer(screen, values)
+    assert request["onwards"]
     expect(cell(screen, "a", "name")).to_contain_text("'a:2'")
     assert entries(screen, "a") == ["1", "2"]
 

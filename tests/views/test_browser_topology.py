@@ -111,11 +111,11 @@ def test_messages_can_be_selected_by_keyboard_and_their_outcome_is_announced(
     spot.focus()
     screen.wait(50)
     expect(screen.page.locator(".cl-stage .cl-tip")).to_contain_text("Hello(text='hi')")
-    told = []
+    announcements = []
     for _ in range(2):
-        told.append(spot.get_attribute("aria-label"))
+        announcements.append(spot.get_attribute("aria-label"))
         screen.page.keyboard.press("ArrowRight")
-    assert told == [
+    assert announcements == [
         "n1 → n3  (held): Hello(text='hi'), 1 of 2 in flight",
         "n1 → n3  (duplicate): Hello(text='hi'), 2 of 2 in flight",
     ]
@@ -137,7 +137,7 @@ def test_link_fault_labels_are_beside_the_link_and_never_truncated(show_page: An
         stage = screen.page.locator(".cl-stage").bounding_box()
         words = screen.page.locator(".cl-linkwords")
         expect(words).to_have_count(6)
-        boxes = [one.bounding_box() for one in words.all()]
+        boxes = [label.bounding_box() for label in words.all()]
         assert all(stage["x"] <= box["x"] for box in boxes)
         assert all(box["x"] + box["width"] <= stage["x"] + stage["width"] for box in boxes)
         way = screen.js("view.stage.wayOf('shop', 'bank')")

@@ -85,7 +85,7 @@ def trace() -> Trace:
 )
 def test_a_gap_lasts_from_a_request_to_the_next_success(events, gaps) -> None:
     run = written(*events)
-    assert charts.gaps(run) == [charts.Gap(*one) for one in gaps]
+    assert charts.gaps(run) == [charts.Gap(*gap) for gap in gaps]
     assert charts.gaps(run, at_least_ms=50) == [
         charts.Gap(begin, end) for begin, end in gaps if end - begin >= 50
     ]
@@ -309,9 +309,9 @@ def test_each_alert_has_a_row_with_its_firing_periods() -> None:
 
 def test_roles_are_counted_in_a_large_cluster() -> None:
     names = [f"n{number}" for number in range(30)]
-    told = [(0, name, "state", {"role": "calm"}) for name in names]
-    told += [(100 * at, name, "state", {"role": "alarmed"}) for at, name in enumerate(names, 1)]
-    figure = charts.roles(written(*told, (4_000, "n0", "kill", {}), (5_000, "n1", "start", {})))
+    events = [(0, name, "state", {"role": "calm"}) for name in names]
+    events += [(100 * at, name, "state", {"role": "alarmed"}) for at, name in enumerate(names, 1)]
+    figure = charts.roles(written(*events, (4_000, "n0", "kill", {}), (5_000, "n1", "start", {})))
     counts = {line.name: (line.y[0], line.y[-1]) for line in figure.data}
     assert counts == {"calm": (30, 0), "alarmed": (0, 29), charts.DEAD: (0, 1)}
     assert figure.layout.title.subtitle.text == "at the end of the run: 29 alarmed, 1 crashed"
@@ -319,12 +319,12 @@ def test_roles_are_counted_in_a_large_cluster() -> None:
 
 def test_a_trace_that_has_nothing_to_show_says_so() -> None:
     silent = written((0, "n", "start", {}))
-    for chart, mend in {
+    for chart, advice in {
         **dict.fromkeys((charts.operations, charts.availability, charts.outages), "Add a client"),
         charts.alarms: "no measurements",
         charts.roles: "Add a status",
     }.items():
-        with pytest.raises(ScenarioError, match=mend):
+        with pytest.raises(ScenarioError, match=advice):
             chart(silent)
     with pytest.raises(ScenarioError, match="above 0"):
         charts.messages(silent, every_ms=0)

@@ -72,16 +72,16 @@ def test_faults_are_drawn(builder: TraceBuilder) -> None:
     }
     assert words | {"us <img>"} <= set(texts(svg))
     classes = [part.get("class") for part in svg.iter()]
-    assert [classes.count(one) for one in ("wall", "disk", "region", "message")] == [1, 2, 2, 2]
+    assert [classes.count(part) for part in ("wall", "disk", "region", "message")] == [1, 2, 2, 2]
     paths = [part.get("d") or "" for part in svg.iter(f"{SVG}path")]
     assert any(d.startswith("M-10.5") for d in paths), "bars beside the message that is held"
 
 
 def test_a_line_separates_the_sides_of_a_partition() -> None:
-    cut = lay_out(FIVE, (("n1", "n2"), ("n3", "n4", "n5")), WIDTH, HEIGHT)
-    x = {name: cut.positions[name][0] for name in FIVE}
+    partitioned = lay_out(FIVE, (("n1", "n2"), ("n3", "n4", "n5")), WIDTH, HEIGHT)
+    x = {name: partitioned.positions[name][0] for name in FIVE}
     left, right = max(x["n1"], x["n2"]), min(x["n3"], x["n4"], x["n5"])
-    assert all(left < x < right for wall in cut.partition_lines for x, _ in wall)
+    assert all(left < x < right for wall in partitioned.partition_lines for x, _ in wall)
 
 
 ROLES_TOGETHER = """leader follower candidate pre-candidate
@@ -102,8 +102,8 @@ Replicate ReplicateAck Vouch Vouched Claim Granted Deposed Request Reply"""
 def test_roles_and_messages_that_appear_together_look_different() -> None:
     """Roles and types of messages of one cluster each, as the labs show them."""
     for line in ROLES_TOGETHER.splitlines():
-        looks = [role_style(role) for role in line.split()]
-        assert len({look.colour for look in looks}) == len(looks), line
-        assert len({look[2:4] for look in looks}) == len(looks), line
+        styles = [role_style(role) for role in line.split()]
+        assert len({style.colour for style in styles}) == len(styles), line
+        assert len({style[2:4] for style in styles}) == len(styles), line
     for line in TYPES_TOGETHER.splitlines():
         assert len({message_style(name) for name in line.split()}) == len(line.split()), line

@@ -54,13 +54,15 @@ def test_a_view_has_a_text_summary_and_can_be_saved(
 def test_a_recorded_run_is_sent_when_a_view_opens(
     builder: TraceBuilder, opened: Opened, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    heard: list[dict[str, Any]] = []
-    monkeypatch.setattr(ClusterView, "send", lambda _, content, buffers=None: heard.append(content))
+    received: list[dict[str, Any]] = []
+    monkeypatch.setattr(
+        ClusterView, "send", lambda _, content, buffers=None: received.append(content)
+    )
     view = opened(show(builder.trace))
     for name in ("v1", "v2"):
         view._handle_custom_msg({"do": "ready", "view": name}, [])
     view._handle_custom_msg({"do": "kill", "node": "n1"}, [])
-    assert [(m["type"], m["to"], m["live"]) for m in heard] == [
+    assert [(m["type"], m["to"], m["live"]) for m in received] == [
         ("past", "v1", False),
         ("past", "v2", False),
     ]
@@ -149,6 +151,8 @@ def test_the_initial_state_includes_the_widget_id(
     opened(show(builder.trace))
     for other in (QuestionWidget("00/try-three-dead"), Stopwatch()):
         other.close()
-    begun = [one for one in created if "_widget" in one["data"]["state"]]
-    assert len(begun) == 3
-    assert all(one["data"]["state"]["_widget"] == one["comm_id"] for one in begun)
+    widgets = [opened_comm for opened_comm in created if "_widget" in opened_comm["data"]["state"]]
+    assert len(widgets) == 3
+    assert all(
+        opened_comm["data"]["state"]["_widget"] == opened_comm["comm_id"] for opened_comm in widgets
+    )

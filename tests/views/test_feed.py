@@ -84,8 +84,8 @@ def test_the_time_is_sent_when_there_are_no_events(
 ) -> None:
     feed.open("v1")
     fake.time_ms = 10.0
-    (told, *_) = recorder.wait("records")
-    assert (told["records"], told["now_ms"]) == ("[]", 10.0)
+    (batch, *_) = recorder.wait("records")
+    assert (batch["records"], batch["now_ms"]) == ("[]", 10.0)
 
 
 def test_the_feed_stops_when_the_last_view_closes_or_times_out_and_can_restart(

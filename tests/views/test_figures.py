@@ -25,7 +25,7 @@ def static(trace):
 
 
 def static_texts(trace):
-    return [one.text for one in static(trace).iterfind(".//{*}text")]
+    return [element.text for element in static(trace).iterfind(".//{*}text")]
 
 
 @pytest.mark.parametrize(
@@ -81,9 +81,9 @@ def boxes(screen, selector):
 @pytest.mark.browser
 def test_logs_line_up_and_follow_the_player(show_page):
     screen = show_page(scenes.raft(), reduced_motion="reduce")
-    cells = [one for one in boxes(screen, ".cl-is-solid, .cl-is-outline") if one["text"] == "2z=5"]
+    cells = [box for box in boxes(screen, ".cl-is-solid, .cl-is-outline") if box["text"] == "2z=5"]
     assert len(cells) == 3
-    assert max(one["left"] for one in cells) - min(one["left"] for one in cells) <= 1
+    assert max(cell["left"] for cell in cells) - min(cell["left"] for cell in cells) <= 1
     assert len(boxes(screen, ".cl-is-overwritten[data-of]")) == 1
     assert "log: 7 entries, 6 committed" in screen.node("n2").get_attribute("aria-label")
     screen.js("view.seek(0)")
@@ -95,9 +95,9 @@ def test_logs_line_up_and_follow_the_player(show_page):
 def test_a_partition_runs_between_the_rows_and_divergence_is_marked(show_page):
     screen = show_page(scenes.cap())
     wall = screen.page.locator(".cl-bricks").bounding_box()["y"]
-    above = {one["node"] for one in boxes(screen, ".cl-is-solid") if one["top"] < wall}
+    above = {box["node"] for box in boxes(screen, ".cl-is-solid") if box["top"] < wall}
     assert above == {"n1", "n2", "n3"}
-    assert {one["node"] for one in boxes(screen, ".cl-is-alert")} == {"n4", "n5"}
+    assert {box["node"] for box in boxes(screen, ".cl-is-alert")} == {"n4", "n5"}
 
 
 @pytest.mark.browser
@@ -109,7 +109,7 @@ def test_a_primary_has_a_crown_and_an_api_server_has_none(show_page):
 @pytest.mark.browser
 def test_markup_in_a_figure_stays_text(show_page):
     screen = show_page(Simulation([Hostile("a"), Hostile("b")]).trace)
-    assert MARKUP in [one["text"] for one in boxes(screen, ".cl-is-solid")]
+    assert MARKUP in [box["text"] for box in boxes(screen, ".cl-is-solid")]
     assert screen.page.locator(".cl-stage b").count() == 0
 
 

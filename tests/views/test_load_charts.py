@@ -34,10 +34,10 @@ def test_two_runs_are_on_the_same_axes(runs: dict[str, Trace]) -> None:
     assert second > 85
     latency = charts.latency(runs)
     assert {line.name for line in latency.data} == {
-        f"{run}: {what}" for run in runs for what in ("median", "p95", "p99")
+        f"{run}: {percentile}" for run in runs for percentile in ("median", "p95", "p99")
     }
-    said = charts.latency_distribution(runs, threshold_ms=1).summary
-    assert said.count("100% took longer than 1 ms") == 2
+    summary = charts.latency_distribution(runs, threshold_ms=1).summary
+    assert summary.count("100% took longer than 1 ms") == 2
     turns, least = charts.latency_distribution(runs).data
     assert max(turns.x) > 3 * max(least.x)
     assert turns.y[0] == 1
@@ -61,9 +61,9 @@ def test_a_run_without_responses_is_described_in_the_summary(runs: dict[str, Tra
         for chart in (charts.latency, charts.latency_distribution):
             assert "no responses" in chart(sim.trace).summary
     both = {"fails": sim.trace, **runs}
-    colours = {line.name: line.line.color for line in charts.latency(both).data}
+    colors = {line.name: line.line.color for line in charts.latency(both).data}
     for line in charts.latency_distribution(both).data:
-        assert line.line.color == colours[f"{line.name}: p99"]
+        assert line.line.color == colors[f"{line.name}: p99"]
 
 
 def test_shares_and_queues_are_reported_by_server(runs: dict[str, Trace]) -> None:

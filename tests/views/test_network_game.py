@@ -94,7 +94,7 @@ def test_a_goal_can_depend_on_messages_or_hold_from_the_start():
     game = payment(lambda state: not state.messages)
     game.drop("shop", "bank")
     assert game.reached
-    assert payment(always("Never", lambda world: False)).reached
+    assert payment(always("Never", lambda state: False)).reached
 
 
 def test_setup_prepares_the_starting_position():

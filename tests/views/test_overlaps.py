@@ -25,15 +25,15 @@ REGIONS = {"west": ["n1", "n2"], "east": ["n3", "n4"]}
 SITES = {"east": ["n1", "n2"], "west": ["n3", "n4"], "north": ["n5"]}
 
 
-def run(nodes: list[Node], *clients: Node, cut: tuple[str, ...] = (), ms: float = 700) -> Any:
-    """The trace of a cluster; after half of the time, the nodes in `cut` are separated."""
+def run(nodes: list[Node], *clients: Node, isolated: tuple[str, ...] = (), ms: float = 700) -> Any:
+    """The trace of a cluster; after half of the time, the nodes in `isolated` are separated."""
     cluster = Cluster(nodes, engine="sim", network=Network(delay_ms=(10, 30)))
     for client in clients:
         cluster.add_client(client)
     cluster.run(ms)
-    if cut:
+    if isolated:
         everybody = (*cluster.servers, *(name for name in cluster.clients if name != "free"))
-        cluster.partition(list(cut), [name for name in everybody if name not in cut])
+        cluster.partition(list(isolated), [name for name in everybody if name not in isolated])
         cluster.run(ms)
     return cluster.trace
 
@@ -46,11 +46,15 @@ def views() -> Iterator[tuple[str, Any, LayoutName]]:
     """The name, the trace and the layout of each picture, one after the other."""
     five = ("n1", "n2", "n3", "n4", "n5")
     yield "a ring", run(Raft.group(5), office("writer", *five)), "auto"
-    yield "a ring that is cut", run(Raft.group(5), office("free", *five), cut=five[:2]), "auto"
+    yield "a ring that is cut", run(Raft.group(5), office("free", *five), isolated=five[:2]), "auto"
     yield "three regions", run(MultiPaxos.group(5), office("shop", *five)), SITES
     for nodes in (PrimaryBackup.pair(), Witnessed.with_witness()):
         offices = office("west", "n1"), office("east", "n2")
-        yield f"{len(nodes)} nodes that are cut", run(nodes, *offices, cut=("n1", "west")), "auto"
+        yield (
+            f"{len(nodes)} nodes that are cut",
+            run(nodes, *offices, isolated=("n1", "west")),
+            "auto",
+        )
     managed = Asynchronous.group(3, lag_ms=20, manager_options={"failure_timeout_ms": 300})
     yield "a manager", run(managed, office("shop", *five[:3])), "auto"
     balanced = behind_balancer(servers=5, service_ms=(20, 60))
@@ -59,7 +63,7 @@ def views() -> Iterator[tuple[str, Any, LayoutName]]:
     yield "fifty", run(Swim.group(50), ms=300), "auto"
     likes = {"workload": lambda _: Add(1), "every_ms": 30}
     fans = [Client(name, servers=tuple(near), **likes) for name, near in REGIONS.items()]
-    yield "two regions", run(GrowOnlyCounter.group(4), *fans, cut=("n1", "n2")), REGIONS
+    yield "two regions", run(GrowOnlyCounter.group(4), *fans, isolated=("n1", "n2")), REGIONS
 
 
 def test_nothing_overlaps_a_label(show_page: Any) -> None:

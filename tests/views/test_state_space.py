@@ -27,11 +27,11 @@ class Lamp(Node):
         self.colour = m.operation.to
 
 
-def lamps(*colours: str, forbidden: str = "") -> Report:
+def lamps(*colors: str, forbidden: str = "") -> Report:
     def allowed(state: GlobalState) -> bool:
         return all(node.colour != forbidden for node in state.nodes)
 
-    wishes = [(name, Turn(colour)) for colour in colours for name in ("a", "b")]
+    wishes = [(name, Turn(color)) for color in colors for name in ("a", "b")]
     property_ = always("no such colour", allowed)
     return explore([Lamp("a"), Lamp("b")], properties=property_, invoke=wishes, keep_graph=True)
 

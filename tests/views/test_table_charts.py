@@ -59,11 +59,14 @@ def test_points_are_at_their_values_and_neighbors_share_a_label():
     chart = charts.scatter(STORES, "write, ms", "served, %", "is")
     points = {
         name: (x, y)
-        for one in chart.data
-        for name, x, y in zip(one.text, one.x, one.y, strict=True)
+        for series in chart.data
+        for name, x, y in zip(series.text, series.x, series.y, strict=True)
     }
     assert points == {"etcd": (20, 0), "raft": (21, 2), "crdt": (10, 100)}
-    assert {one.text for one in chart.layout.annotations} == {"○ crdt", "○ raft<br>■ etcd"}
+    assert {annotation.text for annotation in chart.layout.annotations} == {
+        "○ crdt",
+        "○ raft<br>■ etcd",
+    }
     assert "crdt at (10, 100)" in chart.summary
 
 
@@ -71,7 +74,9 @@ def test_an_outlier_does_not_crowd_the_other_points():
     rows = {name: {"x": x, "y": 90} for name, x in (("a", 10), ("b", 20), ("far", 900))}
     chart = charts.scatter(Table(rows), "x", "y")
     assert chart.layout.xaxis.type == "log"
-    assert [one.x for one in chart.layout.annotations] == pytest.approx([1.301, 2.954], abs=0.01)
+    assert [annotation.x for annotation in chart.layout.annotations] == pytest.approx(
+        [1.301, 2.954], abs=0.01
+    )
     begin, end = chart.layout.xaxis.range
     assert begin < 1
     assert end > 2.954

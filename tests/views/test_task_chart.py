@@ -77,9 +77,10 @@ def test_a_task_shared_by_several_workers_counts_once() -> None:
     cluster = Simulation(batch_cluster(4))
     cluster.add_client(Submitter("users", jobs=((0, Job(1, 4, 200)), (0, Job(2, 3, 300)))))
     cluster.run(1_000)
-    says = charts.tasks(cluster.trace).summary
+    summary = charts.tasks(cluster.trace).summary
     assert (
-        "2 tasks completed by 4 workers together; the last to finish was task 2, which took" in says
+        "2 tasks completed by 4 workers together; the last to finish was task 2, which took"
+        in summary
     )
 
 

@@ -48,8 +48,8 @@ def log_trace(*contents: tuple[Any, ...]) -> Trace:
 def folded(window: dict[str, Any], until: int) -> dict[str, dict[str, Any]]:
     """The fields of all nodes before `until`, as a browser computes them from a window."""
     nodes: dict[str, dict[str, Any]] = {}
-    told = json.loads(json.dumps([*window["base"], *window["changes"]]))
-    for seq, node, fields, _, _ in told:
+    decoded = json.loads(json.dumps([*window["base"], *window["changes"]]))
+    for seq, node, fields, _, _ in decoded:
         for name, value in fields.items() if seq < until else ():
             old = nodes.setdefault(node, {}).get(name)
             if value is None:
@@ -92,9 +92,9 @@ def test_a_growing_log_sends_only_new_cells() -> None:
     trace = log_trace((Item(1),), (Item(1), Item(2)), (Item(1), Item(3), Item(3)))
     trace.append(0, "b", "note", {"name": "of what stays the same", "data": None})
     changes = FieldHistory(trace).window(0, 99)["changes"]
-    told = [change.fields["pages"] for change in changes[1:]]
-    news = [(one["keep"], [cell[0] for cell in one["cells"]]) for one in told]
-    assert news == [(0, [1]), (1, [2]), (1, [3, 3])]
+    updates = [change.fields["pages"] for change in changes[1:]]
+    new_cells = [(update["keep"], [cell[0] for cell in update["cells"]]) for update in updates]
+    assert new_cells == [(0, [1]), (1, [2]), (1, [3, 3])]
     assert [change.marks for change in changes] == [{"pages": {"read": n}} for n in range(4)]
 
 
@@ -112,14 +112,14 @@ def test_every_window_gives_the_same_values(run: Trace) -> None:
 
 
 def test_a_crashed_node_shows_only_its_disk(run: Trace) -> None:
-    (death,) = run.of("kill")
+    (crash,) = run.of("kill")
     (change,) = [
         c for c in FieldHistory(run).window(0, len(run), None)["changes"] if c.state == "dead"
     ]
-    assert (change.seq, change.node) == (death.seq, death.node)
-    gone = {name for name, value in change.fields.items() if value is None}
-    assert "commit_index" in gone
-    assert "log" not in gone
+    assert (change.seq, change.node) == (crash.seq, crash.node)
+    cleared = {name for name, value in change.fields.items() if value is None}
+    assert "commit_index" in cleared
+    assert "log" not in cleared
     kinds = FieldHistory(run).window(0, 1)["kinds"]
     assert (kinds["log"], kinds["commit_index"]) == ("disk", "memory")
 

@@ -79,16 +79,16 @@ def test_other_labs_and_stray_copies_are_left_alone(project, monkeypatch):
 def test_an_outdated_copy_is_reported(project, monkeypatch, capsys):
     monkeypatch.setattr(os, "execve", lambda *_: None)  # do not replace this process by JupyterLab
 
-    def told(*options):
+    def notice(*options):
         main(["lab", "09", *options])
         return " ".join(capsys.readouterr().out.split())
 
-    assert "another version" not in told()
+    assert "another version" not in notice()
     (project / "my-labs" / "09_split" / "09_split.ipynb").write_text("my own work")
-    assert "another version" not in told()
+    assert "another version" not in notice()
     (project / "labs" / "09_split" / "09_split.ipynb").write_text("a new lab")
-    assert "unchanged: 09_split. Run `clusterlab lab 09 --fresh`" in told()
-    assert "another version" not in told("--fresh")
+    assert "unchanged: 09_split. Run `clusterlab lab 09 --fresh`" in notice()
+    assert "another version" not in notice("--fresh")
     copy = project / "my-labs" / "09_split" / "09_split.ipynb"
     (copy.parent / my_labs.DIGEST_FILE).unlink()  # as of before versions were written down
     assert not my_labs.outdated_notice(copy)
@@ -115,14 +115,14 @@ def test_a_full_disk_leaves_no_partial_copy_and_loses_nothing(project, monkeypat
 
 
 @pytest.mark.parametrize(
-    ("name", "sentence"),
+    ("name", "message"),
     [
         ("77", "No lab starts with '77'. Choose one of 00_start_here, 01_how, 09_split"),
         ("", "Several labs start with ''"),
     ],
 )
-def test_an_unknown_or_ambiguous_lab_name_gives_a_clear_error(project, name, sentence):
-    with pytest.raises(ScenarioError, match=sentence):
+def test_an_unknown_or_ambiguous_lab_name_gives_a_clear_error(project, name, message):
+    with pytest.raises(ScenarioError, match=message):
         my_labs.copy_lab(name)
 
 
@@ -144,11 +144,11 @@ def test_two_labs_can_be_opened_concurrently(project):
         opened[address.rpartition("/")[2]] = copy.stem
     assert len(opened) == 2
     files = (project / "my-labs" / my_labs.JUPYTER_WORKSPACES).iterdir()
-    begun = {
-        one["metadata"]["id"]: str(one["data"])
-        for one in map(json.loads, map(Path.read_text, files))
+    layouts = {
+        layout["metadata"]["id"]: str(layout["data"])
+        for layout in map(json.loads, map(Path.read_text, files))
     }
-    assert all(stem in begun[name] for name, stem in opened.items())
+    assert all(stem in layouts[name] for name, stem in opened.items())
 
 
 def test_jupyterlab_fetches_no_news_and_keeps_its_other_configuration(monkeypatch):
@@ -211,13 +211,13 @@ def test_a_read_only_installation_puts_copies_in_the_home_folder(
 
 def test_an_installed_package_puts_copies_in_the_current_folder(project, monkeypatch):
     (project / "labs").rename(project / "clusterlab" / "labs")
-    mine = project / "mine"
-    mine.mkdir()
-    monkeypatch.chdir(mine)
+    own_folder = project / "mine"
+    own_folder.mkdir()
+    monkeypatch.chdir(own_folder)
     copy = my_labs.copy_lab("00")
-    assert copy == mine / "my-labs" / "00_start_here" / "00_start_here.ipynb"
+    assert copy == own_folder / "my-labs" / "00_start_here" / "00_start_here.ipynb"
     monkeypatch.chdir(copy.parent)
-    assert my_labs.copy_lab("01").parents[1] == mine / "my-labs"
+    assert my_labs.copy_lab("01").parents[1] == own_folder / "my-labs"
 
 
 def test_a_copy_gets_its_figures_and_keeps_those_that_the_learner_changed(project):
@@ -225,11 +225,11 @@ def test_a_copy_gets_its_figures_and_keeps_those_that_the_learner_changed(projec
     figure.parent.mkdir()
     figure.write_text("original")
     (project / "labs" / "glossary.md").write_text("terms")
-    mine = my_labs.copy_lab("00").parent / "figures" / "a.svg"
-    assert (mine.parents[2] / "glossary.md").read_text() == "terms"
-    mine.write_text("changed")
+    own_figure = my_labs.copy_lab("00").parent / "figures" / "a.svg"
+    assert (own_figure.parents[2] / "glossary.md").read_text() == "terms"
+    own_figure.write_text("changed")
     my_labs.copy_lab("00")
-    assert mine.read_text() == "changed"
+    assert own_figure.read_text() == "changed"
     my_labs.copy_lab("00", fresh=True)
-    assert mine.read_text() == "original"
-    assert {file.read_text() for file in mine.parent.iterdir()} == {"original", "changed"}
+    assert own_figure.read_text() == "original"
+    assert {file.read_text() for file in own_figure.parent.iterdir()} == {"original", "changed"}

@@ -78,7 +78,7 @@ def test_unsaved_records_are_written_once_the_file_is_writable_again(file):
     progress.add_record("passed", "14/acceptor")
     file.rmdir()
     progress.add_record("passed", "14/slots")
-    assert [one["name"] for one in progress.parse_records(file.read_text())] == [
+    assert [record["name"] for record in progress.parse_records(file.read_text())] == [
         "14/acceptor",
         "14/slots",
     ]

@@ -150,9 +150,9 @@ def test_the_command_prints_the_verdict_and_saves_the_diagram(tmp_path, capsys, 
 )
 def test_the_suggested_initial_value_explains_the_reads(tmp_path, transactions, option, remaining):
     text = json.dumps(concurrent(*transactions))
-    sentence = check(tmp_path, text).message
-    assert f"add --initial {option}." in sentence
-    assert ("still violates" in sentence) == bool(remaining)
+    message = check(tmp_path, text).message
+    assert f"add --initial {option}." in message
+    assert ("still violates" in message) == bool(remaining)
     violation = check(tmp_path, text, initial=shlex.split(option)[0]).violation
     assert (violation and violation.name) == remaining
     assert "add initial=" in check_isolation(concurrent(*transactions)).notes[-1]

@@ -22,11 +22,11 @@ class Replica(Node):
 
     def on_invoke(self, src, m):
         self.count += 1
-        mine = f"{self.id}-{self.count}"
-        call = Txn((("r", m.operation.read, None), ("append", self.id, mine)))
+        element = f"{self.id}-{self.count}"
+        call = Txn((("r", m.operation.read, None), ("append", self.id, element)))
         self.send(WORLD, Invoked(call))
         seen = self.lists if m.operation.read == self.id else ()
-        self.lists += (mine,)
+        self.lists += (element,)
         self.send(WORLD, Returned("ok", (("r", m.operation.read, seen), call.ops[1])))
 
 

@@ -50,7 +50,7 @@ class EditsReads(StoredBroadcast):
 
 class LosesElement(EditsReads):
     def edit(self, messages):
-        return {"messages": [one for one in messages if one != 3]}
+        return {"messages": [message for message in messages if message != 3]}
 
 
 class FirstNodeLosesElement(LosesElement):

@@ -83,8 +83,10 @@ class SparseLog(LocalLog):
         return {"offset": entry[0]}
 
     def on_poll(self, body):
-        asked = body["offsets"].items()
-        return {"msgs": {k: [e for e in self.logs.get(k, ()) if e[0] >= at][:3] for k, at in asked}}
+        requested = body["offsets"].items()
+        return {
+            "msgs": {k: [e for e in self.logs.get(k, ()) if e[0] >= at][:3] for k, at in requested}
+        }
 
 
 class GossipedCommits(StoredLog, Gossiper):
