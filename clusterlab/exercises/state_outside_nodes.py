@@ -6,6 +6,7 @@ Such state is shared by all nodes and survives every crash, which makes the chec
 import dis
 import types
 from collections.abc import Iterator
+from functools import cache
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases
@@ -44,13 +45,17 @@ def _variables(answer: type[Any]) -> Iterator[tuple[str, Any]]:
                 yield name, value
 
 
+@cache
+def _global_names(code: types.CodeType) -> list[str]:
+    instructions = dis.get_instructions(code)
+    return [op.argval for op in instructions if op.opname in ("LOAD_GLOBAL", "STORE_GLOBAL")]
+
+
 def _globals_of(function: types.FunctionType) -> Iterator[tuple[str, Any]]:
     """Yield the global and closure variables that a function reads or writes."""
-    for op in dis.get_instructions(function):
-        if op.opname in ("LOAD_GLOBAL", "STORE_GLOBAL") and op.argval in function.__globals__:
-            value = function.__globals__[op.argval]
-            if isinstance(value, STATE_TYPES):
-                yield op.argval, value
+    for name in _global_names(function.__code__):
+        if name in function.__globals__ and isinstance(function.__globals__[name], STATE_TYPES):
+            yield name, function.__globals__[name]
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=False):
         # Python 3.14 compiles annotations to a function that refers to the class's namespace.
         if name != "__classdict__" and isinstance(cell.cell_contents, STATE_TYPES):

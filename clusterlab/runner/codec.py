@@ -228,9 +228,7 @@ class Codec:
         self._vocabulary = _LoadedNames() if is_sandbox else None
         self._known_classes: dict[ClassInfo, type] = {}
         self._to_json = json.JSONEncoder(check_circular=False, separators=(",", ":")).encode
-        self._from_json = json.JSONDecoder(
-            object_hook=self._decode, parse_constant=_parse_infinity
-        ).decode
+        self._decoder = json.JSONDecoder(object_hook=self._decode, parse_constant=_parse_infinity)
         self._mutable_count = 0  # a value is immutable if encoding it doesn't increase this
         self.reset()
 
@@ -258,7 +256,7 @@ class Codec:
         """Return the value that the other end encoded. Malformed text can raise any Exception."""
         if self._is_stateless:
             self.reset()
-        return self._from_json(text)
+        return self._decoder.raw_decode(text)[0]
 
     def _add_value(self, value: Any) -> None:
         self._references[id(value)] = {"#": len(self._values)}
@@ -271,26 +269,32 @@ class Codec:
         return number
 
     def _encode_all(self, values: Iterable[Any]) -> list[Any]:
-        reference = self._references.get
-        return [
-            value if type(value) in SCALARS else reference(id(value)) or self._encode(value)
-            for value in values
-        ]
+        # Most of a call's time is spent here, so lists and references need no further call.
+        items = []
+        for value in values:
+            kind = type(value)
+            if kind in SCALARS:
+                items.append(value)
+            elif kind is list:
+                self._mutable_count += 1
+                items.append(self._encode_all(value) if value else value)
+            else:
+                items.append(self._references.get(id(value)) or self._encode(value))
+        return items
 
     def _encode(self, value: Any) -> Any:
         kind = type(value)
-        if kind is list:
-            self._mutable_count += 1
-            return self._encode_all(value) if value else value
         mutable_count, tag = self._mutable_count, kind.__name__
-        if _COLLECTIONS.get(tag) is kind:
+        if isinstance(value, Message):
+            tag, items, is_mutable = "object", self._encode_object(value), False
+        elif _COLLECTIONS.get(tag) is kind:
             is_sorted = self._is_stateless and kind in _SETS
             items = self._encode_all(sorted(value, key=sort_key) if is_sorted else value)
             is_mutable = kind not in _IMMUTABLE
         elif _MAPPINGS.get(tag) is kind:
             items = self._encode_all(chain.from_iterable(value.items()))
             is_mutable = kind not in _IMMUTABLE
-        elif isinstance(value, Message) or _has_only_fields(value):
+        elif _has_only_fields(value):
             tag, items = "object", self._encode_object(value)
             is_mutable = SHAPES[kind].is_mutable
         else:
@@ -329,7 +333,7 @@ class Codec:
             missing = [value.default_factory()] if value.default_factory else []
             return {"defaultdict": self._encode_all((missing, dict(value)))}
         if kind in PLAIN_TYPES:
-            return self._encode(copy_value(value))
+            return self._encode_all((copy_value(value),))[0]
         if kind is Encoded:
             return {"encoded": value.text}
         origins: Origins = {}

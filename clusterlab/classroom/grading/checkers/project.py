@@ -1,5 +1,6 @@
 """Runs tests of the term project on a student's code, which stays in a sandbox."""
 
+import gc
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import asdict
@@ -7,6 +8,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
+from clusterlab.classroom.grading.remote.project_host import GC_ALLOCATIONS
 from clusterlab.classroom.grading.remote.project_proxy import CPU_S, ProjectSandbox, SandboxedCode
 from clusterlab.classroom.grading.remote.spot_check import SpotCheck
 from clusterlab.project.evaluation import run_test
@@ -83,6 +85,7 @@ def check_stage(request: Mapping[str, Any], report: Callable[[Any], None]) -> di
     """Return the verdict on one stage. This limits the process, so only a worker calls it."""
     # With this limit, running out of memory fails one test instead of the whole stage.
     set_kernel_limits(Limits(MEMORY_MIB, 2 * CPU_S))
+    gc.set_threshold(GC_ALLOCATIONS)
     results = run_stage(request, report)
     passed = all(result["points"] for result in results)
     return {"passed": passed, "sentence": "", "covered": [], "results": results}

@@ -90,4 +90,4 @@ class RemoteEnv(Env):
 
 def list_effects(outbox: Iterable[Sequence[Any]]) -> list[list[Any]]:
     """Return each effect in a node's outbox as the name of its kind, followed by its parts."""
-    return [[kind.__name__, *parts] for kind, *parts in outbox]
+    return [[effect[0].__name__, *effect[1:]] for effect in outbox]

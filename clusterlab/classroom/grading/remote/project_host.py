@@ -6,6 +6,8 @@ It keeps each running node, sees one event at a time, and never sees a seed.
 import builtins
 import gc
 from collections.abc import Mapping, Sequence
+from itertools import compress, count, starmap
+from operator import is_not
 from pathlib import Path
 from typing import Any
 
@@ -78,6 +80,7 @@ class _RunningNode:
             names = (*self._names, *(CLIENT_FIELDS if isinstance(node, ProjectClient) else ()))
             vars(node).update(zip(names, values, strict=True))
         self.values = [self._copy(vars(node)[name]) for name in self._names]
+        self._compared: list[tuple[Any, Any]] = []
         self._read_status = status_reader(type(node), record=True)
         self._status: Mapping[str, Any] | None = None
         self._replica: ReplicaSnapshot | None = None
@@ -87,23 +90,23 @@ class _RunningNode:
 
     def changes(self, saved: Mapping[str, Any]) -> list[list[Any]]:
         """Return the position and the `_difference` of each field that has changed."""
-        changes, fields, durable = [], vars(self.node), len(self._durable)
-        for position, name in enumerate(self._names):
-            old, new = self.values[position], fields[name]
-            if new is old:
-                continue
-            # For volatile fields, `values.equal` would take most of the time of a step.
-            if name in saved if position < durable else new != old or type(new) is not type(old):
+        current, changes = [*map(vars(self.node).__getitem__, self._names)], []
+        self._compared = []
+        for position in compress(count(), map(is_not, current, self.values)):
+            old, new = self.values[position], current[position]
+            if position < len(self._durable):
+                has_changed = self._names[position] in saved
+            else:  # `values.equal` would take most of the time of a step
+                has_changed = new != old or type(new) is not type(old)
+                self._compared.append((new, old))
+            if has_changed:
                 changes.append([position, *_difference(old, new)])
                 self.values[position] = self._copy(new)
         return changes
 
     def is_unchanged(self) -> bool:
         """After `changes` found nothing, check for subtler changes, such as the order of a dict."""
-        fields = vars(self.node)
-        values = [fields[name] for name in self._names[len(self._durable) :]]
-        old_values = self.values[len(self._durable) :]
-        return not self.node._held_timers and all(map(is_unchanged, values, old_values))
+        return not self.node._held_timers and all(starmap(is_unchanged, self._compared))
 
     def replica(self) -> list[Any] | None:
         """Return the node's replica state, [] if it has none, or None if it hasn't changed."""
@@ -191,7 +194,7 @@ class ProjectHost(Host):
         impure_calls.clear()
         outbox = handle_event(node, src, m, env)
         changes = running.changes(outbox.pop(0)[1] if outbox and outbox[0][0] is Save else {})
-        effects = list_effects((Note,) if effect[0] is Note else effect for effect in outbox)
+        effects = list_effects([(Note,) if effect[0] is Note else effect for effect in outbox])
         is_accepted = vars(node).pop("_is_accepted", False)
         if changes or restore is not None or isinstance(node, ProjectClient):
             replica = running.replica() if has_replica_state(node) else None

@@ -39,11 +39,14 @@ _TOOLS = "clusterlab.protocols.calls"
 
 def imported_names(files: Mapping[str, str]) -> list[str]:
     """Return the dotted names that the files import. This doesn't run the files."""
-    names = set()
-    for text in files.values():
-        with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
-            names |= set(_imports(ast.parse(text)))
-    return sorted(names)
+    return sorted({name for text in files.values() for name in _imports_in(text)})
+
+
+@functools.cache  # each stage starts at least two sandboxes
+def _imports_in(text: str) -> set[str]:
+    with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
+        return set(_imports(ast.parse(text)))
+    return set()
 
 
 def _imports(tree: ast.AST) -> Iterator[str]:
