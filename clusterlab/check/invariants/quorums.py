@@ -11,7 +11,7 @@ The properties read these attributes and notes:
 | field `versions` | maps each key on a replica to its versions, each with a `value` |
 | method `survivors(versions)` | the versions that aren't superseded; a read returns these |
 | fields `n`, `r`, `w` | a coordinator's replication factor and read and write quorum sizes |
-| method `homes(key)` | the replicas responsible for the key |
+| method `preference_list(key)` | the replicas responsible for the key |
 | notes `invoke`, `return` | client requests and responses; each value is written only once |
 """
 
@@ -19,7 +19,7 @@ from collections.abc import Iterable
 from itertools import combinations, pairwise
 from typing import Any
 
-from clusterlab.check.global_state import GlobalState, NodeView
+from clusterlab.check.global_state import GlobalState, NodeView, read_field
 from clusterlab.check.invariants.clients import HISTORY, history, linearizable, no_write_lost
 from clusterlab.check.preconditions import HAS_SUCCESSFUL_OPERATION
 from clusterlab.check.properties import PredicateResult, Property, always, eventually
@@ -27,7 +27,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.spec import KeyValue
 from clusterlab.histories.staleness import check_staleness
 
-STORE_FIELDS = ("versions", "homes", "survivors")
+STORE_FIELDS = ("versions", "preference_list", "homes", "survivors")
 
 
 @always("Regularity", ghost=HISTORY, reads=(), preconditions=(HAS_SUCCESSFUL_OPERATION,))
@@ -43,6 +43,16 @@ ATOMICITY = linearizable(KeyValue(), "Atomicity")
 Overlapping quorums are not enough to guarantee this. A read must also write back the value that it
 returns.
 """
+
+
+def _servers(state: GlobalState) -> tuple[NodeView, ...]:
+    # `homes` is the old name of `preference_list`. No alias covers a class that isn't ours.
+    return state.having("versions", "preference_list") or state.having("versions", "homes")
+
+
+def _preference_list(server: NodeView, key: Any) -> Any:
+    return (read_field(server, "preference_list", None) or server.homes)(key)
+
 
 # --- replicas ----------------------------------------------------------------------------------
 
@@ -73,15 +83,15 @@ def values_of(server: NodeView, replica_versions: Iterable[tuple[Any, ...]]) -> 
 @aliases(world="state")
 def read_quorum_values(state: GlobalState) -> list[dict[str, list[Any]]]:
     """For each read quorum of each key, the values that a read would return."""
-    servers = {server.id: server for server in state.having("versions", "homes")}
+    servers = {server.id: server for server in _servers(state)}
     if not servers:
         return []
     reader = next(iter(servers.values()))
     keys = sorted({key for server in servers.values() for key in server.versions})
     return [
-        {key: values_of(reader, (servers[home].versions.get(key, ()) for home in homes))}
+        {key: values_of(reader, (servers[name].versions.get(key, ()) for name in replicas))}
         for key in keys
-        for homes in combinations(reader.preference_list(key), reader.r)
+        for replicas in combinations(_preference_list(reader, key), reader.r)
     ]
 
 
@@ -119,10 +129,10 @@ def VECTORS_DIFFER(state: GlobalState) -> PredicateResult:
 @eventually("ReplicasConverge")
 def REPLICAS_CONVERGE(state: GlobalState) -> PredicateResult:
     """After the faults stop and anti-entropy has run, all replicas of a key are equal."""
-    servers = state.having("versions", "homes")
+    servers = _servers(state)
     for key in sorted({key for server in servers for key in server.versions}):
-        homes = [server for server in servers if server.id in server.preference_list(key)]
-        for a, b in pairwise(homes):
+        replicas = [server for server in servers if server.id in _preference_list(server, key)]
+        for a, b in pairwise(replicas):
             if a.versions.get(key) != b.versions.get(key):
                 return (
                     f"the replicas of {key!r} differ: {a.id} has {a.versions.get(key)}, but "

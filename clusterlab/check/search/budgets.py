@@ -16,7 +16,14 @@ Timers: TypeAlias = "int | Mapping[str, int] | None"
 """One limit for all timers, a limit per timer class, or None for no limit."""
 
 
-@aliases(left="remaining", cut="partition", with_cut="with_partition")
+@aliases(
+    left="remaining",
+    cut="partition",
+    with_cut="with_partition",
+    cuts="partitions",
+    used_up="exhausted",
+    free="is_exempt",
+)
 class Budgets:
     """Tracks the remaining budgets and the current partition. Unlisted kinds are unlimited.
 

@@ -63,7 +63,7 @@ def rename_nodes(value: Any, names: Mapping[str, str]) -> Any:
     return rebuild(value, lambda part: rename_nodes(part, names))
 
 
-@aliases(ways="non_identity", checked="checked_ghost")
+@aliases(ways="non_identity", checked="checked_ghost", places="new_indexes")
 class NodePermutations:
     """All permutations of the nodes within each group; the first is the identity."""
 

@@ -59,6 +59,11 @@ class ReplayResult(NamedTuple):
     bits="simplify_corruption",
     plain="simplify_steps",
     in_order="reorder_by_node",
+    how="shrink_log",
+    begin="start",
+    fault="violation_key",
+    of="original_steps",
+    name="property_name",
 )
 class Shrinker:
     """A failing list of steps, and the stages that shorten it."""

@@ -226,7 +226,7 @@ class _ScriptEnv(Env):
         return options[self.choices_made[-1]]
 
 
-@aliases(do="try_step", on_the_way="undelivered_between")
+@aliases(do="try_step", on_the_way="undelivered_between", done="executed", flying="undelivered")
 class StepReplayer(MonitoredSimulation):
     """A simulation in which only the given steps happen."""
 
