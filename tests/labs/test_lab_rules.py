@@ -7,6 +7,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from clusterlab._authoring import glossary
+from clusterlab.experiments.catalogue import known
 from clusterlab.notebook.questions import find_question
 from tests.labs.notebooks import NAMES, ROOT, path_of
 
@@ -39,6 +40,12 @@ def test_every_figure_is_shown_with_alt_text_and_has_a_dark_theme(name):
     assert all(len(alt.split()) >= 8 for alt, _ in shown)
     for file in files:
         assert "prefers-color-scheme: dark" in "".join(ET.parse(file).getroot().itertext())
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_every_experiment_that_the_text_names_exists(name):
+    named = set(re.findall(r"clusterlab run ([a-z][\w-]*)", text_of(name, "markdown")))
+    assert named <= set(known())
 
 
 @pytest.mark.parametrize("name", NAMES)

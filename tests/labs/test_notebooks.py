@@ -47,7 +47,7 @@ def observe(name, run, _observe=clusterlab.observe):
 
 def run_experiment(name, _run=clusterlab.run_experiment, **options):
     outcome = _run(name, **options)
-    assert outcome.ok or options.keys() - {"engine", "say"}, f"{name}: {outcome.failures()}"
+    assert outcome.ok or options.keys() - {"engine", "quiet"}, f"{name}: {outcome.failures()}"
     return outcome
 
 mock.patch.multiple(clusterlab, observe=observe, run_experiment=run_experiment).start()
