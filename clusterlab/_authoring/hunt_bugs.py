@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 
 from clusterlab._authoring.mutation import mutants
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.properties import always
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.files.content import Code
@@ -177,7 +178,7 @@ def behavior(buggy: Protocol) -> Behavior | None:
     return None
 
 
-def _states(buggy: Protocol, model: dict[str, Any], steps: int) -> frozenset[Hashable] | None:
+def _states(buggy: Protocol, model: ModelFactory, steps: int) -> frozenset[Hashable] | None:
     """The states within some steps, or None if a handler fails before the guarantee does."""
     seen: set[Hashable] = set()
 

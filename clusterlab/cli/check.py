@@ -214,7 +214,7 @@ def _shrink(
     show(f"\nShrinking seed {failure.seed}:")
     try:
         # Without a timed search, `clusterlab debug` arrives at the same step numbers.
-        counterexample = shrink_run(model, failure, say=show, search_s=0)
+        counterexample = shrink_run(model, failure, on_progress=show, search_s=0)
     except ScenarioError as error:
         show(str(error))
         return

@@ -222,10 +222,9 @@ FROM_REFERENCE = _Default.FROM_REFERENCE
 
 def _with_expected_fifth(*args: Any, **kwargs: Any) -> Arguments:
     """The fifth argument used to be `expected`. Today it is `explanation`, which is a string."""
-    if len(args) > 4 and (not isinstance(args[4], str) or "because" in kwargs):
-        return args[:4], dict(
-            zip(("expected", "because", "begins"), args[4:], strict=False), **kwargs
-        )
+    if len(args) > 4 and (not isinstance(args[4], str) or "explanation" in kwargs):
+        names = ("expected", "explanation", "initial_state")
+        return args[:4], dict(zip(names, args[4:], strict=False), **kwargs)
     return args, kwargs
 
 

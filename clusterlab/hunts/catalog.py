@@ -25,7 +25,7 @@ class Bug(NamedTuple):
 
     protocol: str
     model: int
-    """The position in `MODELS` of the first model in which the bug violates the guarantee."""
+    """The position in `BOUNDS` of the first model in which the bug violates the guarantee."""
     steps: int
     """The length of the shortest counterexample in that model."""
     edits: list[Edit]

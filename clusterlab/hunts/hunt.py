@@ -63,14 +63,14 @@ class Hunt(NamedTuple):
                 code += f"\n\n{ast.unparse(statement)}\n".replace(":\n\n    def", ":\n    def")
             elif isinstance(statement, ast.Assign):
                 code += f"{ast.unparse(statement)}\n"
-        models = next(one.value for one in public if isinstance(one, ast.AnnAssign))
-        assert models is not None
+        bounds = next(one.value for one in public if isinstance(one, ast.AnnAssign))
+        assert bounds is not None
         description = ast.get_docstring(tree) or ""
         return Template(_TEMPLATE.read_text(encoding="utf-8")).substitute(
             description=disguise.rename_in_text(description, self.names(), r"(?<=`)\w+(?=`)"),
             hunt_id=hunt_id,
             code=code.rstrip(),
-            models=ast.unparse(models),
+            bounds=ast.unparse(bounds),
             example=Protocol(tree).example,
         )
 

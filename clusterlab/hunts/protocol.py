@@ -1,11 +1,16 @@
 """Loads a hunt's protocol, and runs the model checker and scenarios on it."""
 
 import ast
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.faults import Faults
+from clusterlab.check.model.model import Model, ModelFactory
 from clusterlab.check.properties import PredicateResult, always
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Report
@@ -18,43 +23,57 @@ BUGGY_STATES_MAX = 12_000
 """The limit for a protocol with a bug. Every bug is exposed within this many states."""
 GUARANTEE = "Guarantee"
 
-_RESTARTS = [
-    move for node in NODES for move in (Move("kill", node), Move("restart", node, disk="keep"))
-]
-PROGRESS_MODELS: dict[str, dict[str, Any]] = {
-    "while n3 is down": {
-        "timers": 2, "crashes": 1, "crashing": ["n3"], "restarts": "never",
-        "after": [Move("kill", "n3")],
-    },
-    "after every server has restarted": {
-        "timers": 2, "crashes": 1, "crashing": NODES, "after": _RESTARTS,
-        "prune": lambda state: len(state.up) < len(NODES),
-    },
-}  # fmt: skip
-"""Models that reject a fix that is safe only because it gives up after a crash."""
-
 
 def cluster(server: type[Any]) -> list[Node]:
     """Three nodes of a class."""
     return [server(name, peers=tuple(peer for peer in NODES if peer != name)) for name in NODES]
 
 
+def _within(bounds: Bounds, server: type[Node]) -> Model:
+    return Model(cluster(server), bounds=bounds)
+
+
+def _while_n3_is_down(server: type[Node]) -> Model:
+    return Model(
+        cluster(server),
+        faults=Faults(crashable=["n3"], restarts="never"),
+        bounds=Bounds(timers=2, crashes=1, after=[Move("kill", "n3")]),
+    )
+
+
+def _after_restarts(server: type[Node]) -> Model:
+    restarts = [
+        move for node in NODES for move in (Move("kill", node), Move("restart", node, disk="keep"))
+    ]
+    bounds = Bounds(
+        timers=2, crashes=1, after=restarts, prune=lambda state: len(state.up) < len(NODES)
+    )
+    return _within(bounds, server)
+
+
+PROGRESS_MODELS: dict[str, ModelFactory] = {
+    "while n3 is down": _while_n3_is_down,
+    "after every server has restarted": _after_restarts,
+}
+"""Models that reject a fix that is safe only because it gives up after a crash."""
+
+
 def search(
     server: type[Node],
     holds: Callable[[GlobalState], PredicateResult],
-    model: Mapping[str, Any],
+    model_for: ModelFactory,
     name: str = GUARANTEE,
-    **options: Any,
+    *,
+    states_max: int = STATES_MAX,
+    depth_max: int | None = None,
+    prune: Callable[[GlobalState], bool] | None = None,
 ) -> Report:
-    """Check an invariant in every state of a bounded model."""
-    options = {
-        "states_max": STATES_MAX,
-        "check_determinism": False,
-        "progress": False,
-        **model,
-        **options,
-    }
-    report = explore(cluster(server), properties=always(name, holds), **options)
+    """Check an invariant in every state of a model. The keywords replace the model's `Bounds`."""
+    model = model_for(server)
+    prune = prune or model.bounds.prune
+    bounds = replace(model.bounds, states_max=states_max, depth_max=depth_max, prune=prune)
+    model = replace(model, properties=(always(name, holds),), bounds=bounds)
+    report = explore(model, check_determinism=False, progress=False)
     if report.interrupted:
         raise KeyboardInterrupt
     return report
@@ -72,7 +91,7 @@ class Protocol:
         names: dict[str, Any] = {"__name__": "__main__"}
         exec(compile(ast.unparse(tree), "<hunt>", "exec"), names)  # noqa: S102
         self.server: type[Node] = names["Server"]
-        self.models: list[dict[str, Any]] = names["MODELS"]
+        self.models: list[ModelFactory] = [partial(_within, bounds) for bounds in names["BOUNDS"]]
         self.example: str = f"nodes {' '.join(NODES)}{names['EXAMPLE']}"
         self.guarantee: Callable[[GlobalState], bool] = names["guarantee"]
         self.outcomes: Callable[[GlobalState], set[str]] = names["outcomes"]

@@ -17,6 +17,7 @@ from clusterlab.fuzz.monitor import MonitoredSimulation, PropertyMonitor
 from clusterlab.histories.verdict import pluralize
 from clusterlab.project.sizes import size_of
 from clusterlab.project.systems import System
+from clusterlab.protocols.client import operations_of
 from clusterlab.sim.host import Host
 
 ELECTION_MS = 3_000
@@ -81,8 +82,8 @@ class Run:
         """The measured value and the limit of each budget."""
         self._calls: dict[NodeId, Call] = {}
         self._loaded: Sequence[NodeId] = ()
-        self._operations: Iterator[Message] = (
-            system.workload(Random(f"workload {seed}")) if system.workload else iter(())
+        self._operations: Iterator[Message] = operations_of(
+            system.workload(Random(f"workload {seed}")) if system.workload else ()
         )
         self.sim.monitor = PropertyMonitor(self.sim, self.properties)
 

@@ -2,15 +2,16 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
 
 from clusterlab.check.explore import explore
 from clusterlab.check.global_state import GlobalState
-from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
+from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import ONE_LEADER_PER_EPOCH
-from clusterlab.check.model.faults import FAULT_PHASE_MS
+from clusterlab.check.model.faults import FAULT_PHASE_MS, Faults
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
@@ -18,14 +19,15 @@ from clusterlab.core.trace import no_garbage_collection
 from clusterlab.fuzz.diagnosis import diagnose, diagnose_counterexample
 from clusterlab.fuzz.guided.search import GuidedSeeds
 from clusterlab.fuzz.monitor import ViolationError
+from clusterlab.fuzz.run import runner_for
 from clusterlab.fuzz.shrinker.pipeline import shrink_trace
-from clusterlab.fuzz.trial import Trial, as_model
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.client import OperationDue
 from clusterlab.project.log_probe import REPLICAS_CATCH_UP
 from clusterlab.project.run import OPERATION_MS, ExpectationError, Run
 from clusterlab.project.stage import FuzzTest, ModelTest, ProjectTest, ScriptedTest
 from clusterlab.project.systems import CLIENTS, System
+from clusterlab.protocols.client import operations_of
 from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.diagnosis import Diagnosis, diagnose_stall, diagnose_trace, summary_of
 from clusterlab.replay.replicas import LogDiagrams
@@ -57,7 +59,7 @@ def planned_runs(
     if not isinstance(test, FuzzTest) or len(seeds) == 1:
         yield from ((seed, partial(run_seed, test, system, seed, effort)) for seed in seeds)
         return
-    search = GuidedSeeds([as_model(_trial(system))], len(seeds), seconds=0, first=seeds[0])
+    search = GuidedSeeds([_fuzz_model(system)], len(seeds), seconds=0, first=seeds[0])
     yield from ((seed, partial(_run_fuzzer, system, seed, search)) for seed in search)
 
 
@@ -159,7 +161,7 @@ def _clients(system: System, _servers: tuple[NodeId, ...], seed: int) -> Sequenc
     if system.client is None or system.workload is None:
         return []
     random = Random(f"workload {seed}")
-    operations = system.workload(random)
+    operations = operations_of(system.workload(random))
     clients = []
     for name in CLIENTS:
         count = random.choice((10, 30, 50))
@@ -172,22 +174,23 @@ def _clients(system: System, _servers: tuple[NodeId, ...], seed: int) -> Sequenc
     return clients
 
 
-def _trial(system: System) -> Trial:
+def _fuzz_model(system: System) -> Model:
     liveness = [_ONE_LEADER if system.client is None else _ALL_FINISH]
     if system.client is not None and system.spec is None:
         liveness.append(REPLICAS_CATCH_UP)
-    return Trial(
-        lambda: system.servers,
+    smallest_group = min(map(len, system.groups.values()))
+    return Model(
+        system.servers,
         clients=partial(_clients, system),
         properties=(*system.properties, *liveness),
         spec=system.spec,
-        spare=(min(map(len, system.groups.values())) - 1) // 2,
+        faults=Faults(tolerated_failures=(smallest_group - 1) // 2),
     )
 
 
 def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) -> Outcome:
-    trial = _trial(system)
-    run = trial.run(seed)
+    model = _fuzz_model(system)
+    run = runner_for(model).run(seed)
     if search is not None:
         search.record_result(run.without_trace())
     if run.undecided:
@@ -195,7 +198,7 @@ def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) ->
     if run.violation is None:
         return Outcome(operations=run.operations["ok"])
     name, explanation, _ = run.violation
-    explain = partial(diagnose, trial, run, steps_max=SHRINK_STEPS_MAX)
+    explain = partial(diagnose, model, run, steps_max=SHRINK_STEPS_MAX)
     return Outcome(_first_sentence(name, explanation), explain)
 
 
@@ -208,17 +211,16 @@ _HAS_LEADER = sometimes(
 
 
 def _check_model(test: ModelTest, system: System, states_max: int) -> Outcome:
-    invoked = {name for name, _ in test.bounds.get("invoke", ())}
-    report = explore(
-        [*system.servers, *(client for client in system.clients() if client.id in invoked)],
-        properties=[*system.properties, linearizable(system.spec) if system.spec else _HAS_LEADER],
-        ticks=0,
-        states_max=states_max,
-        progress=False,
-        check_determinism=False,
-        allow_vacuous=True,
-        **test.bounds,
+    invoked = {name for name, _ in test.invoke}
+    model = Model(
+        system.servers,
+        clients=[client for client in system.clients() if client.id in invoked],
+        invoke=test.invoke,
+        properties=system.properties if system.spec else (*system.properties, _HAS_LEADER),
+        spec=system.spec,
+        bounds=replace(test.bounds, ticks=0, states_max=states_max),
     )
+    report = explore(model, progress=False, check_determinism=False, allow_vacuous=True)
     if report.verdict == "violated":
         assert report.trace is not None
         failure = _first_sentence(report.property or "", report.explanation)

@@ -1,10 +1,12 @@
 """Stages and their three kinds of tests: scripted scenarios, fuzzing and model checking."""
 
 import inspect
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
+from clusterlab.check.model.bounds import Bounds
+from clusterlab.check.model.model import Invocation
 from clusterlab.core.network import Network
 from clusterlab.project.run import Run
 from clusterlab.project.systems import Builder
@@ -47,8 +49,9 @@ class FuzzTest(ProjectTest):
 class ModelTest(ProjectTest):
     """A bounded model check."""
 
-    bounds: Mapping[str, Any]
-    """Arguments for `explore`."""
+    bounds: Bounds
+    invoke: tuple[Invocation, ...]
+    """The operations. Only the clients that have one take part."""
 
 
 @dataclass
@@ -120,7 +123,9 @@ class Stage:
         )
         self.tests.append(test)
 
-    def model_checked(self, description: str, **bounds: Any) -> None:
+    def model_checked(
+        self, description: str, bounds: Bounds, *, invoke: tuple[Invocation, ...] = ()
+    ) -> None:
         """Add a bounded model check."""
         test = ModelTest(
             stage=self.number,
@@ -129,5 +134,6 @@ class Stage:
             system=self.system,
             points=1,
             bounds=bounds,
+            invoke=invoke,
         )
         self.tests.append(test)

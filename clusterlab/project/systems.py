@@ -1,8 +1,8 @@
 """The clusters that the tests build from the learner's classes, with their workloads."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from itertools import count
 from random import Random
 from typing import TypeAlias
@@ -15,13 +15,11 @@ from clusterlab.project.client import ProjectClient
 from clusterlab.project.code import Code, ContractError
 from clusterlab.project.log_probe import SAME_COMMANDS, Submitter, probed
 from clusterlab.project.operations import SHARDS, Append, MoveShard, Store, Submit, Transaction
+from clusterlab.protocols.client import Workload
 
 CLIENTS = ("c1", "c2", "c3")
 ONE_KEY_PER_SHARD = "fabcde"
 """The key at position `s` belongs to shard `s`."""
-
-Workload: TypeAlias = Callable[[Random], Iterator[Message]]
-"""Generates an endless stream of operations, which all clients of a run share."""
 
 
 @dataclass(frozen=True)
@@ -32,7 +30,8 @@ class System:
     groups: dict[str, tuple[NodeId, ...]] = field(default_factory=dict)
     """The first members of each replication group. A lone group is named ""."""
     client: Callable[..., ProjectClient] | None = None
-    workload: Workload | None = None
+    workload: Callable[[Random], Workload] | None = None
+    """Creates the workload of a run, whose operations are shared out among all its clients."""
     final_operations: tuple[Message, ...] = ()
     """Operations that run after the faults have stopped, to reveal any damage."""
     properties: tuple[Property, ...] = ()
@@ -56,31 +55,39 @@ def _operation(random: Random, key: str, number: int) -> Get | Put | Append:
     return random.choices((Get(key), Put(key, value), Append(key, value)), (4, 2, 4))[0]
 
 
-def _reads_and_writes(random: Random, keys: str = "ab") -> Iterator[Message]:
-    return (_operation(random, random.choice(keys), number) for number in count(1))
+# These workloads draw an operation when it is first needed, and remember it.
 
 
-def _commands(_: Random) -> Iterator[Message]:
-    return (Submit(f"x{number}") for number in count(1))
+def _reads_and_writes(random: Random) -> Workload:
+    return cache(lambda serial: _operation(random, random.choice("ab"), serial))
+
+
+def _commands(_: Random) -> Workload:
+    return lambda serial: Submit(f"x{serial}")
 
 
 def _sharded_workload(
     random: Random, groups: tuple[str, ...], moves: float, transactions: float
-) -> Iterator[Message]:
+) -> Workload:
     """Generate operations on a few keys, so that operations and moves often conflict."""
-    shards = random.sample(range(SHARDS), 3)
-    keys = [ONE_KEY_PER_SHARD[shard] for shard in shards]
-    if transactions:
-        keys.append(chr(ord(keys[0]) + SHARDS))  # a second key in the same shard
+    shards: list[int] = []
     numbers = count(1)
-    while True:
+
+    @cache
+    def operation(_serial: int) -> Message:
+        if not shards:
+            shards.extend(random.sample(range(SHARDS), 3))
+        keys = [ONE_KEY_PER_SHARD[shard] for shard in shards]
+        if transactions:
+            keys.append(chr(ord(keys[0]) + SHARDS))  # a second key in the same shard
         if random.random() < moves:
-            yield MoveShard(random.choice(shards), random.choice(groups))
-        elif random.random() < transactions:
+            return MoveShard(random.choice(shards), random.choice(groups))
+        if random.random() < transactions:
             touched = random.choices(keys, k=random.randint(2, 4))
-            yield Transaction(tuple(_operation(random, key, next(numbers)) for key in touched))
-        else:
-            yield _operation(random, random.choice(keys), next(numbers))
+            return Transaction(tuple(_operation(random, key, next(numbers)) for key in touched))
+        return _operation(random, random.choice(keys), next(numbers))
+
+    return operation
 
 
 def _check_replica_state(node: Node, *, has_log: bool, group: str | None = None) -> None:

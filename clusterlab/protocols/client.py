@@ -16,8 +16,9 @@ never expire. A client that has lost its disk must therefore restart under a new
 would mistake its new operations for duplicates.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from itertools import count
 from typing import Any, Self, TypeAlias
 
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
@@ -365,6 +366,15 @@ class RoundRobinClient(Client):
 
 # --- Workloads -------------------------------------------------------------------------------
 # Workloads are pure functions of the serial number, so they are the same in every engine and run.
+
+
+def operations_of(workload: Workload) -> Iterator[Message]:
+    """Return a workload's operations in order. A function gives an endless sequence.
+
+    >>> next(operations_of(counting_writes())), list(operations_of((Get("x"),)))
+    (Put(key='x', value='x:1'), [Get(key='x')])
+    """
+    return map(workload, count(1)) if callable(workload) else iter(workload)
 
 
 @dataclass(frozen=True)

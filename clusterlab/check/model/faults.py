@@ -72,7 +72,7 @@ class Faults:
     def __post_init__(self) -> None:
         self._check_counts()
         self._check_crashes()
-        if not isinstance(self.without, Collection) or not all(map(_is_fault, self.without)):
+        if not _are_fault_classes(self.without):
             raise ScenarioError(
                 f"without={self.without!r} is not a tuple of fault classes. Write it like "
                 "`without=(Pause,)`."
@@ -151,5 +151,7 @@ def check_crashable_count(faults: Faults, servers: Sequence[NodeId]) -> None:
         )
 
 
-def _is_fault(kind: object) -> bool:
-    return isinstance(kind, type) and issubclass(kind, Fault)
+def _are_fault_classes(kinds: object) -> bool:
+    return isinstance(kinds, Collection) and all(
+        isinstance(kind, type) and issubclass(kind, Fault) for kind in kinds
+    )

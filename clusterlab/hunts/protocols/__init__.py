@@ -4,7 +4,7 @@ The classes and constants above `EXAMPLE` go into the student's file, and so doe
 docstring, which must state the guarantee. Each module defines:
 
 - `Server`, the class of all three nodes. Timers stand in for client requests.
-- `MODELS`, the arguments of `explore` for each bounded model.
+- `BOUNDS`, the bounds of each model to check.
 - `EXAMPLE`, a run without faults. A planted bug must not change the outcome of this run.
 - `SYNONYMS`, the other names that a student's file may use for each name.
 - `guarantee(state)`, the reference invariant.

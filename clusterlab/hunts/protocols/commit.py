@@ -9,9 +9,8 @@ Guarantee: if any `decision` is "commit", then none is "abort", and the `vote` o
 is "yes".
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 COORDINATOR = "n1"
@@ -95,10 +94,7 @@ class Server(Node):
         self.broadcast(Decide(decision), self.peers)
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 3},
-    {"timers": 2, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=3), Bounds(timers=2, crashes=1)]
 EXAMPLE = """
 fire n1 Timeout
 settle

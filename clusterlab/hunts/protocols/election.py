@@ -7,9 +7,8 @@ to lead its current `term`, or "" if it knows of none.
 Guarantee: servers that have the same `term` and know a `leader` all name the same one.
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 CANDIDATES = ("n1", "n2")
@@ -87,10 +86,7 @@ class Server(Node):
         self.leader = ""
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 3},
-    {"timers": 2, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=3), Bounds(timers=2, crashes=1)]
 EXAMPLE = """
 fire n1 Timeout
 settle

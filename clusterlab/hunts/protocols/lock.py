@@ -7,9 +7,8 @@ client numbers its requests. A client's `stage` is "idle", "waiting" or "holding
 Guarantee: at most one client has the `stage` "holding", and that client is the `holder` of n1.
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile  # noqa: F401 - for mutants
 
 MANAGER = "n1"
@@ -80,10 +79,7 @@ class Server(Node):
             self.send(client, Granted(number))
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 4},
-    {"timers": 3, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=4), Bounds(timers=3, crashes=1)]
 EXAMPLE = """
 fire n2 Tick
 settle

@@ -7,9 +7,8 @@ by node ID. `stage` is "idle", "waiting" or "holding".
 Guarantee: at most one server has the `stage` "holding".
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 USERS = ("n1", "n2")
@@ -69,10 +68,7 @@ class Server(Node):
                 self.stage = "holding"
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 5},
-    {"timers": 3, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=5), Bounds(timers=3, crashes=1)]
 EXAMPLE = """
 fire n1 Tick
 settle

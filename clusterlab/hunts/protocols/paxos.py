@@ -6,9 +6,8 @@ get its own ID chosen. `decided` is the value that a server knows to be chosen, 
 Guarantee: all servers that have a `decided` value have the same one, and it is "n1" or "n2".
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 FIRST_BALLOT = {"n1": 1, "n2": 2}
@@ -91,9 +90,9 @@ class Server(Node):
             self.decided = self.value
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 3, "bound": lambda node: node.ballot <= 3},
-    {"timers": 2, "crashes": 1},
+BOUNDS: list[Bounds] = [
+    Bounds(timers=3, constraint=lambda node: node.ballot <= 3),
+    Bounds(timers=2, crashes=1),
 ]
 EXAMPLE = """
 fire n1 Propose

@@ -8,9 +8,8 @@ Guarantee: every `log` is a prefix of TEXT. A server's `committed` letters are i
 in the `log` of at least two servers.
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 TEXT = "ab"
@@ -82,10 +81,7 @@ class Server(Node):
         self.committed = max(self.committed, min(committed, len(self.log)))
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 2},
-    {"timers": 1, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=2), Bounds(timers=1, crashes=1)]
 EXAMPLE = """
 fire n1 Write
 settle

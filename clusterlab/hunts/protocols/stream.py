@@ -8,9 +8,8 @@ Guarantee: the `output` of n2 is a prefix of TEXT, and has at least as many lett
 of n1.
 """
 
-from typing import Any
-
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 
 TEXT = "abcd"
@@ -70,10 +69,7 @@ class Server(Node):
             self.base += 1
 
 
-MODELS: list[dict[str, Any]] = [
-    {"timers": 3},
-    {"timers": 2, "crashes": 1},
-]
+BOUNDS: list[Bounds] = [Bounds(timers=3), Bounds(timers=2, crashes=1)]
 EXAMPLE = """
 fire n1 Transmit
 settle

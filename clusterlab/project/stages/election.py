@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.faults import Link
 from clusterlab.project import nemeses
 from clusterlab.project.nemeses import UNRELIABLE
@@ -119,7 +120,5 @@ def restarting_voters(run: Run) -> None:
 ELECTION.fuzzed(FIVE, seeds=40)
 ELECTION.model_checked(
     "Three servers, two timeouts and one crash, with messages in any order.",
-    timers=2,
-    crashes=1,
-    network="multiset",
+    Bounds(timers=2, crashes=1, network="multiset"),
 )

@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.faults import Link
 from clusterlab.core.network import Network
 from clusterlab.core.node import NodeId
@@ -188,9 +189,8 @@ def late_duplicates(run: Run) -> None:
 
 REPLICATION.model_checked(
     "Three servers, one timeout and two commands, with messages in any order.",
+    Bounds(timers=1, network="multiset"),
     invoke=(("n1", Submit("x")), ("n1", Submit("y"))),
-    timers=1,
-    network="multiset",
 )
 
 
@@ -377,7 +377,6 @@ def late_catch_up(run: Run) -> None:
 RECOVERY.fuzzed(seeds=60)
 RECOVERY.model_checked(
     "Three servers, two timeouts and two commands, with messages in any order.",
+    Bounds(timers=2, network="multiset"),
     invoke=(("n1", Submit("x")), ("n2", Submit("y"))),
-    timers=2,
-    network="multiset",
 )

@@ -1,5 +1,6 @@
 """The tests of stages 1 and 2: one server, first with a lossy network and then with crashes."""
 
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.core.faults import Kill, Link
 from clusterlab.core.spec import Get, Put
 from clusterlab.project import nemeses
@@ -82,8 +83,8 @@ def memory_budget(run: Run) -> None:
 RETRIES.model_checked(
     "Two clients run three operations, and up to two timers fire. Messages can arrive in any "
     "order, any number of times.",
+    Bounds(timers=2),
     invoke=(("c1", Append("a", "x")), ("c1", Append("a", "y")), ("c2", Put("a", "z"))),
-    timers=2,
 )
 
 
@@ -160,8 +161,6 @@ def disk_budget(run: Run) -> None:
 DURABILITY.model_checked(
     "Two clients run one operation each, up to two timers fire, and the server crashes up to "
     "twice, in every possible order.",
+    Bounds(timers=2, crashes=2),
     invoke=(("c1", Append("a", "x")), ("c2", Append("a", "y"))),
-    timers=2,
-    crashes=2,
-    crashing=("n1",),
 )

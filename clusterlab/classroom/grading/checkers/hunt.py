@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
+from clusterlab.check.model.model import ModelFactory
 from clusterlab.check.properties import PredicateResult, is_satisfied
 from clusterlab.check.search.report import Report
 from clusterlab.classroom.grading.checkers.pool import Request, Verdict
@@ -162,7 +163,7 @@ class _HuntChecker:
                 raise _WrongAnswerError(problem)
         return "keeps the guarantee in every model, and still makes progress"
 
-    def _outcomes(self, server: type[Node], model: dict[str, Any]) -> set[str]:
+    def _outcomes(self, server: type[Node], model: ModelFactory) -> set[str]:
         """Check the guarantee in a model, and return the progress made in all of its runs."""
         seen: set[str] = set()
 
