@@ -20,7 +20,9 @@ pair.submit("c1", Put("x", 2))
 while not any(isinstance(letter.msg, Copy) for letter in pair.pending()[0]):
     pair.step()
 letter = next(letter for letter in pair.pending()[0] if isinstance(letter.msg, Copy))
-print(pair.deliver(letter.src, letter.dst, "Copy").kind, pair.deliver(letter.dst, letter.src, "Copied").kind)
+pair.deliver(letter.src, letter.dst, "Copy")
+pair.deliver(letter.dst, letter.src, "Copied")
+print([event.node for event in pair.trace.of("deliver")][-2:])
 print(sum(isinstance(event.data["msg"], Copy) for event in pair.trace.of("send")))
 
 suspects = sometimes("Suspects", lambda world: any(node.suspected for node in world.nodes))

@@ -16,7 +16,7 @@ class Kiosk(Bully):
 
 class Shouting(Bully):
     patience_ms: int = 220
-    heartbeat_ms: str = "unused"
+    heartbeat_ms: str = "!"
     elections: int = volatile(0)
 
     def elect(self):
@@ -24,7 +24,7 @@ class Shouting(Bully):
         super().elect()
 
     def start_election(self):
-        return 1
+        return len(self.heartbeat_ms)
 
 
 class HeartbeatDue(Timer):
