@@ -8,6 +8,7 @@ from weakref import WeakKeyDictionary
 
 from clusterlab._runtime.background import IN_BROWSER
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Node
 from clusterlab.core.node_support.fields import NEVER_RUNS_ERROR, is_async_or_generator
 from clusterlab.core.trace import Trace
@@ -153,14 +154,15 @@ RETURNS_LATE = (
 
 def unwritten(exercise: Exercise, answer: Answer) -> str:
     """Describe the first missing, empty or wrongly declared method. Return "" if there is none."""
-    for name in exercise.methods:
+    for method in exercise.methods:
+        name = override_name(answer, method)
         params = ", ".join(inspect.signature(getattr(exercise.base, name)).parameters)
         owner = next(cls for cls in answer.__mro__ if name in vars(cls))
         if owner in exercise.base.__mro__:
             return f"{answer.__name__} doesn't define {name} yet. Add `def {name}({params}):`."
         if is_empty(vars(owner)[name]):
             return f"{name} is still empty. Write your code at the marked place in the cell."
-        returns = exercise.return_type(name)
+        returns = exercise.return_type(method)
         if (
             is_async_or_generator(vars(owner)[name]) and "[" not in returns
         ):  # a generator can replace a list

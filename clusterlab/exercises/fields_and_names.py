@@ -17,7 +17,7 @@ from dataclasses import MISSING
 from typing import Any
 
 from clusterlab.core.naming.aliases import aliases_of
-from clusterlab.core.naming.own_names import own_names
+from clusterlab.core.naming.own_names import override_name, own_names
 from clusterlab.core.node import Node
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.exercise import Answer, Exercise, ExerciseTest
@@ -44,8 +44,9 @@ def taken_name(exercise: Exercise, answer: Answer) -> str:
         *aliases_of(base),
         *own_names(answer),
     )
-    for name, old_names in own_names(answer).items():
-        if name in exercise.methods and not any(old in vars(answer) for old in old_names):
+    for name in own_names(answer):
+        is_new = name in exercise.methods and name not in own_names(base)
+        if is_new and override_name(answer, name) == name:
             parameters = ", ".join(inspect.signature(getattr(base, name)).parameters)
             return f"Your `{name}` has the wrong parameters. Write `def {name}({parameters}):`."
     for name, kind in _own_names(base, answer):
@@ -246,7 +247,8 @@ def _steps(exercise: Exercise) -> Iterator[ExerciseTest]:
 
 def _methods(exercise: Exercise, answer: Answer) -> Iterator[tuple[str, Callable[..., Any]]]:
     """Yield the methods that can change a node: its handlers and the learner's methods."""
-    for name in ("on_message", "on_timer", *exercise.methods):
+    written = (override_name(answer, name) for name in exercise.methods)
+    for name in ("on_message", "on_timer", *written):
         if not isinstance(inspect.getattr_static(answer, name), staticmethod | classmethod):
             yield name, getattr(answer, name)
 

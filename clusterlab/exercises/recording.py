@@ -14,6 +14,7 @@ from random import Random
 from typing import Any, NamedTuple, TypeVar
 
 from clusterlab.core.effects import CancelTimer, Effect, Note, Send, SetTimer
+from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, as_effects, restart
 from clusterlab.core.values import copy_value, freeze
 from clusterlab.runner.timeouts import HandlerTimeout, must_terminate
@@ -63,10 +64,11 @@ class Recorder:
         self._answer, self._questions = answer, questions
         self._inside = False
         for name in names:
-            written = getattr(answer, name)
-            static = isinstance(inspect.getattr_static(answer, name), staticmethod | classmethod)
+            key = override_name(answer, name)
+            written = getattr(answer, key)
+            static = isinstance(inspect.getattr_static(answer, key), staticmethod | classmethod)
             recorded = self._static(name, written) if static else self._method(name, written)
-            setattr(answer, name, staticmethod(recorded) if static else recorded)
+            setattr(answer, key, staticmethod(recorded) if static else recorded)
 
     def forget(self) -> None:
         """Delete all recorded calls."""
@@ -203,12 +205,14 @@ def _replay(other: type[Any], call: Call, ignored: Iterable[str] = ()) -> Any:
     """
     try:
         if call.node is None:
-            return _key(getattr(other, call.name)(*map(copy_value, call.arguments)))
+            return _key(
+                getattr(other, override_name(other, call.name))(*map(copy_value, call.arguments))
+            )
         node = call.node.copy()
         object.__setattr__(node, "__class__", other)
         env = Env(call.now_ms) if call.seed is None else Drawn(call.seed, call.now_ms)
         node.__dict__.update(_outbox=[], _env=env)
-        value = getattr(node, call.name)(*map(copy_value, call.arguments))
+        value = getattr(node, override_name(other, call.name))(*map(copy_value, call.arguments))
         node.__dict__.update(dict.fromkeys(ignored))
         return _outcome(node, value, 0)
     except (Exception, HandlerTimeout) as error:  # noqa: BLE001 - an exception is an outcome too

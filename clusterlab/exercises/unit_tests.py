@@ -13,6 +13,7 @@ from clusterlab.core.history import Invoke
 from clusterlab.core.message import Timer
 from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.naming.old_shapes import Arguments, old_arguments
+from clusterlab.core.naming.own_names import override_name
 from clusterlab.core.node import Env, Node, RawEffect, as_effects, restart, step
 from clusterlab.core.values import copy_value
 from clusterlab.exercises.assertions import (
@@ -283,7 +284,8 @@ class MethodTest:
         return f"{self._describe_call(answer)} should {problem}" if problem else ""
 
     def _call(self, node: Any) -> Any:
-        return getattr(node, self.method)(*deepcopy(self.arguments))  # the method may mutate them
+        method = getattr(node, override_name(type(node), self.method))
+        return method(*deepcopy(self.arguments))  # the method may mutate them
 
     def _describe_call(self, answer: Answer) -> str:
         """Describe the initial state and the call, as the start of a failure message."""

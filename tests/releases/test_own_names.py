@@ -10,7 +10,7 @@ import pytest
 from clusterlab.protocols.load import Balancer
 from ray import cloudpickle
 
-from clusterlab import Node, Raft, ReplicaState, Trial, durable, volatile
+from clusterlab import Node, Raft, ReplicaState, Trial, check_exercise, durable, volatile
 from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.core.naming import late_names
 from clusterlab.core.naming.aliases import aliases_of
@@ -287,6 +287,28 @@ def test_a_dataclass_that_extends_one_of_ours_accepts_old_keywords():
     trial = Mine(Raft.group, storm_ms=300)
     assert trial.phases() == (300, [])
     assert read_as_package(trial, "fault_phase_ms") == 300
+
+
+class OldAnswer(Raft):
+    """An answer to 16/append-entries with a helper that has the new name of `take_over`."""
+
+    def has_entry(self, index, term):
+        return index <= self.last_log_index and self.term_at(index) == term
+
+    def merge_entries(self, prev, entries):
+        return [at for at, one in enumerate(entries, prev + 1) if not self.has_entry(at, one.term)]
+
+    def take_over(self, prev, entries):
+        for first in self.merge_entries(prev, entries)[:1]:
+            if first <= self.last_log_index:
+                self.truncate(first - 1)
+            self.store(entries[first - prev - 1 :])
+
+
+@pytest.mark.long
+def test_an_answer_can_have_a_helper_with_the_new_name_of_the_method_that_it_writes():
+    feedback = check_exercise("16/append-entries", OldAnswer)
+    assert feedback.ok, feedback
 
 
 # --- Raft's former layers ---

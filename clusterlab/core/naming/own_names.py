@@ -56,6 +56,12 @@ def own_names(cls: type) -> dict[str, tuple[str, ...]]:
     return names
 
 
+def override_name(cls: type, name: str) -> str:
+    """The name under which a class overrides our method, which differs if it has taken that name."""
+    users = [base for base in cls.__mro__ if not is_built_in(base)]
+    return next((old for old in own_names(cls).get(name, ()) if _owner(users, old)), name)
+
+
 def inherited_key(name: str) -> str:
     """The name under which an inherited field is stored if the subclass has taken its name."""
     return f"built_in_{name.lstrip('_')}"
