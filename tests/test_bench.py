@@ -1,4 +1,4 @@
-"""The benchmark compares like with like, and can tell what it found."""
+"""The benchmarks compare equal work, and report their results correctly."""
 
 import importlib
 import json

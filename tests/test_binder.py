@@ -36,7 +36,7 @@ def test_binder_builds_python_3_12_with_our_pins_and_our_scripts(tmp_path: Path)
     assert 'ENV R2D_ENTRYPOINT="${REPO_DIR}/binder/start"' in text
     # JupyterLab's server and our kernel are one environment, so our pins hold for both.
     assert "ENV KERNEL_PYTHON_PREFIX=${NB_PYTHON_PREFIX}\n" in text
-    # The package comes last: a change of ours does not install Ray anew.
+    # The package comes last, so that changing it doesn't reinstall Ray.
     copied = text.index("COPY --chown=0:0 src/ ${REPO_DIR}/")
     assert text.index("pip install") < copied < text.index("RUN ./binder/postBuild")
 

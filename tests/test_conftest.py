@@ -1,4 +1,4 @@
-"""What the shared fixtures promise: nothing is skipped in CI, and no process is left unseen."""
+"""The shared fixtures: no test is skipped in CI, and no leaked process goes unnoticed."""
 
 import os
 import subprocess

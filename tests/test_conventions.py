@@ -1,4 +1,4 @@
-"""Rules that are not about behaviour: sizes, places, words. Exceptions stand here with a reason."""
+"""Conventions for sizes, locations and wording. Exceptions are listed here with their reasons."""
 
 import ast
 import json
@@ -102,7 +102,7 @@ def test_no_file_contains_a_machine_specific_path() -> None:
     for path in tracked():
         try:
             lines = (ROOT / path).read_text(encoding="utf-8").splitlines()
-        except UnicodeDecodeError:  # a binary file, such as a picture
+        except UnicodeDecodeError:  # a binary file, such as an image
             continue
         found += [f"{path}:{n}" for n, line in enumerate(lines, 1) if MACHINE_PATH.search(line)]
     assert not found, f"They mean nothing elsewhere: {found}"
@@ -111,7 +111,7 @@ def test_no_file_contains_a_machine_specific_path() -> None:
 # ---- words ---------------------------------------------------------------------------------------
 
 VAGUE_SENTENCE = re.compile(r"(?:^|(?<=[.!?] ))[Ww]ho(?:ever)? [^.!?]+(?=[.!]|$)")
-"""A sentence whose subject is "who", and which is no question."""
+"""A sentence that isn't a question but whose subject is "who"."""
 
 
 def texts_of(path: Path, text: str) -> Iterator[str]:

@@ -86,7 +86,7 @@ def test_whitespace_only_lines_separate_paragraphs(
 
 
 def test_files_are_written_atomically(tmp_path: Path) -> None:
-    """A link stays a link, and a device a device; half an emoji is no reason to lose a run."""
+    """Symlinks and devices are kept, and a lone surrogate doesn't prevent saving a run."""
     file, link = tmp_path / "run.jsonl", tmp_path / "link"
     link.symlink_to(file)
     for path in (file, link):

@@ -111,7 +111,7 @@ class MachineFacts:
         can_pause: Whether processes can be stopped and continued with signals.
         browser: A browser that can display JupyterLab, or None if none was found.
         processes: This user's processes.
-        processors: The number of CPUs.
+        cpu_cores: The number of CPUs.
         disk: The folder for Ray's files and the nodes' disks, or "" if there is none.
         read_only: The folders that aren't writable, out of `/tmp`, `/dev/shm` and `home`.
         is_intel_mac: Whether this is a Mac for which Ray has no wheels.

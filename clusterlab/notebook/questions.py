@@ -93,6 +93,7 @@ class QuestionWidget(ResponsiveWidget):
     """Whether an arrow key also chooses the option that it moves to."""
 
     @aliases(asked="prefix")
+    @aliases(asked="prefix")
     def __init__(self, name: str, before: Any = None, prefix: str = "") -> None:
         self.name, self.question = name, find_question(name)
         self._order = option_order(name)

@@ -1,6 +1,6 @@
-"""`make bench`: what clusterlab costs, measured beside its peers in one and the same run.
+"""`make bench`: measure clusterlab and comparable tools in the same run.
 
-A figure alone says more about the machine, and about who else uses it, than about the program.
-So ours and the peer take turns, several times over, and a ratio is that of neighbours in time.
-Importing this starts nothing and needs no peer: what is missing is left out, and told.
+An absolute number says more about the machine and its load than about the program. So clusterlab
+and the other tool run alternately, several times, and each ratio compares adjacent runs. Importing
+this package starts nothing. If a tool is missing, its benchmark is skipped and the report says so.
 """

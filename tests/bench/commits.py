@@ -1,4 +1,4 @@
-"""Live commits: Raft on Ray, beside a bare Ray call and beside pysyncobj."""
+"""Live commits: Raft on Ray, compared with a bare Ray call and with pysyncobj."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ COMPACT = {"batch_delay_ms": 0, "snapshot_entries": 2000}
 
 
 class Case(NamedTuple):
-    """A configuration of our cluster, and that of the peer beside it."""
+    """A configuration of our cluster and of the pysyncobj cluster that it is compared with."""
 
     what: str
     nodes: int
@@ -65,7 +65,7 @@ class CommitStats(NamedTuple):
 
     @property
     def cpu_us(self) -> float:
-        """The processor time for each write: other load disturbs it less than the rate."""
+        """The CPU time per write, which other load affects less than it affects the rate."""
         return self.cpu_s / len(self.latencies_ms) * 1e6
 
     @property

@@ -1,4 +1,4 @@
-"""Clusters that make events at a known rate, for measuring the picture in a notebook."""
+"""Clusters that generate events at a known rate, for measuring the view in a notebook."""
 
 import threading
 import time
@@ -66,7 +66,7 @@ def chatty_cluster(nodes: int, every_ms: int, words: int) -> BaseCluster:
 
 
 class WatchedCluster:
-    """A cluster with its picture, which records how many events there were at which time."""
+    """A cluster and its view. It samples the number of events over time."""
 
     def __init__(self, nodes: int, events_per_s: int) -> None:
         pace = (PACES if nodes == 5 else LARGE_CLUSTER_PACE)[events_per_s]

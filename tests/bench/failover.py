@@ -1,4 +1,4 @@
-"""Benchmark of failover: how fast a killed process dies, and how long writes are not served."""
+"""Failover: how quickly a killed process exits, and how long writes are unavailable."""
 
 import itertools
 import os
@@ -82,7 +82,7 @@ def ours(kills: int) -> list[tuple[float, float]]:
 
 
 def bare_kill_times_ms(kills: int) -> list[float]:
-    """The times (ms) from `ray.kill` to the death of an empty actor."""
+    """The times (ms) from `ray.kill` to the exit of an empty actor."""
     ray = load_ray()
 
     class Empty:

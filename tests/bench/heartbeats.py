@@ -1,4 +1,4 @@
-"""The simulator beside SimPy: five nodes that send heartbeats and acknowledge them."""
+"""The simulator compared with SimPy: five nodes that send and acknowledge heartbeats."""
 
 import random
 from collections.abc import Callable, Generator
@@ -13,7 +13,7 @@ NODES = 5
 EVERY_MS = 50
 LATENCY_MS = (5.0, 15.0)  # what Network() has by default
 SETTLE_MS = 40
-"""Extra time at the end of a run, so that no message is on its way then."""
+"""Extra time at the end of a run, so that no message is still in flight."""
 
 
 class Heartbeat(Message):

@@ -14,7 +14,7 @@ from tests.bench.results import Section
 LIMIT_S = 900
 PIP = ("-m", "pip", "--disable-pip-version-check", "--quiet")
 NO_CACHE_ENVIRONMENT = {"PIP_NO_CACHE_DIR": "1", "BROWSER": "true"}
-"""Environment variables: download everything anew, and open no browser window."""
+"""Environment variables that disable the download caches and the browser window."""
 
 
 def measure(plan: BenchPlan) -> Section:

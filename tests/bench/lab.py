@@ -1,4 +1,4 @@
-"""Benchmark of opening lab 00, until a leader is shown, beside JupyterLab with a bare Ray."""
+"""The time from opening lab 00 until a leader is shown, compared with JupyterLab and bare Ray."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def measure(plan: BenchPlan) -> Section:
 
 
 def first_leader() -> list[float]:
-    """The time (s) of each stage until the picture shows a leader."""
+    """The time (s) of each stage until the view shows a leader."""
     from tests.labs.jupyter import take_copy
 
     with tempfile.TemporaryDirectory() as folder:

@@ -76,12 +76,12 @@ def process_tree(pid: int) -> list[psutil.Process]:
 
 
 def cpu_time_s(pids: Iterable[int]) -> float:
-    """The processor time (user and system, in seconds) that these processes have used."""
+    """The CPU time (user and system, in seconds) that these processes have used."""
     return sum(sum(psutil.Process(pid).cpu_times()[:2]) for pid in pids)
 
 
 def timed(run: Callable[[], T]) -> tuple[T, float]:
-    """Call `run`; returns its result and the processor time that it took (s)."""
+    """Call `run`, and return its result and the CPU time that it took (s)."""
     gc.collect()
     start_s = time.process_time()
     result = run()
@@ -99,7 +99,7 @@ def pss_mib(pid: int) -> float:
 
 
 def exit_time(pid: int) -> Future[float]:
-    """When this process will have died, on the monotonic clock; the system tells, nobody polls."""
+    """A future for the time at which a process exits, on the monotonic clock. It doesn't poll."""
     watched = os.pidfd_open(pid)
 
     def wait() -> float:

@@ -1,4 +1,4 @@
-"""Benchmark of the memory of a live cluster, beside Ray with five empty actors."""
+"""The memory of a live cluster, compared with Ray with five empty actors."""
 
 import os
 import subprocess

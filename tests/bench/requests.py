@@ -1,4 +1,4 @@
-"""The simulator beside SimPy under load: 50 servers behind a balancer with two choices."""
+"""The simulator compared with SimPy under load: 50 servers behind a two-choices balancer."""
 
 from collections.abc import Generator
 from typing import Any
@@ -19,7 +19,7 @@ SETTLE_MS = 2_000
 """Extra time after the last request, for its answer."""
 MANY = 100_000
 LIMIT_S = 5.0
-"""The target for the processor time of MANY requests."""
+"""The target for the CPU time of MANY requests."""
 
 
 def ours(requests: int, *, record: bool, in_history: bool = True) -> RunStats:

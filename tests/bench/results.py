@@ -27,7 +27,7 @@ class Comparison:
 
     @property
     def ratio(self) -> float | None:
-        """Our value divided by the peer's: the median over rounds, since neighbours share noise."""
+        """Our value divided by the peer's, as the median over rounds. Adjacent runs share noise."""
         if not self.peer or not all(self.peer):
             return None
         if len(self.ours) != len(self.peer):

@@ -1,4 +1,4 @@
-"""The model checker beside a naive search, which copies whole nodes."""
+"""The model checker compared with a naive search that copies whole nodes."""
 
 from typing import Any
 

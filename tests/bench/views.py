@@ -1,4 +1,4 @@
-"""Benchmark of pictures in JupyterLab: frame rate, latency, opening, scrubbing and clicks."""
+"""Benchmark of views in JupyterLab: frame rate, latency, opening, scrubbing and clicks."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def measure(plan: BenchPlan) -> Section:
 
 
 def _show(page: Page, code: str) -> None:
-    """Run a cell that shows a picture, and scroll to it."""
+    """Run a cell that shows a view, and scroll to it."""
     from tests.labs.jupyter import add_cell
 
     cell = add_cell(page, code)
@@ -95,8 +95,8 @@ def _measure_live(
 def latencies(frames: Frames, samples: Frames) -> list[float]:
     """The time (ms) from the making of each event to the frame that shows it.
 
-    `frames` tells when each frame was drawn and the newest event in it (-1: none), `samples` how
-    many events there were at a time.
+    `frames` has each frame's time and its newest event (-1 if none). `samples` has the number of
+    events at each time.
     """
     counts = [count for _, count in samples]
     delays = []

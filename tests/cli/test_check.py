@@ -1,4 +1,4 @@
-"""`clusterlab check`: exit codes, sentences, the report, and what is left behind."""
+"""`clusterlab check`: exit codes, error messages, the report, and the files that it saves."""
 
 import json
 import multiprocessing

@@ -1,4 +1,4 @@
-"""The doctor's judgements of machines that are not this one, and that it looks without touching."""
+"""The doctor's results for simulated machines, and its read-only inspection of this one."""
 
 import dataclasses
 import io

@@ -111,8 +111,8 @@ def recorded(
 ) -> list[Operation]:
     """The history of clients that use a correct store, each one operation at a time.
 
-    Written values are all different, or drawn from so many `values`. The share `unknown` of the
-    writes is never answered; half of these happen, some of them late.
+    Written values are unique, or drawn from `values` different ones. The fraction `unknown` of the
+    writes gets no response. Half of those take effect, some of them late.
     """
     random = Random(seed)
     spec = KeyValue()

@@ -1,4 +1,4 @@
-"""`clusterlab judge` with every judge: exit 0, 1 or 2, one sentence each, no traceback."""
+"""`clusterlab check-history` with every check: exit code 0, 1 or 2, a message and no traceback."""
 
 from pathlib import Path
 from typing import Any

@@ -1,4 +1,4 @@
-"""On a cluster that goes on while it is judged, no acknowledged write looks lost."""
+"""If a cluster keeps running during the check, no acknowledged write is reported as lost."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Linearizability: known verdicts, an oracle that tries every order, and what is told."""
+"""Linearizability: known verdicts, an oracle that tries every order, and the explanations."""
 
 import dataclasses
 import re
@@ -135,7 +135,7 @@ def _check_failing_operation(
     history: Sequence[Operation],
     spec: Spec,
 ) -> None:
-    """Check that all operations that returned before the misfit can be ordered."""
+    """Check that all operations that returned before the failing one can be ordered."""
     assert failing is not None
     assert failing.returned_ms is not None
     assert failing not in order
@@ -166,7 +166,7 @@ def test_trace_operations_are_ordered_by_sequence_number() -> None:
 
 
 def test_true_and_1_are_different_values() -> None:
-    """JSON and EDN tell them apart, and so must who judges; a compare-and-set does as well."""
+    """JSON and EDN distinguish them, so the checker must too, also in a compare-and-set."""
     for wrote, read in ((1, True), (1, 1.0), (0, False), ((1,), (True,))):
         write = op("p", Put("x", wrote), 0, 10)
         assert check_linearizability([write, op("q", Get("x"), 20, 30, wrote)], KeyValue())
@@ -175,7 +175,7 @@ def test_true_and_1_are_different_values() -> None:
         assert check_linearizability([write, op("q", swap, 20, 30, False)], KeyValue())
 
 
-# ---- what the verdict tells ----------------------------------------------------------------------
+# ---- explanations --------------------------------------------------------------------------------
 
 
 def test_the_order_shows_which_unknown_operations_took_effect() -> None:

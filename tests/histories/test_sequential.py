@@ -64,7 +64,7 @@ def test_dekker_each_key_is_sequentially_consistent_but_the_whole_is_not() -> No
 
 
 class TwoQueues:
-    """Several named queues as one object, so that they are judged together."""
+    """Several named queues as one object, so that they are checked together."""
 
     def initial(self) -> dict[str, tuple[Any, ...]]:
         return {}

@@ -1,4 +1,4 @@
-"""Histories in the spellings of ordinary users: each is judged as the clean file is."""
+"""Histories as ordinary users write them. Each gets the same verdict as the clean file."""
 
 import gzip
 import json

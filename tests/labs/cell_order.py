@@ -1,12 +1,12 @@
 """Run the cells of labs in a wrong order, and report where that is not handled: `make cell-order`.
 
-Every code cell is run before the two above it, twice, after the first cells were run anew, and
-after a restart of the kernel. Each must work, or say in one sentence what to do; that is then done.
-A cell that works but is silent for ten seconds is reported, too.
+Every code cell is run before the two above it, twice, after the first cells were rerun, and after a
+kernel restart. Each must either work or say what to do, and that advice is then followed. A cell
+that works but prints nothing for ten seconds is reported too.
 
-With `--engine sim`, the default, nobody watches: time passes only where a cell lets it, and an
-experiment that was run once has its outcome at hand. So a wait that is in vain ends at its limit.
-With `--engine live` each lab starts its processes about ten times, which takes some minutes.
+With `--engine sim`, the default, no view is open: time passes only when a cell advances it, and an
+experiment's outcome is cached after its first run. So a wait that can't succeed ends at its limit.
+With `--engine live`, each lab starts its processes about ten times, which takes a few minutes.
 """
 
 import argparse
@@ -65,7 +65,7 @@ def kernel(engine: str, folder: Path) -> Iterator[NotebookClient]:
     """A context with one kernel for all labs, since restarts would take most of the time."""
     limit_s = CELL_LIMIT_S[engine]
     client = client_of(timeout=limit_s, allow_errors=True, interrupt_on_timeout=True)
-    client._update_display_id = lambda *_: None  # ignore updates of pictures in earlier cells
+    client._update_display_id = lambda *_: None  # ignore updates of views in earlier cells
     environment = {**os.environ, **settings(engine), VARIABLE: str(folder / "progress.jsonl")}
     with client.setup_kernel(cwd=str(folder), env=environment):
         if engine == "sim":
@@ -99,7 +99,7 @@ class Learner:
         execute(self._client, nbformat.v4.new_code_cell(RESET_CODE))
 
     def run(self, place: int) -> str | None:
-        """Run a cell; returns its error as one sentence, or None if it worked."""
+        """Run a cell. Return its error message, or None if it succeeded."""
         cell = self.cells[place]
         start_s = time.monotonic()
         outputs = execute(self._client, cell)

@@ -15,7 +15,7 @@ from traitlets import Type
 class FastPollingChannel(AsyncZMQSocketChannel):
     """A channel that looks for the kernel's answer every tenth of a second.
 
-    One that arrives while nbclient sends the state of a widget wakes nobody, and nbclient would
+    One that arrives while nbclient sends the state of a widget goes unnoticed, and nbclient would
     wait until the cell's limit (https://github.com/jupyter/nbclient/issues/312).
     """
 

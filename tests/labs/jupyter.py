@@ -34,9 +34,9 @@ def lab_server(
 ) -> Iterator[tuple[str, subprocess.Popen[str]]]:
     """A context with the server that `clusterlab lab` starts: its address and its process.
 
-    The learner's copies are those in `folder`, and not those of this project. The system chooses
-    the port: Jupyter tells its address before it listens, and two that start at the same moment
-    would tell the same one.
+    The learner's copies are in `folder`, not in this project. The system chooses the port, because
+    Jupyter prints its address before it listens, and two servers that start at the same time would
+    print the same one.
     """
     workspace = folder / "my-labs"
     if not workspace.exists():
@@ -107,7 +107,7 @@ def run_all(page: Page) -> None:
 
 
 def wait_for_leader(page: Page, url: str) -> None:
-    """Open lab 00, run all cells, and wait until the picture shows a leader."""
+    """Open lab 00, run all cells, and wait until the view shows a leader."""
     page.goto(url)
     page.locator(".jp-Notebook").wait_for(timeout=LEADER_LIMIT_MS)
     idle = page.get_by_text("Python 3 (ipykernel) | Idle")

@@ -61,11 +61,11 @@ def wait_for_view(page: Page) -> None:
 
 
 def run_the_lab_and_break_it(page: Page) -> None:
-    """Run all cells, then kill the leader, cut and heal the network in the picture."""
+    """Run all cells, then kill the leader and partition and heal the network in the view."""
     run_all(page)
     page.wait_for_timeout(200)
     scroll_to(page, 0)
-    # The picture is updated while a cell runs.
+    # The view is updated while a cell runs.
     expect(nodes(page)).to_have_count(5)
     expect(nodes(page, role="leader").first).to_be_visible()
     scroll_to(page, 1)
@@ -96,7 +96,7 @@ def run_the_lab_and_break_it(page: Page) -> None:
     panel.locator(f'[data-node="{leader}"]').click()
     expect(nodes(page, health="up")).to_have_count(5)
 
-    # The network is cut with the leader among the two: the three elect their own.
+    # The partition puts the leader in the minority, so the majority elects a new one.
     wait_for_view(page)
     old = nodes(page, role="leader").first.get_attribute("data-node")
     large_view_control(page, '[data-do="partition"][data-side="minority"]').click()

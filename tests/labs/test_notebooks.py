@@ -71,10 +71,11 @@ def run_all(
 ) -> list[Any]:
     """Run a notebook; returns its code cells with their outputs.
 
-    In each `take` the simulator has another seed, and learners act a little later.
+        In each `take` the simulator has another seed, and learners act a little later.
 
-    What an exercise is judged by is the same on every engine, so the judge works on the simulator
-    only. There each question must be answered by its run as it expects, and experiments must pass.
+        Exercises are checked in the same way on every engine, so they are checked only in the
+        simulator.
+    There, each question's run must show the expected answer, and the experiments must pass.
     """
     before = [f"import os; os.environ.update({settings(engine)})"]
     before.append(PASSES_ALL if engine == "live" else f"TAKE = {take}\n{LOOKS_AT_RUNS}")
@@ -82,7 +83,7 @@ def run_all(
     cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
     around = [nbformat.v4.new_code_cell("\n".join(before)), nbformat.v4.new_code_cell(EMPTY)]
     kernel.nb = notebook
-    kernel.reset_execution_trackers()  # ignore updates of an earlier notebook's pictures
+    kernel.reset_execution_trackers()  # ignore updates of an earlier notebook's views
     notebook.cells = [around[0], *cells, around[1]]
     for number, cell in enumerate(notebook.cells):
         kernel.execute_cell(cell, number)
@@ -148,7 +149,7 @@ def test_an_unsolved_lab_runs_and_points_to_the_missing_answers(kernel, name):
     assert not errors_of(cells), "\n\n".join(errors_of(cells))
     for cell in cells:
         if re.search(r"check_exercise\(.*, My", cell.source):
-            # In some exercises code is to be mended, not written.
+            # Some exercises ask the learner to fix code instead of writing it.
             empty = "YOUR CODE HERE" in cell.source
             expected = "is still empty" if empty else ": not passed yet."
             assert expected in shown(cell), shown(cell)

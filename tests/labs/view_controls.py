@@ -1,4 +1,4 @@
-"""Find and operate the controls of a picture in JupyterLab."""
+"""Find and operate the controls of a view in JupyterLab."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def write_lab(folder: Path, code: str) -> Path:
 
 
 def large_view_control(page: Page, selector: str) -> Locator:
-    """A control of the large picture; the small one in the corner has the same controls."""
+    """A control of the full-size view. The docked view has the same controls."""
     return page.locator(f"{LARGE} {selector}")
 
 
@@ -47,14 +47,14 @@ def choose_theme(page: Page, scheme: str) -> None:
 
 
 class ViewControls:
-    """The newest picture in a page, with its controls."""
+    """The newest view in a page, with its controls."""
 
     def __init__(self, page: Page) -> None:
         self.page = page
 
     @classmethod
     def of(cls, page: Page, code: str) -> ViewControls:
-        """Run a cell that shows a picture, and scroll to it."""
+        """Run a cell that shows a view, and scroll to it."""
         shown = add_cell(page, code).locator(".cl-node, .cl-placeholder").first
         shown.wait_for()  # five processes start, perhaps among many
         view = cls(page)
@@ -62,7 +62,7 @@ class ViewControls:
         return view
 
     def scroll_into_view(self) -> None:
-        """Scroll to the picture, since a notebook draws only what is near the window."""
+        """Scroll to the view, since a notebook draws only what is near the window."""
         self.root.scroll_into_view_if_needed()
         self.wait_for("view.width > 0 && view.clock")
 
@@ -102,7 +102,7 @@ class ViewControls:
         return sorted(points, key=lambda name: cmath.phase(points[name] - center))
 
     def isolate_by_line(self, group: Iterable[str]) -> None:
-        """Cut the network with the mouse, between neighbours on the ring and all others."""
+        """Use the mouse to partition some neighbors on the ring from all other nodes."""
         self["[data-tool=cut]"].click()
         self.wait_for("view.stage.moves.size === 0")
         servers = self.ring()

@@ -1,6 +1,6 @@
-"""A walk through a picture: a live cluster, broken by hand, looked back at, and saved.
+"""Use a live cluster's view as a learner would: inject faults, rewind, and save the run.
 
-In the light theme; of the dark one it sees what can differ: colours, and what axe says of them.
+This uses the light theme. In the dark theme, it checks only the colors, with axe.
 """
 
 from ast import literal_eval
@@ -43,14 +43,14 @@ WRITTEN = "view.timeline.records.filter(r => r.kind === 'return' && r.data.outco
 
 
 def walk_through_view(page: Page, folder: Path) -> None:
-    """Show a new cluster at the end of the notebook, and do with its picture what learners do."""
+    """Show a new cluster at the end of the notebook, and use its view as a learner would."""
     view = ViewControls.of(page, START)
     view.wait_for("view.theme && !view.theme.dark")
     watch_a_commit(view)
     kill_the_leader(view)
     sides = partition_by_a_line(view)
     rewind_and_open_event(view)
-    # With a wall, a dead node's history and a chosen event, all colours are in sight.
+    # A partition, a crashed node's history and a selected event make all colors visible.
     assert serious_violations(page, ".clusterlab-view") == []
     choose_theme(page, "dark")
     view.wait_for("view.theme.dark")

@@ -106,7 +106,7 @@ class LabWalkthrough:
         """
         self.pages = 0
         self.shown = 0
-        """The index of the cell with the newest picture of a cluster."""
+        """The index of the cell with the newest view of a cluster."""
 
     def through(self, cells: list[dict[str, Any]]) -> int:
         """Run all cells; returns 1 if one ended in an error."""
@@ -157,7 +157,7 @@ class LabWalkthrough:
         self.cell(self.shown).locator(f"{LARGE}, .cl-placeholder").scroll_into_view_if_needed()
         view = ViewControls(self.page)
         view.scroll_into_view()
-        # Only the middle of a high picture is visible now; while its nodes are not, it is docked.
+        # Only the middle of a tall view is visible now. While its nodes are hidden, it is docked.
         view.root.evaluate("view => view.scrollIntoView()")
         if action == "break":
             inject_faults(view, self.folder)
@@ -226,7 +226,7 @@ def drag_slider(figure: Locator, screenshot: Path) -> None:
 
 
 def inject_faults(view: ViewControls, folder: Path) -> None:
-    """Kill and restart a node, pause one, cut the network and heal it, with the mouse."""
+    """Use the mouse to kill, restart and pause nodes, and to partition and heal the network."""
     view.press("heal")
     first = view.servers(health="up").first.get_attribute("data-node")
     assert first is not None

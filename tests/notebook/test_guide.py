@@ -27,7 +27,7 @@ class Shell:
         self.success, self.info, self.execution_count = True, self, 0
 
     def run(self, source):
-        """Run a cell; returns the guide's sentence if it fails, else None."""
+        """Run a cell. Return the guide's hint if it fails, or else None."""
         self.raw_cell = source
         self.execution_count += 1
         try:

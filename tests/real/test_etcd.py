@@ -1,4 +1,4 @@
-"""A real etcd under the verbs of every cluster."""
+"""A real etcd cluster, used through the interface that all clusters share."""
 
 from collections.abc import Iterator
 

@@ -75,7 +75,7 @@ def test_a_pod_that_ignores_sigterm_is_killed_after_its_grace_period(
 
 def test_a_pod_reports_a_missing_command(make: Callable[..., Pod]) -> None:
     pod = make(command=["no-such-program"])
-    log = pod.folder / "log"  # written anew at each try
+    log = pod.folder / "log"  # written again on each attempt
     wait_for(lambda: pod.restarts and "no-such-program" in log.read_text(), "its second try")
     assert "waiting" in pod.state
     assert not pod.ready

@@ -1,4 +1,4 @@
-"""Speaking to an API server: here a small one that tells what it is told to tell."""
+"""The API client, tested against a small fake API server."""
 
 import json
 import socket

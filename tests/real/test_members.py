@@ -102,7 +102,7 @@ def test_an_unknown_system_gives_a_clear_error() -> None:
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="sockets have no numbers here")
 def test_a_socket_is_found_while_other_files_are_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else nobody knows who speaks, and a cut lets it pass."""
+    """Otherwise the sender is unknown, and its traffic would pass through a partition."""
     files = Path.iterdir
     monkeypatch.setattr(Path, "iterdir", lambda self: iter([self / "closed", *files(self)]))
     with socket.socket() as connection:

@@ -1,4 +1,4 @@
-"""Doors, without any server: bytes pass, wait behind a cut, and are late on a slow link."""
+"""The TCP proxies: they forward bytes, hold them during a partition, and delay them."""
 
 import contextlib
 import socket

@@ -1,4 +1,4 @@
-"""What goes on beside the cells, also where there are no threads."""
+"""Background tasks, including in a browser, which has no threads."""
 
 import asyncio
 import signal

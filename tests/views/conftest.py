@@ -1,4 +1,4 @@
-"""Fixtures for the tests of pictures: handwritten traces, a fake cluster and a browser."""
+"""Fixtures for testing views: handwritten traces, a fake cluster and a browser."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class IdleNode(Node):
 
 
 class FakeCluster(Simulation):
-    """A cluster that stands still: tests write its trace, and it records the faults it gets."""
+    """A cluster that never runs. Tests write its trace, and it records the faults that it gets."""
 
     play = None  # type: ignore[assignment]
 
@@ -126,7 +126,7 @@ def displayed(monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
 
 
 def sample_run() -> TraceBuilder:
-    """A trace with a leader, a dead node, a message on its way and a lost one."""
+    """A trace with a leader, a crashed node, a message in flight and a lost message."""
     builder = TraceBuilder(clients=("c1",))
     for name in FIVE:
         builder.set_state(name, "follower", 1)
@@ -176,7 +176,7 @@ class Screen:
         return self.page.evaluate(f"given => {{ {view} return ({script}); }}", given)
 
     def pixels(self, x: float, y: float, size: int = 1) -> list[int]:
-        """The colours (r, g, b, opacity) of a square of the canvas with the messages."""
+        """The colors (r, g, b, opacity) of a square of the canvas with the messages."""
         canvas = "view.stage.flights.canvas.getContext('2d')"
         return list(self.js(f"[...{canvas}.getImageData(...given).data]", [x, y, size, size]))
 

@@ -30,7 +30,7 @@ def write(cluster, client, server, *pairs, wait_ms=90):
 
 
 def stop_at(cluster):
-    """Make the trace last until now, so that messages in flight are drawn on their way."""
+    """Make the trace last until now, so that messages in flight are drawn mid-route."""
     cluster.trace.append(cluster.now_ms, None, "note", {"name": "end", "data": None})
     return cluster.trace
 
@@ -65,7 +65,7 @@ def raft():
 
 
 def paxos():
-    """Two proposers compete. One value has reached a minority, and the other is on its way."""
+    """Two proposers compete. One value has reached a minority, and the other is in flight."""
     names = ("a1", "a2", "a3", "a4", "a5")
     proposers = [Proposer(name, acceptors=names, retry_ms=2_000) for name in ("p1", "p2")]
     cluster = simulate([*proposers, *(Acceptor(name, learners=("p1", "p2")) for name in names)])

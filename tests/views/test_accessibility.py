@@ -1,4 +1,4 @@
-"""What axe says of the picture: colours, names, roles, in the light and in the dark."""
+"""Accessibility checks with axe: colors, names and roles, in the light and dark themes."""
 
 from typing import Any
 
@@ -32,7 +32,7 @@ def serious_violations(page: Any, within: str | None = None, **options: Any) -> 
 
 
 def in_both_themes(page: Any, within: str | None = None) -> list[str]:
-    """The complaints in the light theme, and those about colours in the dark one."""
+    """All violations in the light theme, and the color violations in the dark theme."""
     found = serious_violations(page, within)
     page.emulate_media(color_scheme="dark")
     page.wait_for_function("document.getElementById('clusterlab').clusterView.theme.dark")
@@ -63,7 +63,7 @@ def test_a_running_cluster_has_no_serious_fault(show_page: Any) -> None:
     page.locator('.cl-node[data-node="n1"]').focus()
     page.keyboard.press("Space")
     assert in_both_themes(page) == []
-    # Keep the picture from taking the kernel for gone, since the check above can take long.
+    # The check above can be slow, so keep the view from concluding that the kernel is gone.
     page.evaluate("window.clusterlab.channel.tell({ type: 'said', text: 'here' })")
     page.evaluate(f"given => {NOTEBOOK}", [900, 900])
     page.locator(".clusterlab-side .cl-node").first.wait_for()

@@ -1,4 +1,4 @@
-"""Where nodes stand: line, tree, regions, force; and the walls between nodes that do not move."""
+"""The line, tree, regions and force layouts, and the partition lines between fixed nodes."""
 
 from math import dist
 
@@ -60,7 +60,7 @@ def test_real_servers_use_the_tiers_in_their_trace() -> None:
 
 
 def test_tiers_go_from_left_to_right_as_requests_do() -> None:
-    """Users, the balancer, its servers; servers that are all alike stand before nobody."""
+    """The tiers are users, the balancer and its servers. Identical servers form no tiers."""
     nodes = behind_balancer(servers=3, service_ms=(20, 60))
     shop = Cluster(nodes, engine="sim")
     shop.add_client(Users("users", to=("lb",)))

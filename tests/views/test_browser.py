@@ -1,4 +1,4 @@
-"""The picture in a real browser, without a kernel or a network; the test holds the clock."""
+"""The view in a real browser, without a kernel or a network. The test controls the clock."""
 
 from typing import Any
 
@@ -225,7 +225,7 @@ def test_with_reduced_motion_nothing_moves(show_page: Any) -> None:
     assert screen.js("view.stage.moves.size") == 0
 
 
-# ---- Python and JavaScript tell the same of a real run -------------------------------------------
+# ---- Python and JavaScript agree on a real run ---------------------------------------------------
 
 
 def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
@@ -243,7 +243,7 @@ def test_the_browser_and_python_agree_on_a_real_run(show_page: Any) -> None:
 
 
 def compare_states(screen: Screen, trace: Trace) -> None:
-    """Compare the nodes, cuts, links and messages where the cursor is."""
+    """Compare the nodes, partitions, links and messages at the cursor."""
     seen = screen.js(
         """(() => { const m = view.model; return {
         nodes: Object.fromEntries([...m.nodes.values()].map(n => [n.name,

@@ -1,4 +1,4 @@
-"""A live picture in a real browser, without a kernel: what it sends, and how it takes answers."""
+"""A live view in a real browser, without a kernel: the commands it sends and replies it handles."""
 
 import re
 from typing import Any
@@ -211,7 +211,7 @@ def test_the_run_stays_visible_after_the_kernel_or_the_cluster_stops(
     assert 0 < screen.js("view.clock.shown") < 40, "it plays from its beginning"
 
 
-# ---- several pictures of a run -------------------------------------------------------------------
+# ---- several views of a run ----------------------------------------------------------------------
 
 
 def test_two_views_of_a_run_share_a_cursor_until_they_are_closed(show_page: Any) -> None:

@@ -35,7 +35,7 @@ def test_a_run_is_played_stepped_and_scrubbed_and_takes_no_commands(show_page: A
     assert screen.js("view.clock.shown") < 30
     screen.js("view.seek(0)")
     screen.js("view.play()")
-    keyboard.press(".")  # no effect, since the picture has no focus yet
+    keyboard.press(".")  # no effect, since the view has no focus yet
     screen.button("step").click()
     screen.wait(50)
     expect(screen.button("play")).to_have_text("Play")
@@ -278,7 +278,7 @@ def test_a_live_run_tracks_causes_and_drops_the_oldest_records(
     assert (total, start) == (wanted, before), "what went is in the new beginning"
 
 
-# ---- narrow pictures -----------------------------------------------------------------------------
+# ---- narrow views --------------------------------------------------------------------------------
 
 
 def test_a_narrow_view_has_no_clipped_or_overlapping_text(show_page: Any) -> None:

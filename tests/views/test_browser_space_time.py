@@ -69,7 +69,7 @@ def test_clicking_an_event_shows_what_it_changed(show_page: Any) -> None:
     screen.js("view.goTo(0)")
     screen.button("go-there").click()
     assert screen.js("view.cursor.atMs") == 20
-    for seq in (got + 1, got + 2):  # what the step made tells the same changes
+    for seq in (got + 1, got + 2):  # the step's effects show the same changes
         screen.js("view.choose(given)", seq)
         expect(screen.page.locator(".cl-changes dt")).to_have_count(4)
 

@@ -58,7 +58,7 @@ class Sender(Node):
 
 @pytest.fixture(scope="module")
 def run() -> Trace:
-    """The trace of two scribes: a writes two lines; b writes three and dies."""
+    """The trace of two nodes: a writes two lines, and b writes three and crashes."""
     cluster = Simulation([LogNode("a"), LogNode("b"), Sender("t", to=("a", "b"))], seed=1)
     cluster.run(200)
     cluster.kill("b")

@@ -1,4 +1,4 @@
-"""Hands on the topology in a real browser: menus, links, messages, the line that cuts, layouts."""
+"""Using the topology in a real browser: menus, links, messages, partition lines and layouts."""
 
 import math
 import re
@@ -211,7 +211,7 @@ def test_regions_are_boxes_with_escaped_names_and_room_for_labels(show_page: Any
 def test_a_fault_without_a_description_is_shown_by_its_name(
     show_page: Any, builder: TraceBuilder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As one is that came into the vocabulary after the pictures."""
+    """This happens when a fault is added without a description in the views."""
     monkeypatch.setattr(records, "FAULT_KINDS", {*records.FAULT_KINDS, "sun_flare"})
     script = page.script("page").replace('"faults":[', '"faults":["sun_flare",')
     monkeypatch.setattr(page, "script", lambda _: script)

@@ -149,7 +149,7 @@ def test_values_are_shown_as_text_not_as_html() -> None:
         *(charts.messages, charts.queues, charts.roles),
     ):
         drawn = json.loads(chart(run).to_json())
-        del drawn["layout"]["meta"]  # the sentence, which is shown as plain text
+        del drawn["layout"]["meta"]  # the summary, which is shown as plain text
         assert "<img" not in json.dumps(drawn), chart.__name__
     (line,) = charts.operations(run).data
     assert "&lt;img" in line.text[0]
@@ -165,7 +165,7 @@ def test_a_notebook_gets_data_and_a_summary_without_network_access(trace: Trace)
     assert chart.summary.startswith("Operations: ")
     assert bundle[MIME]["data"]
 
-    # Every text has the colour of the page.
+    # All text uses the page's color.
     chart.add_heatmap(z=[[1]], colorbar={"title": "waiting"})
     figure = apply_page_theme(json.loads(chart.to_json()))
     layout, scale = figure["layout"], figure["data"][-1]["colorbar"]
@@ -192,7 +192,7 @@ def test_an_outage_is_a_gap_between_one_mark_per_acknowledged_operation(trace: T
 
 
 def test_a_chart_zooms_to_the_faults_and_omits_idle_time() -> None:
-    """A death at 300 s and a restart at 301 s, in ten minutes: 2 s before and after are enough."""
+    """A crash at 300 s and a restart at 301 s, in ten minutes: 2 s on each side is enough."""
     run = written(invoke(10), complete(30), (300_000, "n1", "kill", {}),
                   (301_000, "n1", "restart", {}),
                   invoke(600_000), complete(600_020))  # fmt: skip

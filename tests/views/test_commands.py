@@ -1,4 +1,4 @@
-"""What a picture asks for, and how it is taken back."""
+"""A view's commands, and how they are undone."""
 
 from collections.abc import Iterator
 from typing import Any

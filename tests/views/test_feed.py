@@ -14,7 +14,7 @@ from tests.views.conftest import FIVE, FakeCluster
 
 
 class MessageRecorder:
-    """Records the messages to pictures, and can wait for them."""
+    """Records the messages that are sent to views, and can wait for them."""
 
     def __init__(self) -> None:
         self.heard: list[dict[str, Any]] = []

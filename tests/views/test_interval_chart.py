@@ -53,7 +53,7 @@ def drawn(verdict: Verdict) -> ET.Element:
 
 
 def bars(svg: ET.Element) -> dict[str, int]:
-    """The number of operations of each style in a picture."""
+    """The number of operations of each style in a chart."""
     styles = [g.get("class", "") for g in svg.iter(f"{SVG}g")]
     found = [style.removeprefix("operation ") for style in styles if style.startswith("operation")]
     return {style: found.count(style) for style in found}

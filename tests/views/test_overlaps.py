@@ -1,4 +1,4 @@
-"""The clusters that labs show, in pictures of four widths: nothing covers a word."""
+"""No label is covered in the clusters that the labs show, at four different widths."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -43,7 +43,7 @@ def office(name: str, *servers: str) -> Node:
 
 
 def views() -> Iterator[tuple[str, Any, LayoutName]]:
-    """The name, the trace and the layout of each picture, one after the other."""
+    """Yield the name, the trace and the layout of each view."""
     five = ("n1", "n2", "n3", "n4", "n5")
     yield "a ring", run(Raft.group(5), office("writer", *five)), "auto"
     yield "a ring that is cut", run(Raft.group(5), office("free", *five), isolated=five[:2]), "auto"

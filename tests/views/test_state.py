@@ -62,7 +62,7 @@ def test_heal_undoes_partition_isolation_and_links(builder: TraceBuilder) -> Non
     assert state.nodes["n1"].isolated
     assert list(state.links) == [("n1", "n2")]
     builder.add(None, "heal")
-    for fault in ({"loss": 0.5}, {}):  # a link without a fault is no bad link
+    for fault in ({"loss": 0.5}, {}):  # a link without a fault isn't listed as faulty
         builder.add(None, "link", **Link("n1", "n2", **fault).data())
     state = of(builder)
     assert (state.groups, state.nodes["n1"].isolated, state.links) == ((), None, {})

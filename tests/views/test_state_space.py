@@ -1,4 +1,4 @@
-"""The state space as a picture."""
+"""The chart of a state space."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""The chart of who did what tells work that counted from work for nothing."""
+"""The task chart distinguishes results that were used from wasted work."""
 
 from collections import Counter
 from typing import Any

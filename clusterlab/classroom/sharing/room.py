@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import ContentError
+from clusterlab.core.naming.aliases import aliases
 from clusterlab.notebook.games import Game
 from clusterlab.notebook.questions import find_question, option_order
 from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
@@ -85,6 +86,7 @@ class Vote:
         }
 
 
+@aliases(hear="handle_message")
 class Room:
     """A cluster that guests watch in their browsers. Create one with `share`.
 

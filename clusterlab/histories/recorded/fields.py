@@ -208,6 +208,7 @@ class Fields:
                 self.entry.report.meanings[f"{name} {str(text)[:40]!r} = {MEANINGS[status]}"] = None
             yield status
 
+    @aliases(what="complaint", mend="fix")
     def error(self, name: str, value: Any, complaint: str, fix: str = "") -> TraceError:
         """Build an error about one field.
 

@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import Literal, TypeAlias
 
 from clusterlab.core.history import Outcome
+from clusterlab.core.naming.aliases import aliases
 
 Status: TypeAlias = Outcome | Literal["absent", "unmatched"]
 """The meaning of a status.
@@ -87,6 +88,7 @@ _RULES: tuple[tuple[Status, str], ...] = (
 
 
 @lru_cache
+@aliases(said="status")
 def parse_status(status: str | int) -> Status | None:
     """The outcome that a status, error message or HTTP code stands for, or None if unknown.
 
