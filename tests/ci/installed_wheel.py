@@ -65,7 +65,7 @@ INIT = '{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1",
 
 SESSIONS = {
     "labs": (
-        Command("labs", "Paxos"),
+        Command("labs", "lab 14"),
         Command("copy 00 14", creates="my-labs/14_paxos/*.ipynb"),
         Command("copy 15 --for nbgrader --to a", creates="a/source/*/*.ipynb"),
         Command("copy 15 --for otter --to b", creates="b/*/tests/*.py"),
@@ -77,17 +77,17 @@ SESSIONS = {
         Command("export run.jsonl --to mermaid -o run.mmd", creates="run.mmd"),
         Command("share raft-failover --engine sim --port 0", "Shared cluster", serves=True),
     ),
-    "doctor": (Command("doctor", "Ray"),),
+    "doctor": (Command("doctor", "A live cluster"),),
     "checking": (
         Command("check raft --runs 3"),
         Command("check buggy:Forgetful --like raft --runs 20 --shrink", "seed", exit_code=1),
         Command("debug buggy:Forgetful --like raft --seed 0", "current_term", exit_code=1),
-        Command("check-history stale.edn", "not linearizable", exit_code=1),
+        Command("check-history stale.edn --model register", "not linearizable", exit_code=1),
     ),
     "project": (
         Command("project start", creates="my-store/store.py"),
-        Command("project test 1 --folder my-store", exit_code=1),
-        Command("project status --folder my-store", "1"),
+        Command("project test 1 --folder my-store", "has no class Server", exit_code=1),
+        Command("project status --folder my-store", "Leader election"),
         Command(f"project replay 1/basic_operations --seed 0 --folder {ROOT}/solutions/project"),
         Command(
             f"project live 2 --engine sim --port 0 --folder {ROOT}/solutions/project",
@@ -100,19 +100,19 @@ SESSIONS = {
         Command(f"maelstrom test {ECHO}", creates="store/latest/history.edn"),
         Command("maelstrom rerun"),
         Command("maelstrom check -w echo store/latest/history.edn"),
-        Command("maelstrom shrink", exit_code=2),
+        Command("maelstrom shrink", "nothing to shrink", exit_code=254),
         Command("maelstrom node GrowOnlyCounter", "init_ok", stdin=f"{INIT}\n"),
         Command("maelstrom serve", "store"),
     ),
     "interviews": (
         Command("interview split-brain", "(?i)question", stdin="\n\n"),
         Command("incident sold-twice", "(?i)alert"),
-        Command("deck deck.apkg", creates="deck.apkg"),
+        Command("deck deck.apkg --topic split-brain", creates="deck.apkg"),
         Command("cheat-sheet cap --output cap.html", creates="cap.html"),
     ),
     "hunts": (
         Command("hunt --new hunt.py --protocol mutex --seed 1", creates="hunt.py"),
-        Command("hunt --check hunt.py", exit_code=1),
+        Command("hunt --check hunt.py", "not passed yet", exit_code=1),
     ),
     "teaching": (
         Command("course new ds", creates="ds/homework-1.toml"),

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Literal
+from typing import Literal, TextIO
 
 import psutil
 
@@ -211,7 +211,11 @@ class Runner:
         environment |= {"CI": "true", "PYTHONUNBUFFERED": "1", STEP_MARK: mark}
         environment["JUNIT"] = str(log.with_suffix(".xml"))
         command = ["bash", "-euo", "pipefail", "-c", script]
-        with log.open("ab", buffering=0) as output:
+        with (
+            log.open("ab", buffering=0) as output,
+            log.open(encoding="utf-8", errors="replace") as reader,
+        ):
+            reader.seek(0, os.SEEK_END)
             output.write("".join(f"$ {line}\n" for line in script.splitlines()).encode())
             process = psutil.Popen(
                 as_root(command) if root else command, cwd=folder, env=environment,
@@ -219,7 +223,7 @@ class Runner:
             )  # fmt: skip
             children: list[psutil.Process] = []
             try:
-                self._follow(process, log, limit_s)
+                self._follow(process, reader, limit_s)
             finally:
                 was_running = process.poll() is None
                 if was_running:
@@ -233,28 +237,33 @@ class Runner:
                     output.write(f"Killed what was still running:\n{describe(left)}\n".encode())
                     kill_all(left)
                 process.poll()
+                if self.verbose:
+                    print(reader.read(), end="", flush=True)
         if was_running:
             return f"it didn't finish in {limit_s / 60:g} minutes"
         if process.returncode:
             return f"exit code {process.returncode}"
         return "it left processes running" if left else ""
 
-    def _follow(self, process: psutil.Popen, log: Path, limit_s: float) -> None:
+    def _follow(self, process: psutil.Popen, log: TextIO, limit_s: float) -> None:
         """Show progress until the process exits, the time is up, or the user interrupts."""
         started = reported = time.monotonic()
-        is_terminal, last_line, is_running = sys.stdout.isatty(), "", True
-        with log.open(encoding="utf-8", errors="replace") as reader:
-            while is_running and not self._is_interrupted and time.monotonic() - started < limit_s:
-                time.sleep(0.05)
-                is_running, text = process.poll() is None, reader.read()
-                last_line = text.strip().rpartition("\n")[2] or last_line
-                if self.verbose:
-                    print(text, end="", flush=True)
-                elif time.monotonic() - reported >= (1 if is_terminal else 60):
-                    reported = time.monotonic()
-                    status = f"    {duration(reported - started)}  {last_line}"
-                    status = status[: shutil.get_terminal_size().columns - 1]
-                    print(f"\033[K{status}\r" if is_terminal else f"{status}\n", end="", flush=True)
+        is_terminal, last_line = sys.stdout.isatty(), ""
+        while process.poll() is None and time.monotonic() - started < limit_s:
+            if self._is_interrupted:
+                with suppress(OSError):  # the terminal may have been closed
+                    print("\nStopping the step's processes ...", flush=True)
+                return
+            time.sleep(0.05)
+            text = log.read()
+            last_line = text.strip().rpartition("\n")[2] or last_line
+            if self.verbose:
+                print(text, end="", flush=True)
+            elif time.monotonic() - reported >= (1 if is_terminal else 60):
+                reported = time.monotonic()
+                status = f"    {duration(reported - started)}  {last_line}"
+                status = status[: shutil.get_terminal_size().columns - 1]
+                print(f"\033[K{status}\r" if is_terminal else f"{status}\n", end="", flush=True)
         if is_terminal:
             print("\033[K", end="")
 

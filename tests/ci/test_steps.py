@@ -67,6 +67,14 @@ def test_ci_runs_every_command_from_the_wheel() -> None:
     assert [words for words in offered if words not in [one[: len(words)] for one in run]] == []
 
 
+def test_the_tests_that_have_their_own_steps_are_where_those_steps_look() -> None:
+    marker = re.compile(r"mark\.(cassandra|slurm)\b")
+    files = [
+        path for path in ROOT.glob("tests/**/test_*.py") if marker.search(path.read_text("utf-8"))
+    ]
+    assert {path.parent for path in files} == {ROOT / "tests/real"}
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_old_labs_need_no_git_history(release: str) -> None:
     assert (ROOT / "tests/releases" / release / NOTEBOOKS).is_file()
