@@ -60,11 +60,12 @@ class Machine:
         self._started = subprocess.Popen(
             ["unshare", "--net", *kinds, "--fork", "--kill-child", "sh", "-c", first],
             stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
             start_new_session=True,
         )
         assert self._started.stdout is not None
-        if not self._started.stdout.readline():
-            raise SystemExit("A machine could not be set up, for the reason above.")
+        if (line := self._started.stdout.readline().decode().strip()) != "up":
+            raise SystemExit(f"A machine could not be set up: {line}")
         (self.first,) = psutil.Process(self._started.pid).children()
         self.address = ""
         self.kinds = kinds
