@@ -33,7 +33,7 @@ class TimeoutTradeoff(Comparison):
 
     @aliases(own="custom")
     def __init__(self, custom: Detectors | None = None) -> None:
-        """`own` contains extra detectors to compare, such as `{"mine": MyDetector.group}`."""
+        """`custom` contains extra detectors to compare, such as `{"mine": MyDetector.group}`."""
         self.custom = dict(custom or {})
 
     def parts(self) -> Sequence[DetectionRun]:
