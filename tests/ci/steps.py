@@ -74,7 +74,7 @@ CI = (
             "make hunts ARGS=mutex",
             "make fuzz TARGETS=raft ARGS='--seconds 2'",
             "make experiments EXPERIMENT=raft-failover ARGS='--seeds 2'",
-            "make queueing ARGS='--seeds 4 --requests 200'",
+            "make queueing ARGS='--loads 0.5 --seeds 8 --requests 500'",
             "make cell-order ARGS=00",
         ),
     ),

@@ -117,11 +117,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=20)
     parser.add_argument("--requests", type=int, default=20_000, help="in each run")
+    parser.add_argument("--loads", type=float, nargs="+", default=LOADS, help="between 0 and 1")
     options = parser.parse_args()
     worst = 0.0
     print(f"{'':28} load  measured  formula  apart")  # noqa: T201
     for system in SYSTEMS:
-        for load in LOADS:
+        for load in options.loads:
             found = compare(system, load, options.requests, range(options.seeds))
             worst = max(worst, found.errors)
             print(  # noqa: T201
