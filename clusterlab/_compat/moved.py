@@ -1179,6 +1179,7 @@ RENAMED = {
         "Look": "ExerciseCheck",
         "Say": "ProgressCallback",
         "Step": "ExerciseTest",
+        "Finding": "CheckResult",
     },
     "exercises.labeling": {
         "Classifying": "LabelingQuiz",

@@ -233,7 +233,7 @@ def _rerun(
     run = partial(run_seed, test, system, options.seed, options.effort)
     with unobserved():
         outcome = run()
-        return run, outcome.explain() if outcome.explain else None
+        return run, outcome.diagnose() if outcome.diagnose else None
 
 
 def _stop_at_breakpoints(options: argparse.Namespace, test: ProjectTest, console: Console) -> None:

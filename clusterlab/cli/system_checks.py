@@ -76,7 +76,7 @@ class Answer(Coordinator):
 
 
 @dataclass(frozen=True)
-class CheckResult:
+class SystemCheck:
     """The result of one check.
 
     `fail` means that part of clusterlab won't work. `warn` means that it will work, but less well.
@@ -198,13 +198,13 @@ def own_processes() -> Iterable[ProcessInfo]:
 # ---- checks --------------------------------------------------------------------------------------
 
 
-def diagnose(machine: MachineFacts | None = None) -> list[CheckResult]:
+def diagnose(machine: MachineFacts | None = None) -> list[SystemCheck]:
     """Check a machine (this one by default). The most important findings come first."""
     facts = inspect_machine() if machine is None else machine
     return [*_check_for_clusters(facts), *_check_for_notebooks(facts)]
 
 
-def try_exercise() -> CheckResult:
+def try_exercise() -> SystemCheck:
     """Check a correct answer as a notebook does, and then in the grader's sandbox."""
     from clusterlab.classroom.grading.checkers.pool import check_all
     from clusterlab.exercises.answer_code import find_attempts
@@ -233,15 +233,15 @@ def try_exercise() -> CheckResult:
         problem = f"{type(error).__name__}: {error}"
     if not problem:
         detail = f"passes in a notebook and in the grader, in {time.monotonic() - start_s:.0f} s"
-        return CheckResult(name, "ok", detail)
+        return SystemCheck(name, "ok", detail)
     fix = (
         f"{problem.rstrip('.')}. Reinstall clusterlab ('make clean setup' in a clone). If that "
         "doesn't help, please report this output."
     )
-    return CheckResult(name, "fail", f"a correct answer fails {where}", fix)
+    return SystemCheck(name, "fail", f"a correct answer fails {where}", fix)
 
 
-def try_live() -> CheckResult:
+def try_live() -> SystemCheck:
     """Start and stop a one-node live cluster, to see whether live clusters work on this machine."""
     from clusterlab.live import LiveCluster
 
@@ -250,24 +250,24 @@ def try_live() -> CheckResult:
         with LiveCluster([Node("n1")], progress=lambda _: None) as cluster:
             cluster.status("n1")
     except ClusterlabError as error:
-        return CheckResult("A live cluster", "fail", "does not start", str(error))
+        return SystemCheck("A live cluster", "fail", "does not start", str(error))
     except Exception as error:  # noqa: BLE001 - any error means that live clusters don't work
         fix = f'{type(error).__name__}: {error}. Until that is fixed, use engine="sim".'
-        return CheckResult("A live cluster", "fail", "does not start", fix)
-    return CheckResult("A live cluster", "ok", f"starts in {time.monotonic() - start_s:.0f} s")
+        return SystemCheck("A live cluster", "fail", "does not start", fix)
+    return SystemCheck("A live cluster", "ok", f"starts in {time.monotonic() - start_s:.0f} s")
 
 
 def result_of(
     name: str, detail: str, passed: bool, fix: str, otherwise: Status = "warn"
-) -> CheckResult:
+) -> SystemCheck:
     """Return an `ok` finding if the check passed.
 
     Otherwise, return a finding with the given status and fix.
     """
-    return CheckResult(name, "ok", detail) if passed else CheckResult(name, otherwise, detail, fix)
+    return SystemCheck(name, "ok", detail) if passed else SystemCheck(name, otherwise, detail, fix)
 
 
-def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
+def _check_for_clusters(facts: MachineFacts) -> Iterable[SystemCheck]:
     """Check the requirements for clusters.
 
     A Python version is supported if Ray has wheels for it.
@@ -280,7 +280,7 @@ def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
     fix = "Run 'pip install ray'. Until then, use engine=\"sim\"."
     detail = ray or "not installed, so live clusters are unavailable"
     if ray is None and facts.is_intel_mac:
-        yield CheckResult(
+        yield SystemCheck(
             "Ray", "warn", "not available for Intel Macs", "The labs use the simulator."
         )
     else:
@@ -292,7 +292,7 @@ def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
 
     live = min(free_mib // LIVE_LEARNER_MIB, int(facts.cpu_cores / LIVE_CPU_CORES))
     detail = f"{free_mib // LEARNER_MIB} learners at once with simulated clusters"
-    yield CheckResult("Class capacity", "ok", f"{detail}, or {live} with live ones")
+    yield SystemCheck("Class capacity", "ok", f"{detail}, or {live} with live ones")
 
     shared_mib = facts.shared_memory_free_mib  # Docker gives a container 64 MB
     fix = "Start the container with '--shm-size=256m'. Until then, Ray uses the disk instead."
@@ -307,7 +307,7 @@ def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
         detail = f"{free_mib} MiB free in {facts.disk}"
         yield result_of("Disk", detail, free_mib >= DISK_WANTED_MIB, fix, otherwise)
     else:
-        yield CheckResult(
+        yield SystemCheck(
             "Disk", "fail", "no folder for live clusters", f"{temporary.NO_FOLDER_ADVICE}."
         )
 
@@ -317,7 +317,7 @@ def _check_for_clusters(facts: MachineFacts) -> Iterable[CheckResult]:
     yield result_of("Folders", detail, not names, " ".join(FOLDERS[name] for name in names))
 
 
-def _check_for_notebooks(facts: MachineFacts) -> Iterable[CheckResult]:
+def _check_for_notebooks(facts: MachineFacts) -> Iterable[SystemCheck]:
     """Check the requirements for notebooks.
 
     Handling clicks while a cell is running requires JupyterLab 4.6 and ipykernel 7.
@@ -327,7 +327,7 @@ def _check_for_notebooks(facts: MachineFacts) -> Iterable[CheckResult]:
     install = 'Run \'pip install "jupyterlab>=4.6" "ipykernel>=7"\''
     if lab is None or kernel is None:
         fix = f"{install}. Until then, 'clusterlab run' works in the terminal."
-        yield CheckResult("JupyterLab", "fail", detail, fix)
+        yield SystemCheck("JupyterLab", "fail", detail, fix)
     else:
         fix = f"{install}. With older versions, clicks are delayed until the cell finishes."
         is_new = at_least(lab, (4, 6)) and at_least(kernel, (7,))
@@ -405,12 +405,12 @@ def is_init(process: ProcessInfo) -> bool:
 STYLES: dict[Status, str] = {"ok": "green", "warn": "bold yellow", "fail": "bold red"}
 
 
-def worst(findings: Iterable[CheckResult]) -> Status:
+def worst(findings: Iterable[SystemCheck]) -> Status:
     """Return the worst status among the findings, or `ok` if there are none."""
     return max((finding.status for finding in findings), key=list(STYLES).index, default="ok")
 
 
-def render(findings: Iterable[CheckResult]) -> Group:
+def render(findings: Iterable[SystemCheck]) -> Group:
     """Format the findings as a table for `rich.print`, with the suggested fixes below it."""
     findings = list(findings)
     table = Table(title="clusterlab doctor", title_justify="left")

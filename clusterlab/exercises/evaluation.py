@@ -16,9 +16,9 @@ from clusterlab.exercises.catalog import mistakes
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import (
     Answer,
+    CheckResult,
     Exercise,
     ExerciseCheck,
-    Finding,
     ProgressCallback,
     description_of,
 )
@@ -152,10 +152,10 @@ def _run_checks(
             where = f"Test {number} of {len(exercise.tests)} (“{description_of(test)}”) failed"
             return failed(f"{where}: {problem}")
     covered = [pluralize(number, "unit test")] if number else []
-    found: dict[ExerciseCheck, Finding] = {
+    found: dict[ExerciseCheck, CheckResult] = {
         check: check(answer, say) for check in exercise.checks if isinstance(check, GeneratedTests)
     }
-    failure = next((result for result in found.values() if not result.ok), None)
+    failure = next((tested for tested in found.values() if not tested.ok), None)
     # If a unit test has failed, search briefly for a counterexample to show the learner.
     end = time.process_time() + search_s
     report = say if failure is None else _until(end, say)
@@ -164,16 +164,16 @@ def _run_checks(
         if failure is not None and (time.process_time() >= end or not has_runs):
             continue
         try:
-            finding = found.get(check) or check(answer, report)
+            result = found.get(check) or check(answer, report)
         except Exception:
             if failure is None:
                 raise
             continue  # out of time, or the unit test already found this bug
-        if failure is not None and (finding.trace is None or finding.broken == HANDLERS_SUCCEED):
+        if failure is not None and (result.trace is None or result.broken == HANDLERS_SUCCEED):
             continue
-        if not finding.ok:
-            return _failure_from(finding)
-        covered.append(finding.covered)
+        if not result.ok:
+            return _failure_from(result)
+        covered.append(result.covered)
     if failure is not None:
         return _failure_from(failure)
     return {"passed": True, "sentence": "", "covered": covered}
@@ -200,16 +200,16 @@ def _until(end: float, say: ProgressCallback) -> ProgressCallback:
     return report
 
 
-def _failure_from(finding: Finding) -> dict[str, Any]:
-    lines = list(finding.trace.lines()) if finding.trace is not None else None
-    name, story = finding.broken, finding.story
-    message = finding.explanation
+def _failure_from(result: CheckResult) -> dict[str, Any]:
+    lines = list(result.trace.lines()) if result.trace is not None else None
+    name, story = result.broken, result.story
+    message = result.explanation
     if name not in UNNAMED_PROPERTIES:
         message = f"{ended(message)} Violated property: {name}."
     return {
         **failed(message),
         "property": name,
-        "explanation": finding.explanation,
+        "explanation": result.explanation,
         "story": None if story is None else [list(story.sentences), story.end],
         "trace": lines,
     }

@@ -150,7 +150,7 @@ class Mistake(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Finding(Result):
+class CheckResult(Result):
     """The result of running one check on an answer."""
 
     covered: str = ""
@@ -180,4 +180,4 @@ class Finding(Result):
         return (self.covered,) if self.covered else ()
 
 
-ExerciseCheck: TypeAlias = Callable[[Answer, ProgressCallback], Finding]
+ExerciseCheck: TypeAlias = Callable[[Answer, ProgressCallback], CheckResult]

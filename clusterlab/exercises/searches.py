@@ -12,7 +12,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message
 from clusterlab.core.naming.aliases import aliases, class_names
 from clusterlab.core.node import Node, NodeId
-from clusterlab.exercises.exercise import Answer, Finding, ProgressCallback
+from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.shrinker.pipeline import shrink_to_counterexample
 from clusterlab.fuzz.trial import ModelLike, as_model
@@ -50,7 +50,7 @@ class ModelCheck:
     no_progress_hint: str = ""
     allow_partial: bool = False
 
-    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Explore the model with the learner's class, and return the result."""
         description, model = self.description, self.model_for(answer)
         if not isinstance(model, Model):
@@ -71,12 +71,12 @@ class ModelCheck:
                 f"This check sets up a scenario whose next step is “{wanted!s}”, but that step "
                 f"can't happen with your class. Steps so far: {before}"
             )
-            return Finding("", SETUP_IMPOSSIBLE, message)
+            return CheckResult("", SETUP_IMPOSSIBLE, message)
         if self.allow_partial and report.verdict == "not finished" and not report.unreached:
-            return Finding(
+            return CheckResult(
                 f"{report.states:,} states (partial search, shortest runs first): {description}"
             )
-        return finding_of(report, description, self.no_progress_hint)
+        return to_check_result(report, description, self.no_progress_hint)
 
     def _run_search(self, model: Model, progress: ProgressHook) -> Report:
         return explore(model, progress=progress, check_determinism=False)
@@ -99,7 +99,7 @@ class FuzzCheck:
     seeds: range
     search_s: float = 3.0
 
-    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Run the seeds, stopping at the first failure, and return the result."""
         model = as_model(self.model_for(answer))
         report = fuzz_model(
@@ -115,7 +115,7 @@ class FuzzCheck:
         if run is None:
             never = ", ".join(report.unreached)
             runs = "1 run" if report.seeds == 1 else f"{report.seeds:,} runs"
-            return Finding(
+            return CheckResult(
                 f"{runs}: {self.description}",
                 NO_PROGRESS if never else None,
                 f"In {runs}, the fuzzer never reached a state in which {never}" if never else "",
@@ -123,11 +123,11 @@ class FuzzCheck:
         first = run.violations[0]
         liveness = [prop.name for prop in model.properties if prop.kind == "eventually"]
         if first.property in liveness:
-            return Finding("", first.property, first.explanation, run.trace)
+            return CheckResult("", first.property, first.explanation, run.trace)
         on_progress(f"{self.description}, minimizing a failing run")
         short = shrink_to_counterexample(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
         story = short.story() if len(short.path) <= EXPLAINED_EVENTS_MAX else None
-        return Finding("", short.property, short.explanation, short.trace, story)
+        return CheckResult("", short.property, short.explanation, short.trace, story)
 
 
 def without_messages(answer: Answer, *kinds: str) -> Answer:
@@ -144,10 +144,10 @@ def without_messages(answer: Answer, *kinds: str) -> Answer:
 
 
 @aliases(says="description", idle="no_progress_hint")
-def finding_of(report: Report, description: str, no_progress_hint: str = "") -> Finding:
-    """Convert the model checker's report to a `Finding`."""
+def to_check_result(report: Report, description: str, no_progress_hint: str = "") -> CheckResult:
+    """Convert the model checker's report to a `CheckResult`."""
     if report.verdict == "violated":
-        return Finding("", report.property, report.explanation, report.trace, report.story())
+        return CheckResult("", report.property, report.explanation, report.trace, report.story())
     covered = f"{report.states:,} states: {description}"
     if report.unreached:
         happened = ", ".join(report.unreached)
@@ -155,13 +155,13 @@ def finding_of(report: Report, description: str, no_progress_hint: str = "") -> 
         message = (
             f"The model checker found no run in which {happened}. It explored {description}.{hint}"
         )
-        return Finding(covered, NO_PROGRESS, message)
+        return CheckResult(covered, NO_PROGRESS, message)
     if report.verdict == "not finished":
-        return Finding(
+        return CheckResult(
             covered,
             TOO_MANY_STATES,
             f"The model checker gave up after {report.states:,} states, far more than a correct "
             "answer has. Store only the state that the paper describes, and nothing that grows "
             "with every message",
         )
-    return Finding(covered)
+    return CheckResult(covered)

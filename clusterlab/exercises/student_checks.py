@@ -10,10 +10,10 @@ from dataclasses import replace
 from clusterlab.exercises.courses import is_course_module
 from clusterlab.exercises.exercise import (
     Answer,
+    CheckResult,
     Exercise,
     ExerciseCheck,
     ExerciseTest,
-    Finding,
     ProgressCallback,
     Quiz,
 )
@@ -45,5 +45,5 @@ def _runnable(check: ExerciseCheck) -> Iterator[ExerciseCheck]:
         yield replace(check, tests=lambda: tests)
 
 
-def _mention_the_grader(_answer: Answer, _say: ProgressCallback) -> Finding:
-    return Finding("only the public tests; the grader may run hidden tests as well")
+def _mention_the_grader(_answer: Answer, _say: ProgressCallback) -> CheckResult:
+    return CheckResult("only the public tests; the grader may run hidden tests as well")

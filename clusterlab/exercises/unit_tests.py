@@ -24,9 +24,9 @@ from clusterlab.exercises.assertions import (
 )
 from clusterlab.exercises.exercise import (
     Answer,
+    CheckResult,
     ExerciseCheck,
     ExerciseTest,
-    Finding,
     ProgressCallback,
     description_of,
 )
@@ -348,7 +348,7 @@ class GeneratedTests:
     description: str
     tests: Callable[[], Iterable[ExerciseTest]]
 
-    def __call__(self, answer: Answer, _: ProgressCallback) -> Finding:
+    def __call__(self, answer: Answer, _: ProgressCallback) -> CheckResult:
         """Run all the tests and report the first failure."""
         problems = list[str]()
         for test in self.tests():
@@ -359,9 +359,11 @@ class GeneratedTests:
                 if not any(problems):  # otherwise, an earlier failure probably caused this error
                     raise
         if problem := next(filter(None, problems), ""):
-            return Finding("", UNIT_TEST_FAILED, f"The test “{self.description}” failed: {problem}")
+            return CheckResult(
+                "", UNIT_TEST_FAILED, f"The test “{self.description}” failed: {problem}"
+            )
         count = "1 unit test" if len(problems) == 1 else f"{len(problems):,} unit tests"
-        return Finding(f"{count}: {self.description}")
+        return CheckResult(f"{count}: {self.description}")
 
 
 @aliases(one="test")

@@ -34,7 +34,7 @@ class ModelChecks(NamedTuple):
 
     lines: tuple[str, ...] = ()
     """A summary of each model, or the reason why there are none."""
-    violation: Report | None = None
+    counterexample: Report | None = None
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:

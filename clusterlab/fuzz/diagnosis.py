@@ -19,7 +19,7 @@ from clusterlab.core.naming.aliases import aliases
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.run import SeedRun, runner_for
-from clusterlab.fuzz.shrinker.passes import Say
+from clusterlab.fuzz.shrinker.passes import ProgressCallback
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, ShrunkSchedule, shrink_run
 from clusterlab.fuzz.shrinker.step_replay import trace_of_steps
 from clusterlab.fuzz.trial import ModelLike, as_model
@@ -43,7 +43,7 @@ def diagnose(
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
     command: str = "",
-    on_progress: Say = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
 ) -> Diagnosis:
     """Shrink a failing run, and explain where it went wrong.
 

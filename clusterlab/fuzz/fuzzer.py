@@ -285,6 +285,7 @@ class CoverageSeeds:
         ]
         self._pair_counts: Counter[tuple[str, str]] = Counter()
 
+    @aliases(verdict="result")
     def record_result(self, result: SeedResult) -> None:
         """Record the pairs of faults and features that occurred in a finished run."""
         self._pair_counts.update(pairs_of(result.faults_and_features))

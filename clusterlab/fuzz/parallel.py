@@ -90,6 +90,7 @@ def serialize(models: Sequence[Model]) -> bytes:
 
 
 @lru_cache(maxsize=1)
+@aliases(packed="serialized")
 def deserialize(serialized: bytes) -> tuple[Model, ...]:
     """Deserialize the result of `serialize`."""
     models: tuple[Model, ...] = pickle.loads(serialized)  # noqa: S301 - our own bytes

@@ -17,7 +17,7 @@ from clusterlab.project.inspection import borrowed_code, nondeterminism
 from clusterlab.project.reports import replay_command
 from clusterlab.project.results import Borrowed, ProjectResult
 from clusterlab.project.runner import REPLAY_FILE, RunRequest
-from clusterlab.project.seeds import Outcome, planned_runs
+from clusterlab.project.seeds import SeedTestResult, planned_runs
 from clusterlab.project.stage import ModelTest, ProjectTest
 from clusterlab.project.stages import find_stage, find_tests
 from clusterlab.project.systems import System
@@ -78,7 +78,7 @@ def _run_seeds(
     )
     limit_cpu_time(SEED_CPU_S, too_slow)
     result.borrowed, result.message = code.inspect(system)
-    outcomes: list[Outcome] = []
+    outcomes: list[SeedTestResult] = []
     for seed, run in (
         () if result.message else planned_runs(test, system, request.seeds, request.effort)
     ):
@@ -88,13 +88,13 @@ def _run_seeds(
         output.clear()
         result.seed = seed
         outcome = run()
-        if outcome.failure:
+        if not outcome.ok:
             result.message, result.printed = outcome.failure, output.shown()
-            if request.explain and outcome.explain is not None:
+            if request.explain and outcome.diagnose is not None:
                 limit_cpu_time(
                     SEED_CPU_S, f"{outcome.failure} Shrinking this failure took too long."
                 )
-                _explain(outcome.explain, result)
+                _explain(outcome.diagnose, result)
             break
         outcomes.append(outcome)
         result.printed = output.shown() if request.explain else []
@@ -116,7 +116,7 @@ def _explain(diagnose: Callable[[], Diagnosis], result: ProjectResult) -> None:
         result.explanation = result.explanation or f"{result.message}\n\nCan't shrink it: {error}"
 
 
-def _summary(outcomes: list[Outcome]) -> str:
+def _summary(outcomes: list[SeedTestResult]) -> str:
     parts = [outcomes[0].summary or f"{len(outcomes)} seed{'s' * (len(outcomes) > 1)}"]
     if operations := sum(outcome.operations for outcome in outcomes):
         parts.append(f"{operations:,} operation{'s' * (operations > 1)}")

@@ -15,6 +15,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, eventually, sometimes
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import no_garbage_collection
 from clusterlab.fuzz.diagnosis import diagnose, diagnose_counterexample
 from clusterlab.fuzz.guided.search import GuidedSeeds
@@ -37,20 +38,35 @@ SHRINK_STEPS_MAX = 120_000
 
 
 @dataclass
-class Outcome:
+class SeedTestResult(Result):
     """What happened in one seed."""
 
     failure: str = ""
-    explain: Callable[[], Diagnosis] | None = None
+    diagnose: Callable[[], Diagnosis] | None = None
     """Shrinks and describes the failure. This is slow, so only a replay calls it."""
     operations: int = 0
     measurements: dict[str, tuple[float, float]] = field(default_factory=dict)
     summary: str = ""
 
+    @property
+    def ok(self) -> bool:
+        """Whether the seed passed."""
+        return not self.failure
+
+    @property
+    def violation(self) -> Violation | None:
+        """The reason why the seed failed."""
+        return Violation("the test passes", self.failure) if self.failure else None
+
+    @property
+    def coverage(self) -> tuple[str, ...]:
+        """What the seed checked."""
+        return (self.summary,) if self.summary else ()
+
 
 def planned_runs(
     test: ProjectTest, system: System, seeds: Sequence[int], effort: int = 1
-) -> Iterator[tuple[int, Callable[[], Outcome]]]:
+) -> Iterator[tuple[int, Callable[[], SeedTestResult]]]:
     """Yield each seed of a test, with a function that runs it. Call it before you take the next.
 
     A fuzz test with several seeds is a guided search. It does as many runs, but it chooses all
@@ -63,7 +79,7 @@ def planned_runs(
     yield from ((seed, partial(_run_fuzzer, system, seed, search)) for seed in search)
 
 
-def run_seed(test: ProjectTest, system: System, seed: int, effort: int = 1) -> Outcome:
+def run_seed(test: ProjectTest, system: System, seed: int, effort: int = 1) -> SeedTestResult:
     """Run one seed of a test. `effort` multiplies the number of states in a model check."""
     if isinstance(test, ScriptedTest):
         with no_garbage_collection():
@@ -82,25 +98,25 @@ def _first_sentence(name: str, explanation: str) -> str:
 # --- Scripted tests ---
 
 
-def _run_script(test: ScriptedTest, system: System, seed: int) -> Outcome:
+def _run_script(test: ScriptedTest, system: System, seed: int) -> SeedTestResult:
     run = Run(system, seed, test.network)
     unmet = None
     try:
         test.script(run)
     except ViolationError as broken:
         name, explanation, _ = broken.violations[0]
-        return Outcome(_first_sentence(name, explanation), partial(_shrink, run, name))
+        return SeedTestResult(_first_sentence(name, explanation), partial(_shrink, run, name))
     except NodeError as error:
-        return Outcome(str(error), partial(_shrink, run, ""))
+        return SeedTestResult(str(error), partial(_shrink, run, ""))
     except ExpectationError as error:
-        unmet = Outcome(str(error), partial(_describe, run, error))
+        unmet = SeedTestResult(str(error), partial(_describe, run, error))
     history = run.sim.history
     if system.spec is not None and len(history):  # a wrong result explains more than a timeout
         verdict = check_linearizability(history, system.spec)
         if not verdict.ok:
             failure = _first_sentence(LINEARIZABLE, verdict.message)
-            return Outcome(failure, partial(_shrink, run, LINEARIZABLE))
-    return unmet or Outcome(operations=len(history.ok()), measurements=run.measurements)
+            return SeedTestResult(failure, partial(_shrink, run, LINEARIZABLE))
+    return unmet or SeedTestResult(operations=len(history.ok()), measurements=run.measurements)
 
 
 def _shrink(run: Run, name: str) -> Diagnosis:
@@ -188,18 +204,18 @@ def _fuzz_model(system: System) -> Model:
     )
 
 
-def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) -> Outcome:
+def _run_fuzzer(system: System, seed: int, search: GuidedSeeds | None = None) -> SeedTestResult:
     model = _fuzz_model(system)
     run = runner_for(model).run(seed)
     if search is not None:
         search.record_result(run.without_trace())
     if run.undecided:
-        return Outcome("The history was too complex to check for linearizability.")
+        return SeedTestResult("The history was too complex to check for linearizability.")
     if run.violation is None:
-        return Outcome(operations=run.operations["ok"])
+        return SeedTestResult(operations=run.operations["ok"])
     name, explanation, _ = run.violation
     explain = partial(diagnose, model, run, steps_max=SHRINK_STEPS_MAX)
-    return Outcome(_first_sentence(name, explanation), explain)
+    return SeedTestResult(_first_sentence(name, explanation), explain)
 
 
 # --- Model checking ---
@@ -210,7 +226,7 @@ _HAS_LEADER = sometimes(
 )
 
 
-def _check_model(test: ModelTest, system: System, states_max: int) -> Outcome:
+def _check_model(test: ModelTest, system: System, states_max: int) -> SeedTestResult:
     invoked = {name for name, _ in test.invoke}
     model = Model(
         system.servers,
@@ -224,9 +240,13 @@ def _check_model(test: ModelTest, system: System, states_max: int) -> Outcome:
     if report.verdict == "violated":
         assert report.trace is not None
         failure = _first_sentence(report.property or "", report.explanation)
-        return Outcome(failure, partial(diagnose_trace, report.trace, report.nodes, failure))
+        return SeedTestResult(failure, partial(diagnose_trace, report.trace, report.nodes, failure))
     if system.spec is None and _HAS_LEADER.name not in report.reached:
-        return Outcome(summary="checked nothing, because no state had a leader (see README.md)")
+        return SeedTestResult(
+            summary="checked nothing, because no state had a leader (see README.md)"
+        )
     if report.verdict == "holds":
-        return Outcome(summary=f"all {report.states:,} states")
-    return Outcome(summary=f"the first {report.states:,} states, up to {report.depth} events deep")
+        return SeedTestResult(summary=f"all {report.states:,} states")
+    return SeedTestResult(
+        summary=f"the first {report.states:,} states, up to {report.depth} events deep"
+    )

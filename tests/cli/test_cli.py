@@ -107,7 +107,7 @@ def test_experiments_are_listed_with_their_questions(command):
 
 
 def test_doctor_prints_a_report(capsys, monkeypatch):
-    tried = doctor.CheckResult("A live cluster", "ok", "starts")
+    tried = doctor.SystemCheck("A live cluster", "ok", "starts")
     monkeypatch.setattr(doctor, "try_live", lambda: tried)  # on Ray it is in test_cli_live
     monkeypatch.setattr(doctor, "try_exercise", lambda: tried)  # see tests/macos
     assert cli.main(["doctor"]) in (0, cli.FAILED)

@@ -10,7 +10,7 @@ import pytest
 from rich.console import Console
 
 from clusterlab.cli import system_checks as doctor
-from clusterlab.cli.system_checks import CheckResult, MachineFacts, ProcessInfo
+from clusterlab.cli.system_checks import MachineFacts, ProcessInfo, SystemCheck
 
 HEALTHY = MachineFacts(
     python=(3, 12, 4),
@@ -33,7 +33,7 @@ HEALTHY = MachineFacts(
 )
 
 
-def problems(**changes: object) -> list[CheckResult]:
+def problems(**changes: object) -> list[SystemCheck]:
     """The findings that are not ok, for a healthy machine with these changes."""
     machine = dataclasses.replace(HEALTHY, **changes)
     return [finding for finding in doctor.diagnose(machine) if finding.status != "ok"]
@@ -141,7 +141,7 @@ def test_the_process_list_includes_this_process() -> None:
 # ---- the table -----------------------------------------------------------------------------------
 
 
-def rendered(findings: list[CheckResult]) -> str:
+def rendered(findings: list[SystemCheck]) -> str:
     out = io.StringIO()
     Console(file=out, width=100, color_system=None).print(doctor.render(findings))
     return out.getvalue()
@@ -157,4 +157,4 @@ def test_the_table_shows_each_status_and_lists_the_fixes_below() -> None:
     assert [line.split(":")[0] for line in closing] == ["Memory", "Browser"]
     assert rendered(doctor.diagnose(HEALTHY)).rstrip().endswith("All checks passed.")
     assert "Some checks failed:" in rendered([*problems(python=(3, 9, 0)), *problems(browser=None)])
-    assert "[red]" in rendered([CheckResult("Browser", "ok", "/opt/[red]/chromium")]), "it is text"
+    assert "[red]" in rendered([SystemCheck("Browser", "ok", "/opt/[red]/chromium")]), "it is text"

@@ -81,10 +81,10 @@ def test_an_answer_that_makes_no_progress_fails():
             return False
 
     look = ACCEPTOR.checks[0]
-    finding = look(RefusesAll, lambda text: None)
-    assert finding.broken == NO_PROGRESS
-    assert "no run in which a value is chosen" in finding.explanation
-    assert "Which requests must it answer?" in finding.explanation
+    result = look(RefusesAll, lambda text: None)
+    assert result.broken == NO_PROGRESS
+    assert "no run in which a value is chosen" in result.explanation
+    assert "Which requests must it answer?" in result.explanation
 
 
 def test_an_answer_with_too_many_states_fails():
@@ -94,9 +94,9 @@ def test_an_answer_with_too_many_states_fails():
             duel(answer), invoke=wishes(2), bounds=Bounds(timers=0, states_max=500)
         ),
     )
-    finding = look(Acceptor, lambda text: None)
-    assert not finding.ok
-    assert "gave up after" in finding.explanation
+    result = look(Acceptor, lambda text: None)
+    assert not result.ok
+    assert "gave up after" in result.explanation
 
 
 def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged():
@@ -111,10 +111,10 @@ def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged
         "one ballot",
         lambda answer: Model(duel(answer), invoke=wishes(1), bounds=Bounds(timers=0, after=path)),
     )
-    finding = check(RefusesAll, lambda text: None)
-    assert finding.broken == SETUP_IMPOSSIBLE
-    assert f"next step is “{path[promise]}”" in finding.explanation
-    assert finding.explanation.endswith(str(path[promise - 1]))
+    result = check(RefusesAll, lambda text: None)
+    assert result.broken == SETUP_IMPOSSIBLE
+    assert f"next step is “{path[promise]}”" in result.explanation
+    assert result.explanation.endswith(str(path[promise - 1]))
 
 
 def test_the_progress_line_is_overwritten_and_cleared(capsys):

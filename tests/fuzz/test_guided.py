@@ -167,7 +167,7 @@ def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
 
 def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
     trial = Trial(lambda: [Greeter("a", friend="c")], clients=[Greeter("c", friend="a")])
-    assert check_models([as_model(trial)], 1000).violation is None
+    assert check_models([as_model(trial)], 1000).counterexample is None
 
 
 def test_a_trial_with_timing_assumptions_is_not_model_checked():

@@ -101,6 +101,8 @@ def broken_calls(name, before, function):
     """The ways in which a function rejects or misreads calls that fit the signature `before`."""
     now = arguments(function)
     new_names = aliases_of(function)
+    if isclass(function):
+        new_names |= aliases_of(function.__init__)
     parts = (one.partition("=") for one in before)
     before = [new_names.get(name, name) + equals + default for name, equals, default in parts]
     if before != now:

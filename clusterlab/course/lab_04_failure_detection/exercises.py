@@ -13,7 +13,13 @@ from clusterlab.core.faults import Fault, Kill, Pause, Resume, Skew
 from clusterlab.core.node import Deliver, Event, Fire, NodeId, Start
 from clusterlab.exercises.assertions import Assertion, has, sets
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
+from clusterlab.exercises.exercise import (
+    Answer,
+    CheckResult,
+    Exercise,
+    ExerciseCheck,
+    ProgressCallback,
+)
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
@@ -103,7 +109,7 @@ def _simulated_run(description: str, ms: float, *faults: tuple[float, Fault]) ->
     The detectors have `ms` milliseconds to converge, and must then stay correct for one second.
     """
 
-    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def check(answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         on_progress(description)
         nodes = answer.group(3, timeout_ms=TIMEOUT_MS, timeout_increment_ms=INCREMENT_MS)
         with Cluster(nodes, engine="sim") as cluster:
@@ -113,13 +119,13 @@ def _simulated_run(description: str, ms: float, *faults: tuple[float, Fault]) ->
                 cluster.run(50)
                 if wrong := _violation(cluster):
                     violated, problem = wrong
-                    return Finding(
+                    return CheckResult(
                         "",
                         violated,
                         f"in a run where {description}, {problem} at the end",
                         cluster.trace,
                     )
-        return Finding(f"a simulated run in which {description}")
+        return CheckResult(f"a simulated run in which {description}")
 
     return check
 

@@ -13,7 +13,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Deliver, Fire, Node
 from clusterlab.exercises.assertions import Assertion, has, same, same_result, sends
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback
+from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.unit_tests import (
     Case,
@@ -85,7 +85,7 @@ def _leader_crash(answer: Answer) -> Model:
     return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 
-def _crash_after_reply(answer: Answer, _: ProgressCallback) -> Finding:
+def _crash_after_reply(answer: Answer, _: ProgressCallback) -> CheckResult:
     """Check that n1 becomes leader if n2 crashes right after replying to n1."""
     run = Simulation(answer.group(3), network=Network(delay_ms=(10, 10)))
     run.kill("n3")
@@ -102,8 +102,8 @@ def _crash_after_reply(answer: Answer, _: ProgressCallback) -> Finding:
         run.run(2000)
         if run.state("n1")["role"] != LEADER:
             problem = "n1 is the only server still running, but it waits forever for another leader"
-            return Finding("", "SomebodyLeads", problem, run.trace)
-    return Finding(
+            return CheckResult("", "SomebodyLeads", problem, run.trace)
+    return CheckResult(
         "a simulated run in which a server replies and then crashes before becoming leader"
     )
 

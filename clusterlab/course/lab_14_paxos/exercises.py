@@ -20,8 +20,14 @@ from clusterlab.course.lab_14_paxos.slots import SLOTS
 from clusterlab.course.planted_bugs.paxos import would_agree
 from clusterlab.exercises.assertions import Assertion, has, keeps, same, sends, sends_no, sends_only
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
-from clusterlab.exercises.searches import STATES_MAX, finding_of, without_messages
+from clusterlab.exercises.exercise import (
+    Answer,
+    CheckResult,
+    Exercise,
+    ExerciseCheck,
+    ProgressCallback,
+)
+from clusterlab.exercises.searches import STATES_MAX, to_check_result, without_messages
 from clusterlab.exercises.unit_tests import Case, Crash, GeneratedTests, UnitTest, in_every_case
 from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
 from clusterlab.protocols.paxos import (
@@ -75,7 +81,7 @@ def every_ballot(
     faults = Faults(crashable=None if crashing is None else (crashing,))
     bounds = Bounds(timers=0, crashes=0 if crashing is None else 1, states_max=STATES_MAX)
 
-    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def check(answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         nodes = duel(
             without_messages(answer, "Nack") if issubclass(answer, Acceptor) else answer, ballots
         )
@@ -98,7 +104,7 @@ def every_ballot(
             rest = replace(model, properties=(AGREEMENT,), bounds=replace(bounds, after=found.path))
             delivered = explore(rest, check_determinism=False)
             found = replace(delivered, states=found.states)
-        return finding_of(found, description, idle)
+        return to_check_result(found, description, idle)
 
     return check
 

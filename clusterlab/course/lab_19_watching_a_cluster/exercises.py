@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Deliver, Env, restart, run_in_place
 from clusterlab.course.lab_19_watching_a_cluster.faults import QUIZ
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback
+from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest
 from clusterlab.experiments.operations.synthetic_metrics import (
     NOTICED,
@@ -219,7 +219,7 @@ class TenNightsCheck:
     """Whether a failure comes with a trace to display."""
     seed: int
 
-    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def __call__(self, answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         """Report the first missed outage or false alarm, if there is one."""
         on_progress("ten nights")
         measured = generate_nights(self.seed)
@@ -233,14 +233,14 @@ class TenNightsCheck:
                 description = (
                     f"Half of all requests fail for {len(outage)} minutes {when}, but your alarm"
                 )
-                return Finding(
+                return CheckResult(
                     "", f"the alarm fires within {NOTICED} minutes", f"{description} {how}"
                 )
         if rung.false:
             description = _describe_false_alarm(measured, rung.false[0])
-            return Finding("", "there are no false alarms", description)
+            return CheckResult("", "there are no false alarms", description)
         mean = sum(minutes for minutes in rung.noticed if minutes) / len(rung.noticed)
-        return Finding(
+        return CheckResult(
             f"ten nights with {len(measured.outages)} outages, detected after {mean:.1f} minutes "
             "on average, with no false alarms"
         )

@@ -11,7 +11,13 @@ from clusterlab.core.message import Message
 from clusterlab.core.spec import Get, Put
 from clusterlab.course.lab_20_real_systems.histories import QUIZ
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.exercise import Answer, Exercise, ExerciseCheck, Finding, ProgressCallback
+from clusterlab.exercises.exercise import (
+    Answer,
+    CheckResult,
+    Exercise,
+    ExerciseCheck,
+    ProgressCallback,
+)
 from clusterlab.exercises.unit_tests import with_handler_context
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.systems.cassandra import LEVELS, CassandraNode
@@ -80,12 +86,12 @@ def _scenario_check(
     `scenario` returns a description of the failure, or "" if it passed.
     """
 
-    def check(answer: Answer, on_progress: ProgressCallback) -> Finding:
+    def check(answer: Answer, on_progress: ProgressCallback) -> CheckResult:
         on_progress(description)
         shop = ShopCluster(answer, table)
         if wrong := scenario(shop):
-            return Finding("", f"{table}: {guarantee}", wrong, shop.cluster.trace)
-        return Finding(f"scenario: {description}")
+            return CheckResult("", f"{table}: {guarantee}", wrong, shop.cluster.trace)
+        return CheckResult(f"scenario: {description}")
 
     return check
 

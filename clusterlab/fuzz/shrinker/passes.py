@@ -36,7 +36,7 @@ ATTEMPT_COST = 10
 PAIR_REMOVAL_STEPS_MAX = 60
 """Pairs of events are removed only if the run has at most this many events."""
 
-Say: TypeAlias = Callable[[str], None]
+ProgressCallback: TypeAlias = Callable[[str], None]
 
 
 class ReplayResult(NamedTuple):
@@ -74,7 +74,7 @@ class Shrinker:
         nodes: Iterable[Node],
         properties: Sequence[Property],
         spec: Spec | None,
-        on_progress: Say,
+        on_progress: ProgressCallback,
         until_s: float = inf,
         steps_max: float = inf,
         may_crash: MayCrash | None = None,

@@ -47,7 +47,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
 from clusterlab.fuzz.shrinker.delta_debugging import delta_debug
-from clusterlab.fuzz.shrinker.passes import Say, Shrinker
+from clusterlab.fuzz.shrinker.passes import ProgressCallback, Shrinker
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
 from clusterlab.fuzz.trial import ModelLike, as_model
 from clusterlab.replay.replay import replay
@@ -198,7 +198,7 @@ def shrink_to_counterexample(
     search_s: float = SEARCH_S,
     shrink_s: float = inf,
     steps_max: float = inf,
-    on_progress: Say = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
 ) -> Counterexample:
     """Shrink a failing fuzz run to a short counterexample for the same safety property.
 
@@ -261,7 +261,7 @@ def shrink_to_counterexample(
 def shrink_run(
     model: ModelLike,
     run: SeedRun,
-    on_progress: Say = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
     *,
     steps_max: float = STEPS_MAX,
     shrink_s: float = inf,
@@ -365,7 +365,7 @@ def shrink_trace(
     until_s: float = inf,
     steps_max: float = inf,
     may_crash: MayCrash | None = None,
-    on_progress: Say = lambda _: None,
+    on_progress: ProgressCallback = lambda _: None,
 ) -> Counterexample:
     """Shrink any recorded run to a short counterexample for the same property.
 

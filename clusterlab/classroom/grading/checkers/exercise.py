@@ -19,7 +19,7 @@ from clusterlab.exercises.answer_code import Source
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.evaluation import evaluate, failed
-from clusterlab.exercises.exercise import Answer, Exercise, Finding, ProgressCallback, Quiz
+from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback, Quiz
 from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.stubs import replace_with_stubs
 from clusterlab.runner.timeouts import stop_watchdog
@@ -96,11 +96,11 @@ def with_secret_seeds(exercise: Exercise, first_seed: int) -> Exercise:
     return exercise._replace(checks=(*exercise.checks, *more))
 
 
-def _violations_only(check: FuzzCheck, answer: Answer, say: ProgressCallback) -> Finding:
+def _violations_only(check: FuzzCheck, answer: Answer, say: ProgressCallback) -> CheckResult:
     """Run a fuzz check. By chance, other seeds may not reach a `sometimes` property."""
-    finding = check(answer, say)
-    is_ok = finding.ok or finding.broken == NO_PROGRESS
-    return Finding(f"{finding.covered} (secret seeds)") if is_ok else finding
+    result = check(answer, say)
+    is_ok = result.ok or result.broken == NO_PROGRESS
+    return CheckResult(f"{result.covered} (secret seeds)") if is_ok else result
 
 
 def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> dict[str, Any]:
