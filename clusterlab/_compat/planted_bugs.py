@@ -14,7 +14,7 @@ from clusterlab.course.planted_bugs.hunts import COMMITS, Hunt, bug, by_model
 from clusterlab.course.planted_bugs.paxos import paxos_hunt
 from clusterlab.experiments.bounded_model import BoundedModel, ClusterFactory
 from clusterlab.experiments.paxos.models import duel
-from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
+from clusterlab.experiments.raft.models import STATES_MAX, timer_limits, up_to
 from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.trial import Trial
@@ -58,7 +58,7 @@ def searched_raft(
 ) -> Callable[[Any], Any]:
     """Register a bug that `by_search` finds in a Raft cluster."""
     nodes = raft_servers(servers) if isinstance(servers, int) else servers
-    limits = {"bound": up_to(*bound), "timers": firing(*timeouts), "states_max": STATES_MAX}
+    limits = {"bound": up_to(*bound), "timers": timer_limits(*timeouts), "states_max": STATES_MAX}
     return searched(name, source, caught_by, nodes, happens, **{**limits, **world})
 
 

@@ -117,7 +117,7 @@ def _run_all(options: argparse.Namespace) -> int:
     seeds = range(options.seed, options.seed + options.seeds)
     address = {} if options.address is None else {"address": options.address}
     for name, experiment in known(options.engine).items():
-        if options.engine == "check" and not experiment.worlds:
+        if options.engine == "check" and not experiment.models:
             console.print(f"{name}: skipped, because the model checker doesn't model time")
             continue
         passed = 0

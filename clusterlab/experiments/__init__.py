@@ -11,7 +11,7 @@ subclass is discovered automatically.
 | Multiple-choice questions | `question` |
 | Ready-made simulations for `explorable` | `explorables` |
 | Plots and measurements of a service, for notebooks | `services` |
-| Bounded models for `--engine check` | `small_world`, and `worlds` in each folder |
+| Bounded models for `--engine check` | `bounded_model`, and `models` in each folder |
 | Helpers that send requests and check the history | `client_requests` |
 | Finding and running an experiment by name | `catalogue` |
 | Shared code for experiments on real servers | `real.base` |

@@ -196,7 +196,7 @@ def _eagerly(method: Callable[..., Iterable[Any]]) -> Callable[..., list[Any]]:
     return eager
 
 
-@aliases(carry_out="execute", checks_of_trace="check_trace")
+@aliases(worlds="models", carry_out="execute", checks_of_trace="check_trace")
 class Experiment(KeepsOwnNames, ABC):
     """A question, and a scripted run that answers it.
 
@@ -214,7 +214,7 @@ class Experiment(KeepsOwnNames, ABC):
     network: Network = Network()
     engine: str | None = None
     """The only engine that the experiment supports, or None if it runs on any engine."""
-    worlds: tuple[BoundedModel, ...] = ()
+    models: tuple[BoundedModel, ...] = ()
     """The bounded models for the model checker. Empty if the question is about timing."""
     record: bool = True
     """Whether a simulation records its full trace. The trace of a long run can be large."""
@@ -357,14 +357,14 @@ class Experiment(KeepsOwnNames, ABC):
 
     def _search(self, say: Say, node: type[Node] | None, further_s: float) -> Outcome:
         """Model-check each bounded model. The outcome's trace is the first counterexample."""
-        if not self.worlds:
+        if not self.models:
             raise ScenarioError(
-                f"{self.name} has no bounded models (`worlds`) to check. Experiments about timing "
+                f"{self.name} has no bounded models (`models`) to check. Experiments about timing "
                 "can't be model-checked, because the checker lets any timer fire at any moment. "
                 "Run it with --engine sim or --engine live."
             )
         checks, states, found = [], 0, None
-        for model in self.worlds:
+        for model in self.models:
             say(f"{model.description}.")
             report = model.explore(node=node)
             if report.interrupted:

@@ -14,10 +14,10 @@ from clusterlab.check.invariants.clients import linearizable
 from clusterlab.core.naming.aliases import aliases_of
 from clusterlab.core.spec import Read, Register, Write
 from clusterlab.experiments.raft.models import (
-    asks_too_early,
-    firing,
-    stays_small,
+    read_starts_early,
+    timer_limits,
     two_clients,
+    within_two_terms,
 )
 from clusterlab.experiments.raft.reads import ReadsLocally
 
@@ -85,15 +85,15 @@ def test_a_leader_may_read_too_early_even_if_there_is_no_other() -> None:
 
     def too_early_or_two_leaders(state: GlobalState) -> bool:
         leaders = [node for node in state.having("role") if node.role == "leader"]
-        return len(leaders) > 1 or asks_too_early(state)
+        return len(leaders) > 1 or read_starts_early(state)
 
     report = explore(
         two_clients(ReadsLocally),
         properties=linearizable(Register()),
         network="fifo",
         invoke=(("c1", Write(1)), ("c2", Read())),
-        timers={**firing(2), "TryAgain": 0},
-        constraint=stays_small,
+        timers={**timer_limits(2), "TryAgain": 0},
+        constraint=within_two_terms,
         prune=too_early_or_two_leaders,
     )
     assert report.property == "linearizable"

@@ -12,7 +12,7 @@ from clusterlab.exercises.assertions import has
 from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.feedback import Feedback, Line
 from clusterlab.exercises.searches import NO_PROGRESS, SETUP_IMPOSSIBLE, ModelCheck
-from clusterlab.experiments.paxos.models import duel, wishes
+from clusterlab.experiments.paxos.models import duel, proposal_requests
 from clusterlab.protocols.records import Record
 from clusterlab.replay.story import Sentence, Story
 from clusterlab.views.finding import ViolationDisplay
@@ -91,7 +91,7 @@ def test_an_answer_with_too_many_states_fails():
     look = ModelCheck(
         "two ballots",
         lambda answer: Model(
-            duel(answer), invoke=wishes(2), bounds=Bounds(timers=0, states_max=500)
+            duel(answer), invoke=proposal_requests(2), bounds=Bounds(timers=0, states_max=500)
         ),
     )
     result = look(Acceptor, lambda text: None)
@@ -105,11 +105,15 @@ def test_an_answer_that_cannot_follow_the_setup_steps_is_shown_where_it_diverged
             return False
 
     unaccepted = always("Unaccepted", lambda state: state["a1"].accepted is None)
-    path = explore(duel(Acceptor), invoke=wishes(1), timers=0, properties=(unaccepted,)).path
+    path = explore(
+        duel(Acceptor), invoke=proposal_requests(1), timers=0, properties=(unaccepted,)
+    ).path
     promise = next(index for index, move in enumerate(path) if "Promise" in str(move))
     check = ModelCheck(
         "one ballot",
-        lambda answer: Model(duel(answer), invoke=wishes(1), bounds=Bounds(timers=0, after=path)),
+        lambda answer: Model(
+            duel(answer), invoke=proposal_requests(1), bounds=Bounds(timers=0, after=path)
+        ),
     )
     result = check(RefusesAll, lambda text: None)
     assert result.broken == SETUP_IMPOSSIBLE

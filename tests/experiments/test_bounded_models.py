@@ -11,7 +11,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.course.planted_bugs.raft_election import ForgetsItsVote
 from clusterlab.experiments import CATALOGUE
 from clusterlab.experiments.bounded_model import BoundedModel
-from clusterlab.experiments.paxos.models import guesses
+from clusterlab.experiments.paxos.models import two_distinguished_proposers
 from clusterlab.experiments.raft.failover import RaftFailover
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import figure_8
@@ -20,22 +20,22 @@ from tests.effort import sample
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.worlds))
+@pytest.mark.parametrize("name", sample(name for name, one in CATALOGUE.items() if one.models))
 def test_model_checking_gives_the_expected_result(name):
     experiment = CATALOGUE[name]()
     told = []
     outcome = experiment.run(engine="check", say=told.append)
     assert outcome.ok, outcome.failures()
     assert outcome.states > 0
-    assert len(outcome.checks) == len(experiment.worlds)
-    broken = any(model.breaks for model in experiment.worlds)
+    assert len(outcome.checks) == len(experiment.models)
+    broken = any(model.breaks for model in experiment.models)
     assert bool(len(outcome.trace)) == broken, "what goes wrong can be looked at"
 
 
 def test_an_unexpected_result_fails_the_check():
     class Mistaken(RaftFailover):
         # It is expected to be in order, and then to be broken in another way.
-        worlds = (figure_8(CountsCopies), figure_8(CountsCopies, "ElectionSafety"))
+        models = (figure_8(CountsCopies), figure_8(CountsCopies, "ElectionSafety"))
 
     outcome = Mistaken().run(engine="check")
     assert [check.ok for check in outcome.checks] == [False, False]
@@ -47,11 +47,11 @@ def test_an_infinite_model_is_searched_deeply_enough():
         def pick_value(self):
             return self.requested_value()
 
-    assert guesses().explore(node=AdoptsNothing).property == "ChosenAgreement"
+    assert two_distinguished_proposers().explore(node=AdoptsNothing).property == "ChosenAgreement"
 
 
 def test_an_unfinished_search_does_not_pass():
-    (whole,) = RaftFailover.worlds
+    (whole,) = RaftFailover.models
     model = whole.model_for(whole.node)
     cut_off = replace(model, bounds=replace(model.bounds, states_max=100))
     small = replace(whole, model_for=lambda _: cut_off)
@@ -79,7 +79,7 @@ def test_the_command_saves_no_trace_without_a_violation(command, tmp_path):
 
 
 def test_a_passing_model_is_enlarged_until_time_runs_out():
-    model = next(w for w in CATALOGUE["split-brain-stonith"].worlds if w.breaks is None)
+    model = next(w for w in CATALOGUE["split-brain-stonith"].models if w.breaks is None)
     further = model.explore_further(0.5)
     assert further.increase > 0
     assert further.report.verdict != "violated"
@@ -104,7 +104,7 @@ def test_a_violation_in_a_larger_model_fails_the_check():
     )
 
     class Once(RaftFailover):
-        worlds = (once,)
+        models = (once,)
 
     assert Once().run(engine="check").ok
     outcome = Once().run(engine="check", further_s=20)

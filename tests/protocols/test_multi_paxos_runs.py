@@ -10,7 +10,7 @@ from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.multi_paxos import LEADER_ELECTED, SAFETY, SLOT_EXECUTED
 from clusterlab.check.search.moves import delivery_move, invoke_move
 from clusterlab.course.planted_bugs.multi_paxos import elect
-from clusterlab.experiments.raft.models import firing
+from clusterlab.experiments.raft.models import timer_limits
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.multi_paxos import MultiPaxos
@@ -34,7 +34,7 @@ def stays_small(node: NodeView) -> bool:
 
 def test_two_competing_candidates_are_safe_in_every_interleaving() -> None:
     report = explore(
-        MultiPaxos.group(3), properties=(*SAFETY, LEADER_ELECTED), timers=firing(2), invoke=()
+        MultiPaxos.group(3), properties=(*SAFETY, LEADER_ELECTED), timers=timer_limits(2), invoke=()
     )
     assert (report.verdict, report.states) == ("holds", 3_436), str(report)
 
@@ -45,7 +45,7 @@ def test_a_takeover_with_snapshots_and_a_crash_is_safe() -> None:
     report = explore(
         [*MultiPaxos.group(3, snapshot_every=1), Client("c1", servers=("n1",))],
         properties=(*SAFETY, LEADER_ELECTED, SLOT_EXECUTED),
-        timers=firing(1),
+        timers=timer_limits(1),
         invoke=(("c1", WISH),),
         after=N1_PROPOSES,
         constraint=stays_small,

@@ -7,10 +7,10 @@ import pytest
 from clusterlab import Get, Invoke, Put, Returned, explore
 from clusterlab.core.node import restart
 from clusterlab.experiments.failover.models import (
-    death_of_the_leader,
     pair_and_client,
+    primary_crash,
     primary_crash_model,
-    return_of_the_leader,
+    primary_restart,
 )
 from clusterlab.protocols.client import NotLeader, Reply, Request
 from clusterlab.protocols.failover import FailoverManager, SwitchOver
@@ -183,7 +183,7 @@ def test_a_manager_that_promotes_the_first_responder_loses_a_write() -> None:
         def has_enough_replies(self) -> bool:
             return bool(self.ends)
 
-    world = death_of_the_leader(SemiSynchronous, size=3, manager_class=TakesTheFirst)
+    world = primary_crash(SemiSynchronous, size=3, manager_class=TakesTheFirst)
     assert world.explore().property == "AckedIsKept"
 
 
@@ -195,7 +195,7 @@ def test_a_rejoining_server_that_keeps_diverged_records_is_detected() -> None:
                 self.log = self.log[: m.at] + m.records
             self.send(src, ReplicateAck(m.epoch, length))
 
-    assert return_of_the_leader(KeepsItsOwn).explore().property == "CopiesAgree"
+    assert primary_restart(KeepsItsOwn).explore().property == "CopiesAgree"
 
 
 # --- chains, and reads from copies ---------------------------------------------------------------

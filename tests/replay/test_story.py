@@ -114,7 +114,7 @@ def test_a_crash_within_a_step_is_described_with_that_step() -> None:
 
 
 def test_state_saved_before_a_crash_is_not_called_forgotten() -> None:
-    (money_first, *_) = DeliveryTwoWrites.worlds
+    (money_first, *_) = DeliveryTwoWrites.models
     story = str(money_first.explore().story())
     assert "takes 10 for shop and crashes after 1 of this step's effects" in story
     assert "bank restarts with its disk intact." in story

@@ -24,7 +24,7 @@ from clusterlab.exercises.unit_tests import (
     in_every_order,
     prepared_node,
 )
-from clusterlab.experiments.delivery.models import AS_TOLD, NEVER_TWICE, everybody_pays
+from clusterlab.experiments.delivery.models import NEVER_TWICE, REPORTS_ARE_TRUE, everybody_pays
 from clusterlab.protocols.delivery import IdempotentBank, Paid, Pay, Shop
 from clusterlab.protocols.delivery.shop import NextSale, Payment, PaymentOverdue, Sale
 
@@ -51,7 +51,7 @@ def _model_checks(
     def model_for(crashes: int, answer: Answer) -> Model:
         return Model(
             nodes(answer),
-            properties=(NEVER_TWICE, AS_TOLD, everybody_pays(len(sales))),
+            properties=(NEVER_TWICE, REPORTS_ARE_TRUE, everybody_pays(len(sales))),
             invoke=[(shop, Sale(amount)) for shop, amount in sales],
             faults=Faults(crashable=crashing),
             bounds=Bounds(crashes=crashes, states_max=100_000),

@@ -30,7 +30,7 @@ from clusterlab.exercises.unit_tests import (
     in_every_order,
 )
 from clusterlab.experiments.base import play
-from clusterlab.experiments.detection.models import one_accusation
+from clusterlab.experiments.detection.models import false_suspicion
 from clusterlab.protocols.membership import HeartbeatDetector, Swim
 from clusterlab.protocols.membership.heartbeat import Heartbeat, HeartbeatTimeout
 from clusterlab.protocols.membership.swim import ALIVE, STATES, SUSPECT, Ack, MemberUpdate, Ping
@@ -310,7 +310,7 @@ def _restart_cases() -> Iterator[Case]:
 
 
 def _false_suspicion(answer: Answer) -> Model:
-    model = one_accusation(Swim).model_for(answer)
+    model = false_suspicion(Swim).model_for(answer)
     return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 

@@ -21,7 +21,7 @@ from clusterlab.exercises.unit_tests import (
 )
 from clusterlab.experiments.failover.models import (
     primary_crash_model,
-    return_of_the_leader,
+    primary_restart,
     servers_and_client,
 )
 from clusterlab.protocols.client import Client, counting_writes
@@ -220,7 +220,7 @@ def _every_leader() -> Iterator[Case]:
         )
 
 
-OLD_PRIMARY_RETURNS = return_of_the_leader(Asynchronous)
+OLD_PRIMARY_RETURNS = primary_restart(Asynchronous)
 
 
 def _catch_up_demo(answer: Answer) -> Demo:

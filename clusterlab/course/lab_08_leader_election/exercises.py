@@ -24,7 +24,7 @@ from clusterlab.exercises.unit_tests import (
     in_every_order,
     prepared_node,
 )
-from clusterlab.experiments.election.models import bully_with_a_death, lease_of_a_tick
+from clusterlab.experiments.election.models import bully_with_crash, one_tick_lease
 from clusterlab.protocols.election import Bully, LeaseCandidate
 from clusterlab.protocols.election.bully import (
     LEADER,
@@ -81,7 +81,7 @@ def _every_order() -> Iterator[Case]:
 
 
 def _leader_crash(answer: Answer) -> Model:
-    model = bully_with_a_death(Bully).model_for(answer)
+    model = bully_with_crash(Bully).model_for(answer)
     return replace(model, bounds=replace(model.bounds, states_max=60_000))
 
 
@@ -233,7 +233,7 @@ def _every_wait() -> Iterator[MethodTest]:
 EXPIRY_RULE = "a lease expires once its full duration has passed on the local clock"
 
 
-SHORT_LEASE_MODEL = lease_of_a_tick(LeaseCandidate)
+SHORT_LEASE_MODEL = one_tick_lease(LeaseCandidate)
 
 
 def _lease_demo(answer: Answer) -> Demo:

@@ -28,10 +28,10 @@ from clusterlab.exercises.unit_tests import (
     prepared_node,
 )
 from clusterlab.experiments.split_brain.models import (
+    FAILOVER_HAPPENS,
     LEASE_BOUNDS,
     NOTHING_CORRUPTED,
-    TWO_SERVED,
-    holders,
+    lease_holders,
 )
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.lease import Leased
@@ -102,8 +102,8 @@ FENCING_TOKEN = Exercise(
         ModelCheck(
             "every interleaving of two lock holders with an expiring lease and delayed messages",
             lambda answer: Model(
-                holders(answer),
-                properties=(FENCING, NOTHING_CORRUPTED, TWO_SERVED),
+                lease_holders(answer),
+                properties=(FENCING, NOTHING_CORRUPTED, FAILOVER_HAPPENS),
                 bounds=LEASE_BOUNDS,
             ),
             no_progress_hint="The disk must accept writes from the current lock holder.",

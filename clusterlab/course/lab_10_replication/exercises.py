@@ -16,7 +16,7 @@ from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import ModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, MethodTest, UnitTest, prepared_node
 from clusterlab.experiments.failover.models import primary_crash_model, servers_and_client
-from clusterlab.experiments.replication.models import read_from_copies, write_then_read
+from clusterlab.experiments.replication.models import replica_reads, write_then_read
 from clusterlab.experiments.replication.stale_reads import refresh_workload
 from clusterlab.protocols.client import Client, counting_writes
 from clusterlab.protocols.records import BACKUP, PRIMARY, Record
@@ -128,7 +128,7 @@ def _every_position() -> Iterator[MethodTest]:
 
 
 def _replica_read(crashes: int, answer: Answer) -> Model:
-    model = read_from_copies(ReadReplicas).model_for(answer)
+    model = replica_reads(ReadReplicas).model_for(answer)
     return replace(
         model, faults=Faults(crashable=("n2",)), bounds=replace(model.bounds, crashes=crashes)
     )

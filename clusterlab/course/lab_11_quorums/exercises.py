@@ -22,9 +22,9 @@ from clusterlab.experiments.cap.models import (
     QUORUM_BOUNDS,
     WRITE_THEN_READ,
     no_timers,
-    one_after_the_other,
     one_reader,
-    reads_late,
+    read_starts_early,
+    reads_are_out_of_order,
     two_readers,
 )
 from clusterlab.protocols.client import Client
@@ -141,7 +141,7 @@ def _write_then_read(r: int, w: int) -> ExerciseCheck:
             one_reader(WithQuorumSizes(answer, r, w)),
             properties=(linearizable(KeyValue()), ALL_ANSWERED),
             invoke=WRITE_THEN_READ,
-            bounds=replace(QUORUM_BOUNDS, prune=reads_late, duplicates=1),
+            bounds=replace(QUORUM_BOUNDS, prune=read_starts_early, duplicates=1),
         ),
         no_progress_hint="Reads and writes must complete once a quorum of replicas has replied.",
     )
@@ -266,7 +266,7 @@ READ_REPAIR = Exercise(
                     ),
                 ),
                 invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
-                bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=one_after_the_other),
+                bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=reads_are_out_of_order),
             ),
             no_progress_hint="A read must eventually complete. Which replicas need the newest "
             "version, and how many must have it?",

@@ -29,7 +29,7 @@ from clusterlab.exercises.exercise import (
 )
 from clusterlab.exercises.searches import STATES_MAX, to_check_result, without_messages
 from clusterlab.exercises.unit_tests import Case, Crash, GeneratedTests, UnitTest, in_every_case
-from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import duel, has_no_votes, proposal_requests
 from clusterlab.protocols.paxos import (
     Accept,
     Accepted,
@@ -91,9 +91,9 @@ def every_ballot(
         model = Model(
             nodes,
             properties=(agreement, PROMISED_COVERS_ACCEPTED, _can_be_chosen(learner)),
-            invoke=invoke or wishes(ballots),
+            invoke=invoke or proposal_requests(ballots),
             faults=faults,
-            bounds=replace(bounds, constraint=has_heard_nothing),
+            bounds=replace(bounds, constraint=has_no_votes),
         )
         found = explore(
             model,

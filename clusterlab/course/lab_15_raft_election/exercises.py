@@ -27,9 +27,9 @@ from clusterlab.exercises.unit_tests import (
 from clusterlab.experiments.raft.models import (
     WRITE,
     elect,
-    firing,
     server_with,
     servers_and_a_client,
+    timer_limits,
     up_to,
 )
 from clusterlab.fuzz.targets import TARGETS
@@ -61,7 +61,9 @@ LACKS_AN_ENTRY = ModelCheck(
     lambda answer: Model(
         answer.group(3),
         properties=COMPLETE,
-        bounds=Bounds(after=COMMITTED, constraint=up_to(2, 2), timers=firing(1), states_max=10_000),
+        bounds=Bounds(
+            after=COMMITTED, constraint=up_to(2, 2), timers=timer_limits(1), states_max=10_000
+        ),
     ),
     allow_partial=True,
 )
@@ -159,7 +161,7 @@ STEP_DOWN = Exercise(
             lambda answer: Model(
                 answer.group(3),
                 properties=ELECTION_PROPERTIES,
-                bounds=Bounds(constraint=up_to(2, 1), timers=firing(2), states_max=40_000),
+                bounds=Bounds(constraint=up_to(2, 1), timers=timer_limits(2), states_max=40_000),
             ),
             no_progress_hint=IDLE_HINT,
             allow_partial=True,
@@ -237,7 +239,7 @@ REQUEST_VOTE = Exercise(
             lambda answer: Model(
                 answer.group(3),
                 properties=ELECTION_PROPERTIES,
-                bounds=Bounds(constraint=up_to(1, 1), timers=firing(2)),
+                bounds=Bounds(constraint=up_to(1, 1), timers=timer_limits(2)),
             ),
             no_progress_hint=IDLE_HINT,
         ),
@@ -246,7 +248,7 @@ REQUEST_VOTE = Exercise(
             lambda answer: Model(
                 answer.group(3),
                 properties=ELECTION_PROPERTIES,
-                bounds=Bounds(constraint=up_to(1, 1), timers=firing(2), crashes=1),
+                bounds=Bounds(constraint=up_to(1, 1), timers=timer_limits(2), crashes=1),
             ),
             no_progress_hint=IDLE_HINT,
         ),
@@ -309,7 +311,10 @@ RESTRICTION = Exercise(
                 properties=COMPLETE,
                 invoke=WRITE,
                 bounds=Bounds(
-                    after=R8_PREFIX, constraint=up_to(3, 3), timers=firing(1), states_max=40_000
+                    after=R8_PREFIX,
+                    constraint=up_to(3, 3),
+                    timers=timer_limits(1),
+                    states_max=40_000,
                 ),
             ),
             allow_partial=True,
@@ -321,7 +326,10 @@ RESTRICTION = Exercise(
                 properties=COMPLETE,
                 invoke=WRITE,
                 bounds=Bounds(
-                    after=R9_PREFIX, constraint=up_to(2, 2), timers=firing(1), states_max=20_000
+                    after=R9_PREFIX,
+                    constraint=up_to(2, 2),
+                    timers=timer_limits(1),
+                    states_max=20_000,
                 ),
             ),
             allow_partial=True,

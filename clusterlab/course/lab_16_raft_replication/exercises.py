@@ -23,7 +23,7 @@ from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.searches import FuzzCheck, ModelCheck
 from clusterlab.exercises.unit_tests import GeneratedTests, UnitTest
-from clusterlab.experiments.raft.models import FIGURE_8, firing, server_with, up_to
+from clusterlab.experiments.raft.models import FIGURE_8, server_with, timer_limits, up_to
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import (
@@ -151,7 +151,7 @@ APPEND_ENTRIES = Exercise(
             lambda answer: Model(
                 answer.group(3),
                 properties=(LOG_MATCHING, QUORUM_LOG_INV, *COVERAGE_PROPERTIES),
-                bounds=Bounds(constraint=up_to(2, 2), timers=firing(2), states_max=10_000),
+                bounds=Bounds(constraint=up_to(2, 2), timers=timer_limits(2), states_max=10_000),
             ),
             allow_partial=True,
         ),
@@ -251,7 +251,10 @@ COMMIT_RULE = Exercise(
                 answer.group(3, entries_max=1),  # so that the old entry is sent by itself
                 properties=(LEADER_COMPLETENESS, *COVERAGE_PROPERTIES),
                 bounds=Bounds(
-                    after=FIGURE_8, constraint=up_to(4, 2), timers=firing(1), states_max=10_000
+                    after=FIGURE_8,
+                    constraint=up_to(4, 2),
+                    timers=timer_limits(1),
+                    states_max=10_000,
                 ),
             ),
             allow_partial=True,

@@ -298,7 +298,7 @@ SNAPSHOT = Exercise(
                 bounds=Bounds(
                     after=bugs.LATE,
                     constraint=models.up_to(1, 2),
-                    timers=models.firing(1, 2),
+                    timers=models.timer_limits(1, 2),
                     states_max=10_000,
                 ),
             ),
@@ -313,7 +313,7 @@ SNAPSHOT = Exercise(
                 bounds=Bounds(
                     after=bugs.CONTRADICTED,
                     constraint=models.up_to(2, 2),
-                    timers=models.firing(2, 2),
+                    timers=models.timer_limits(2, 2),
                     states_max=10_000,
                 ),
             ),
@@ -398,7 +398,7 @@ MEMBERS = Exercise(
                 bounds=Bounds(
                     after=members.R34_PREFIX,
                     constraint=models.up_to(3, 3),
-                    timers={**models.firing(1), "RoundDue": 0},
+                    timers={**models.timer_limits(1), "RoundDue": 0},
                     states_max=20_000,
                 ),
             ),
@@ -406,7 +406,7 @@ MEMBERS = Exercise(
         ),
         ModelCheck(
             "runs in which two of the three voters are replaced",
-            models.swapped(Membership).model_for,
+            models.membership_swap(Membership).model_for,
             allow_partial=True,
         ),
         GeneratedTests("joint consensus is used only when it is needed", _every_change),

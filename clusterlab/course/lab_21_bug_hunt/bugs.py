@@ -18,17 +18,17 @@ from clusterlab.course.planted_bugs import raft_replication as replication
 from clusterlab.course.planted_bugs import raft_snapshots as snapshots
 from clusterlab.course.planted_bugs.raft_replication import AcknowledgesUnwritten
 from clusterlab.experiments.bounded_model import ClusterFactory
-from clusterlab.experiments.paxos.models import LEARNERS, duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import LEARNERS, duel, has_no_votes, proposal_requests
 from clusterlab.experiments.raft.figure_8 import CountsCopies
 from clusterlab.experiments.raft.models import (
-    FIRST,
+    FIRST_APPEND,
     WRITE,
+    append_exchange,
     elect,
     figure_8,
-    firing,
-    gets,
     servers,
     servers_and_a_client,
+    timer_limits,
     up_to,
 )
 from clusterlab.protocols.paxos import Accept, Acceptor, Ballot, Prepare, Promise, Proposal
@@ -57,7 +57,9 @@ def rafts(
         bounds: Any further bounds.
     """
     make_nodes = servers(nodes) if isinstance(nodes, int) else nodes
-    bounds = replace(bounds, constraint=up_to(*limits), timers=firing(*timers), states_max=most)
+    bounds = replace(
+        bounds, constraint=up_to(*limits), timers=timer_limits(*timers), states_max=most
+    )
     return lambda server: Model(make_nodes(server), invoke=invoke, bounds=bounds)
 
 
@@ -140,7 +142,10 @@ COPIES = (
         "RaftOS, issue 26",
         replication.AlwaysTruncates,
         rafts(
-            5, (1, 1), (0, 1), bounds=Bounds(after=(*LED, *ALL_VOTED, *gets("n2", "n1", FIRST, 1)))
+            5,
+            (1, 1),
+            (0, 1),
+            bounds=Bounds(after=(*LED, *ALL_VOTED, *append_exchange("n2", "n1", FIRST_APPEND, 1))),
         ),
     ),
     Bug(
@@ -245,12 +250,12 @@ def two_proposals(role: type[Node]) -> Model:
     """Return a model in which two proposers compete after p1 has finished phase 1."""
     return Model(
         _two_ballots(role),
-        invoke=wishes(2),
+        invoke=proposal_requests(2),
         bounds=Bounds(
             after=tuple(paxos.first_phase_done(2)),
             network="set",
             timers=0,
-            constraint=has_heard_nothing,
+            constraint=has_no_votes,
             states_max=6_000,
         ),
     )
@@ -274,10 +279,10 @@ def four_ballots(role: type[Node]) -> Model:
     """Return a model that consists of one run with four ballots."""
     return Model(
         duel(role, 4, 3, (), LEARNERS[:1]),
-        invoke=wishes(4),
+        invoke=proposal_requests(4),
         bounds=Bounds(
             after=(
-                *(invoke_move(proposer, request) for proposer, request in wishes(4)),
+                *(invoke_move(proposer, request) for proposer, request in proposal_requests(4)),
                 *_ballot("p1", {"a1": None, "a2": None}, "x", "a1"),
                 *_ballot("p2", {"a2": None, "a3": None}, "y", "a2"),
                 *_ballot("p3", {"a1": _X, "a3": None}, "x", "a3"),

@@ -15,7 +15,12 @@ from clusterlab.course.lab_21_bug_hunt.bugs import LED, rafts
 from clusterlab.course.lab_21_bug_hunt.hunting import Bug
 from clusterlab.course.planted_bugs.raft_election import NeedsHalf, VotesForAll
 from clusterlab.course.planted_bugs.raft_replication import AlwaysTruncates
-from clusterlab.experiments.raft.models import FIRST, WRITE, gets, servers_and_a_client
+from clusterlab.experiments.raft.models import (
+    FIRST_APPEND,
+    WRITE,
+    append_exchange,
+    servers_and_a_client,
+)
 from clusterlab.protocols.raft import (
     AppendEntries,
     ElectionTimeout,
@@ -38,7 +43,7 @@ def _committed(*followers: NodeId) -> Iterator[Move]:
     """Yield the moves in which these followers elect n1, and n1 commits its first entry."""
     yield from _elected("n1", followers)
     for follower in followers:
-        yield from gets(follower, "n1", FIRST, 1)
+        yield from append_exchange(follower, "n1", FIRST_APPEND, 1)
 
 
 def _after(size: int, *moves: Move) -> ModelFactory:
@@ -109,8 +114,8 @@ TOO_FEW_COPIES = (
             5,
             *_elected("n1", ("n2", "n3")),
             timer_move("n1", HeartbeatDue()),
-            *gets("n2", "n1", FIRST, 1),
-            *gets("n3", "n1", FIRST, 1),
+            *append_exchange("n2", "n1", FIRST_APPEND, 1),
+            *append_exchange("n3", "n1", FIRST_APPEND, 1),
             timer_move("n1", HeartbeatDue()),
             delivery_move("n1", "n2", AppendEntries(1, 1, 1, (), 1)),
             Move("kill", "n1"),
@@ -138,7 +143,9 @@ class ForgetsCommitsAsCandidate(Raft):
         super().campaign()
 
 
-_NEXT_TERM = rafts(2, (2, 2), (1, 1), bounds=Bounds(after=(*LED, *gets("n2", "n1", FIRST, 1))))
+_NEXT_TERM = rafts(
+    2, (2, 2), (1, 1), bounds=Bounds(after=(*LED, *append_exchange("n2", "n1", FIRST_APPEND, 1)))
+)
 TAKEN_BACK = (
     Bug("the commit index decreases in a new term", "", ForgetsCommitsInANewTerm, _NEXT_TERM),
     Bug("a candidate's commit index decreases", "", ForgetsCommitsAsCandidate, _NEXT_TERM),

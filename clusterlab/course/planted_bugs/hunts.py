@@ -27,7 +27,7 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.experiments.bounded_model import ClusterFactory
-from clusterlab.experiments.raft.models import STATES_MAX, firing, up_to
+from clusterlab.experiments.raft.models import STATES_MAX, timer_limits, up_to
 from clusterlab.experiments.raft.models import servers as raft_servers
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.report import Progress as SeedProgress
@@ -210,7 +210,7 @@ def raft_bug(
     bounds = replace(
         bounds,
         constraint=up_to(*limits),
-        timers=bounds.timers or firing(*timeouts),
+        timers=bounds.timers or timer_limits(*timeouts),
         states_max=bounds.states_max or STATES_MAX,
     )
     return checked_bug(

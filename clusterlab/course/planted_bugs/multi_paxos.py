@@ -24,7 +24,7 @@ from clusterlab.experiments.paxos.models import (
     elections,
     two_slots,
 )
-from clusterlab.experiments.raft.models import asks_too_early
+from clusterlab.experiments.raft.models import read_starts_early
 from clusterlab.fuzz.builtin_models.paxos import CAUGHT_UP
 from clusterlab.fuzz.targets import TARGETS
 from clusterlab.protocols.client import Client
@@ -204,7 +204,7 @@ class RecoversFromAMajority(Acceptor):
         ticks=1,
         tick_ms=LEASE_MS,
         constraint=stays_small,
-        prune=asks_too_early,
+        prune=read_starts_early,
     ),
 )
 class CountsFromTheAnswer(MultiPaxos):

@@ -33,7 +33,7 @@ from clusterlab.check.properties import PredicateResult, Property, always
 from clusterlab.check.search.report import Report
 from clusterlab.core.node import Deliver, Node, NodeId, Note, step, volatile
 from clusterlab.course.planted_bugs.hunts import Caught, Hunt, Progress, Wrong, bug, teller, told
-from clusterlab.experiments.paxos.models import duel, has_heard_nothing, wishes
+from clusterlab.experiments.paxos.models import duel, has_no_votes, proposal_requests
 from clusterlab.protocols.paxos import (
     ZERO,
     Accept,
@@ -127,9 +127,9 @@ def paxos_hunt(
         model = Model(
             nodes,
             properties=agreement,
-            invoke=wishes(ballots) if invoke is None else invoke,
+            invoke=proposal_requests(ballots) if invoke is None else invoke,
             faults=faults,
-            bounds=replace(bounds, constraint=has_heard_nothing),
+            bounds=replace(bounds, constraint=has_no_votes),
         )
         found = explore(model, progress=teller(progress))
         if found.property == agreement.name:
@@ -150,7 +150,7 @@ def first_phase_done(ballots: int) -> Iterable[str]:
     sending a request early doesn't rule out any later event. Also, a promise for the lowest ballot
     reports no value and blocks no proposal.
     """
-    yield from (f"world -> {name} {request!r}" for name, request in wishes(ballots))
+    yield from (f"world -> {name} {request!r}" for name, request in proposal_requests(ballots))
     lowest = Ballot(1, "p1")
     for name in ("a1", "a2"):
         yield f"p1 -> {name} {Prepare(lowest)!r}"

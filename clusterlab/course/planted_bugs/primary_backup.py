@@ -22,17 +22,17 @@ from clusterlab.core.spec import Put, Read, Register, Write
 from clusterlab.course.planted_bugs.hunts import bug, by_model, checked_bug
 from clusterlab.experiments.split_brain.models import (
     ACKED,
-    CLIENT_RESTS,
+    FAILOVER_HAPPENS,
     LEASE_BOUNDS,
+    NO_CLIENT_TIMERS,
     TWO_GRANTS,
-    TWO_SERVED,
-    holders,
-    lockers,
+    lease_holders,
     pair_with_a_witness,
     power_switch,
+    replicated_log,
     three_replicas,
-    three_with_data,
     two_replicas,
+    with_lock_service,
 )
 from clusterlab.protocols.active_active import ActiveActive, AddItem, Basket
 from clusterlab.protocols.client import Client, Reply, Request
@@ -49,8 +49,8 @@ from clusterlab.protocols.view_service import ViewServer, ViewService
     "B1",
     "Kleppmann 2016; client-go leaderelection.go",
     FENCING,
-    holders,
-    (TWO_SERVED,),
+    lease_holders,
+    (FAILOVER_HAPPENS,),
     bounds=LEASE_BOUNDS,
 )
 class ChecksNoToken(FencedStorage):
@@ -61,7 +61,12 @@ class ChecksNoToken(FencedStorage):
 
 
 @checked_bug(
-    "B2", "Kleppmann 2016", GRANTS_GROW, lockers, (LEASES_DISJOINT, TWO_GRANTS), bounds=LEASE_BOUNDS
+    "B2",
+    "Kleppmann 2016",
+    GRANTS_GROW,
+    with_lock_service,
+    (LEASES_DISJOINT, TWO_GRANTS),
+    bounds=LEASE_BOUNDS,
 )
 class NumbersProcesses(LockService):
     """Issues one fencing token per process instead of one per grant."""
@@ -72,7 +77,7 @@ class NumbersProcesses(LockService):
 
 def _primary_crash(server: type[Witnessed]) -> Model:
     model = pair_with_a_witness().model_for(server)
-    timers = {"PartnerSilent": 2, "ReplicateDue": 0, **CLIENT_RESTS}
+    timers = {"PartnerSilent": 2, "ReplicateDue": 0, **NO_CLIENT_TIMERS}
     return replace(
         model,
         faults=Faults(crashable=("n1",), restarts="never"),
@@ -102,8 +107,8 @@ class PromotesAtOnce(Stonith):
 
 
 def _follower_restart(replica: type[Replica]) -> Model:
-    model = three_with_data().model_for(replica)
-    timers = {"LeaderSilent": 1, "OrderDue": 1, "FetchDue": 0, **CLIENT_RESTS}
+    model = replicated_log().model_for(replica)
+    timers = {"LeaderSilent": 1, "OrderDue": 1, "FetchDue": 0, **NO_CLIENT_TIMERS}
     return replace(
         model,
         nodes=tuple(two_replicas(replica)),
@@ -113,7 +118,7 @@ def _follower_restart(replica: type[Replica]) -> Model:
 
 
 def _with_controller(controller: type[Controller]) -> Model:
-    return replace(three_with_data().model_for(Replica), nodes=tuple(three_replicas(controller)))
+    return replace(replicated_log().model_for(Replica), nodes=tuple(three_replicas(controller)))
 
 
 @bug("B7", "Kafka KIP-101", ACKED_IS_KEPT, by_model(_follower_restart))
@@ -197,7 +202,7 @@ def reads_too_early(state: GlobalState) -> bool:
     invoke=(("c2", Write(1)), ("c1", Read())),
     bounds=Bounds(
         network="fifo",
-        timers={"ServerSilent": 1, "ViewPingDue": 2, **CLIENT_RESTS},
+        timers={"ServerSilent": 1, "ViewPingDue": 2, **NO_CLIENT_TIMERS},
         constraint=views_up_to(3),
         prune=reads_too_early,
     ),
@@ -221,7 +226,7 @@ class ReadsWithoutItsBackup(ViewServer):
     invoke=(("c1", Put("x", 1)),),
     bounds=Bounds(
         network="fifo",
-        timers={"ServerSilent": 2, "ViewPingDue": 2, **CLIENT_RESTS},
+        timers={"ServerSilent": 2, "ViewPingDue": 2, **NO_CLIENT_TIMERS},
         constraint=views_up_to(3),
     ),
 )
@@ -247,7 +252,7 @@ class TakesItsWord(ViewServer):
     two_baskets,
     (ACKED,),
     invoke=(("c1", AddItem("apple")), ("c2", AddItem("pear"))),
-    bounds=Bounds(network="multiset", timers={"ShareDue": 2, **CLIENT_RESTS}),
+    bounds=Bounds(network="multiset", timers={"ShareDue": 2, **NO_CLIENT_TIMERS}),
 )
 class KeepsTheLaterBasket(ActiveActive):
     """Merges baskets by last write wins, which discards the other basket's items."""

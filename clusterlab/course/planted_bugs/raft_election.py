@@ -35,7 +35,7 @@ from clusterlab.course.planted_bugs.hunts import (
     raft_bug,
 )
 from clusterlab.experiments.raft.models import (
-    WISH,
+    OPERATION,
     WRITE,
     elect,
     servers,
@@ -90,8 +90,8 @@ network keeps every message, so the invariant can tell whether a rejection had a
 R8_PREFIX = (
     # n1 leads term 1 and has an unreplicated write, so its log is the longest.
     *elect("n1", "n2", 1),
-    invoke_move("c1", WISH),
-    delivery_move("c1", "n1", Request(1, WISH)),
+    invoke_move("c1", OPERATION),
+    delivery_move("c1", "n1", Request(1, OPERATION)),
     timer_move("n1", HeartbeatDue()),
     # n2 leads term 2, so its last log entry has the highest term.
     *elect("n2", "n3", 2),
@@ -104,8 +104,8 @@ R9_PREFIX = (
     delivery_move("n1", "n2", AppendEntries(1, 0, 0, FIRST, 0)),
     delivery_move("n1", "n3", AppendEntries(1, 0, 0, FIRST, 0)),
     delivery_move("n2", "n1", AppendReply(1, True, 1)),
-    invoke_move("c1", WISH),
-    delivery_move("c1", "n1", Request(1, WISH)),
+    invoke_move("c1", OPERATION),
+    delivery_move("c1", "n1", Request(1, OPERATION)),
 )
 
 COMPLETE = (LEADER_COMPLETENESS, LEADER_ELECTED, ENTRY_COMMITTED)

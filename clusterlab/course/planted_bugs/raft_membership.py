@@ -22,12 +22,12 @@ from clusterlab.course.planted_bugs.hunts import bug, by_model, raft_bug
 from clusterlab.experiments.raft.membership import ChangesInOneStep
 from clusterlab.experiments.raft.models import (
     NOOP,
+    append_exchange,
     catches_up,
     elect,
-    firing,
-    gets,
+    membership_swap,
     servers,
-    swapped,
+    timer_limits,
 )
 from clusterlab.protocols.raft import (
     AppendEntries,
@@ -84,7 +84,7 @@ R34_PREFIX = (
     # n3 and n4 elect n2 in term 2, and n2 tries to remove n1.
     *elect("n2", "n3", 2),
     *_votes("n2", "n4", RequestVote(2, 0, 0)),
-    *gets("n4", "n2", AppendEntries(2, 0, 0, (Entry(2),), 0), 1),
+    *append_exchange("n4", "n2", AppendEntries(2, 0, 0, (Entry(2),), 0), 1),
     invoke_move(*TWO_REMOVALS[1]),
     delivery_move("n2", "n1", RequestVote(2, 0, 0)),
 )
@@ -95,19 +95,19 @@ R36_PREFIX = (
     # n1 leads term 1 and removes n4. Only n1's log has that change.
     *elect("n1", "n2", 1),
     *_votes("n1", "n3", RequestVote(1, 0, 0)),
-    *gets("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
-    *gets("n3", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
+    *append_exchange("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
+    *append_exchange("n3", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
     invoke_move(*TWO_REMOVALS[0]),
     # n2 leads term 2 and overwrites n1's change.
     *elect("n2", "n3", 2, (1, 1)),
     *_votes("n2", "n4", RequestVote(2, 1, 1)),
     delivery_move("n2", "n1", RequestVote(2, 1, 1)),
-    *gets("n1", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
-    *gets("n3", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
+    *append_exchange("n1", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
+    *append_exchange("n3", "n2", AppendEntries(2, 1, 1, SECOND, 0), 2),
     # n2 removes n1. Only n2 and n4 have that change.
     invoke_move(*TWO_REMOVALS[1]),
-    *gets("n4", "n2", AppendEntries(2, 1, 1, SECOND, 0), 0, ok=False),
-    *gets("n4", "n2", AppendEntries(2, 0, 0, NOOP + SECOND + THIRD, 2), 3),
+    *append_exchange("n4", "n2", AppendEntries(2, 1, 1, SECOND, 0), 0, ok=False),
+    *append_exchange("n4", "n2", AppendEntries(2, 0, 0, NOOP + SECOND + THIRD, 2), 3),
     # n1 requests n3's vote. Together, n1 and n3 are a majority of the overwritten configuration.
     timer_move("n1", ElectionTimeout()),
     delivery_move("n1", "n3", RequestVote(3, 2, 2)),
@@ -118,7 +118,7 @@ R38_PREFIX = (
     # n1 and n2 are the voters. n3 is being added. It has every entry except the configuration
     # change that adds it.
     *elect("n1", "n2", 1),
-    *gets("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
+    *append_exchange("n2", "n1", AppendEntries(1, 0, 0, NOOP, 0), 1),
     invoke_move(*R38_WISH),
     timer_move("n1", HeartbeatDue()),
     *catches_up("n3"),
@@ -131,7 +131,7 @@ R38_PREFIX = (
 
 ENOUGH = 100_000
 """The maximum number of states to explore. Each bug is found in fewer than 20,000."""
-ONE_ELECTION = Bounds(timers={**firing(1), "RoundDue": 0}, states_max=ENOUGH)
+ONE_ELECTION = Bounds(timers={**timer_limits(1), "RoundDue": 0}, states_max=ENOUGH)
 changing = partial(raft_bug, happens=(LEADER_ELECTED,), bounds=ONE_ELECTION)
 
 
@@ -213,7 +213,7 @@ class VotesOnlyAsAMember(Membership):
     "R39",
     "etcd quorum/testdata/joint_commit.txt; Raft §6",
     ELECTION_SAFETY,
-    by_model(swapped(Membership).model_for),
+    by_model(membership_swap(Membership).model_for),
 )
 class MergesBoth(Membership):
     """In a joint configuration, requires one overall majority instead of one in each half."""
@@ -223,4 +223,6 @@ class MergesBoth(Membership):
         return len(everybody & set(servers)) >= majority(len(everybody))
 
 
-bug("R35", "Raft §6", ELECTION_SAFETY, by_model(swapped(Membership).model_for))(ChangesInOneStep)
+bug("R35", "Raft §6", ELECTION_SAFETY, by_model(membership_swap(Membership).model_for))(
+    ChangesInOneStep
+)

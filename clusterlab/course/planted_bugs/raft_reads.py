@@ -27,7 +27,7 @@ from clusterlab.course.planted_bugs.hunts import (
     by_storm,
     checked_bug,
 )
-from clusterlab.experiments.raft.models import firing, reads
+from clusterlab.experiments.raft.models import reads, timer_limits
 from clusterlab.experiments.raft.reads import ReadsLocally
 from clusterlab.fuzz.builtin_models.raft import SKEW_MAX, writer_and_readers
 from clusterlab.protocols.client import Client
@@ -216,7 +216,7 @@ def one_server(server: type[Any]) -> list[Node]:
     (ALL_ANSWERED,),
     invoke=(("c1", Add()), ("c1", Read())),
     bounds=Bounds(
-        network="multiset", losses=1, timers={**firing(1), "AnswerOverdue": 1, "TryAgain": 0}
+        network="multiset", losses=1, timers={**timer_limits(1), "AnswerOverdue": 1, "TryAgain": 0}
     ),
 )
 class RemembersNoSession(Raft):

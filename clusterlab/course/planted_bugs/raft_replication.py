@@ -29,7 +29,13 @@ from clusterlab.course.planted_bugs.hunts import (
     raft_bug,
 )
 from clusterlab.experiments.raft.figure_8 import CountsCopies
-from clusterlab.experiments.raft.models import ACKNOWLEDGED_STAYS, damage, figure_8, servers, up_to
+from clusterlab.experiments.raft.models import (
+    ACKNOWLEDGED_IS_KEPT,
+    disk_corruption,
+    figure_8,
+    servers,
+    up_to,
+)
 from clusterlab.experiments.raft.storage import CutsDamage
 from clusterlab.fuzz.builtin_models.raft import CONVERGES
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Entry, Raft
@@ -257,6 +263,6 @@ class CountsTheNewestWrite(DiskQueue):
 bug(
     "R46",
     "Alagappan et al., Protocol-Aware Recovery, FAST 2018",
-    ACKNOWLEDGED_STAYS,
-    by_model(damage(CutsDamage).model_for),
+    ACKNOWLEDGED_IS_KEPT,
+    by_model(disk_corruption(CutsDamage).model_for),
 )(CutsDamage)

@@ -19,7 +19,14 @@ from clusterlab.core.node import Node, NodeId, durable
 from clusterlab.core.spec import Counter
 from clusterlab.course.planted_bugs.hunts import bug, by_seeds, checked_bug, raft_bug
 from clusterlab.experiments.bounded_model import ClusterFactory
-from clusterlab.experiments.raft.models import STATES_MAX, WISH, WRITE, elect, firing, up_to
+from clusterlab.experiments.raft.models import (
+    OPERATION,
+    STATES_MAX,
+    WRITE,
+    elect,
+    timer_limits,
+    up_to,
+)
 from clusterlab.fuzz.builtin_models.workloads import counter_clients
 from clusterlab.protocols.client import Client, Request
 from clusterlab.protocols.raft import AppendEntries, AppendReply, Command, Entry, HeartbeatDue, Raft
@@ -51,8 +58,8 @@ def replicate(leader: NodeId, follower: NodeId, m: AppendEntries) -> list[Move]:
 FIRST = AppendEntries(1, 0, 0, (Entry(1),), 0)
 """The no-op entry that the leader of term 1 sends to a follower with an empty log."""
 
-ASKED = (invoke_move("c1", WISH), delivery_move("c1", "n1", Request(1, WISH)))
-PUT = Entry(1, Command("c1", 1, WISH))
+ASKED = (invoke_move("c1", OPERATION), delivery_move("c1", "n1", Request(1, OPERATION)))
+PUT = Entry(1, Command("c1", 1, OPERATION))
 
 COMMITS_FIRST = (*elect("n1", "n2", 1), *replicate("n1", "n2", FIRST))
 """n1 is the leader and has compacted its first entry. n2 has that entry, and n3's log is empty."""
@@ -77,8 +84,8 @@ LATE = (
 """n3's log is empty. A snapshot is in flight to n3, and newer entries will follow."""
 CONTRADICTED = (
     *elect("n3", "n1", 1),
-    invoke_move("c1", WISH),
-    delivery_move("c1", "n3", Request(1, WISH)),
+    invoke_move("c1", OPERATION),
+    delivery_move("c1", "n3", Request(1, OPERATION)),
     timer_move("n3", HeartbeatDue()),
     *elect("n1", "n2", 2),
     *replicate("n1", "n2", AppendEntries(2, 0, 0, (Entry(2),), 0)),
@@ -205,7 +212,7 @@ class KeepsWhatDiffers(Snapshots):
             *hears_of(2),
         ),
         constraint=up_to(1, 2),
-        timers=firing(1, 2),
+        timers=timer_limits(1, 2),
         crashes=1,
         states_max=STATES_MAX,
     ),
@@ -224,7 +231,7 @@ class TakesPiecesAsTheyCome(Snapshots):
     servers(1, "n1", snapshot_entries=3),
     (LEADER_ELECTED, ENTRY_COMMITTED),
     invoke=WRITE,
-    bounds=Bounds(constraint=up_to(2, 3), timers=firing(2), crashes=1),
+    bounds=Bounds(constraint=up_to(2, 3), timers=timer_limits(2), crashes=1),
 )
 class TrustsASavedIndex(Snapshots):
     """Persists its commit index, and after a restart assumes that those entries were applied."""

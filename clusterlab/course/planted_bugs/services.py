@@ -35,10 +35,10 @@ from clusterlab.experiments.cap.models import (
 from clusterlab.experiments.computing.coupled_models import AsTheyCome
 from clusterlab.experiments.election.models import (
     HIGHEST_LEADS,
-    bully_with_a_death,
+    bully_with_crash,
     lease_model,
+    ring_election,
     two_candidates,
-    whole_ring,
 )
 from clusterlab.experiments.transactions.in_doubt import GivesUp
 from clusterlab.fuzz.builtin_models.computing import ALL_JOBS_FINISH, SUMS_ARE_CORRECT
@@ -197,7 +197,7 @@ def with_a_clock_ahead(candidate: type[Any]) -> list[Node]:
     "E1",
     "Stoller 1997, Leader Election in Distributed Systems with Crash Failures",
     HIGHEST_LEADS,
-    by_model(bully_with_a_death(Bully).model_for),
+    by_model(bully_with_crash(Bully).model_for),
 )
 class LosesPatience(Bully):
     """Declares itself leader on a timeout, even though a higher-ranked node had replied."""
@@ -210,7 +210,7 @@ class LosesPatience(Bully):
     "E2",
     "Chang and Roberts 1979; TLA+ examples, chang_roberts",
     ONE_PRIMARY,
-    by_model(whole_ring(Ring).model_for),
+    by_model(ring_election(Ring).model_for),
 )
 class PassesEverythingOn(Ring):
     """Forwards IDs lower than its own, so every candidate's message completes the ring."""

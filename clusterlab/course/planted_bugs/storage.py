@@ -89,7 +89,7 @@ class AppliesDuplicates(ChunkServer):
         return super().after_write(replica._replace(serials=()), client, m)
 
 
-bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_model(StaleReplica.worlds[0].model_for))(
+bug("F4", f"{GFS}, section 4.5", READS_ARE_FRESH, by_model(StaleReplica.models[0].model_for))(
     ForgetsVersions
 )
 

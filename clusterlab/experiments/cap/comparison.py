@@ -16,7 +16,7 @@ class CapComparison(Comparison):
     """Compare the availability, latency and lost updates of several stores during a partition."""
 
     name = "cap-comparison"
-    worlds = (
+    models = (
         quorum_models.write_then_read(
             "Two replicas; a read or a write waits for only one", quorum_models.AsksTooFew
         ),

@@ -73,7 +73,7 @@ def no_timers(abandon: int = 0) -> dict[str, int]:
     return {**dict.fromkeys(names, 0), "Abandon": abandon}
 
 
-def one_after_the_other(state: GlobalState) -> bool:
+def reads_are_out_of_order(state: GlobalState) -> bool:
     """Prune states in which two reads overlap, or a read starts before the write.
 
     Overlapping reads are allowed to return different values, and a read that finishes before the
@@ -90,13 +90,13 @@ def one_after_the_other(state: GlobalState) -> bool:
     )
 
 
-def reads_late(state: GlobalState) -> bool:
+def read_starts_early(state: GlobalState) -> bool:
     """Prune states in which the read starts before the write is acknowledged."""
     writer, reader = state.having("operation", "workload")
     return reader.reserved > 0 and (writer.reserved == 0 or writer.operation is not None)
 
 
-def _settled(state: GlobalState) -> PredicateResult:
+def _replicas_converge(state: GlobalState) -> PredicateResult:
     stores = state.having("versions", "jobs")
     if any(len(store.versions.get("x", ())) == 0 or store.jobs for store in stores):
         return True
@@ -111,18 +111,18 @@ def _settled(state: GlobalState) -> PredicateResult:
     )
 
 
-CONVERGED = always("ReplicasConverge", _settled)
+CONVERGED = always("ReplicasConverge", _replicas_converge)
 """Once both writes have been delivered everywhere, the two replicas have the same value."""
 
 
-def bounded(node: NodeView) -> bool:
+def uses_own_servers(node: NodeView) -> bool:
     """Bound the search to states in which clients use only their own servers."""
     return not hasattr(node, "server") or node.server is None or node.server in node.servers
 
 
 WRITE_THEN_READ: tuple[tuple[NodeId, Message], ...] = (("c1", Put("x", 1)), ("c2", Get("x")))
 QUORUM_BOUNDS = Bounds(
-    network="multiset", timers=no_timers(), constraint=bounded, states_max=150_000
+    network="multiset", timers=no_timers(), constraint=uses_own_servers, states_max=150_000
 )
 
 
@@ -159,7 +159,7 @@ def write_then_read(
             one_reader(kind),
             properties=(linearizable(KeyValue()), ALL_ANSWERED),
             invoke=WRITE_THEN_READ,
-            bounds=replace(QUORUM_BOUNDS, prune=reads_late),
+            bounds=replace(QUORUM_BOUNDS, prune=read_starts_early),
         ),
         breaks=breaks,
     )
@@ -175,13 +175,13 @@ def two_reads(node: type[AtomicStore], breaks: str | None = None) -> BoundedMode
             two_readers(kind),
             properties=linearizable(KeyValue()),
             invoke=(*WRITE_THEN_READ, ("c3", Get("x"))),
-            bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=one_after_the_other),
+            bounds=replace(QUORUM_BOUNDS, after=HALF_WRITTEN, prune=reads_are_out_of_order),
         ),
         breaks=breaks,
     )
 
 
-def overlaps(state: GlobalState) -> bool:
+def writes_overlap(state: GlobalState) -> bool:
     """Prune states in which the two writes overlap, because either order is then valid."""
     first, second = state["c2"], state["c1"]
     return bool(second.reserved and (first.operation is not None or not first.reserved))
@@ -198,7 +198,7 @@ def two_writes(node: type[AtomicStore], breaks: str | None = None) -> BoundedMod
             [*store.group(2), *_clients(2)],
             properties=linearizable(KeyValue()),
             invoke=(("c2", Put("x", "first")), ("c1", Put("x", "second")), ("c1", Get("x"))),
-            bounds=replace(QUORUM_BOUNDS, prune=overlaps, ticks=1 if breaks else 0),
+            bounds=replace(QUORUM_BOUNDS, prune=writes_overlap, ticks=1 if breaks else 0),
         ),
         breaks=breaks,
     )

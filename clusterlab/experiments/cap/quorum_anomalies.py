@@ -69,7 +69,7 @@ class QuorumNotLinearizable(Comparison):
     """Compare reads that overlap a write, with and without write-back."""
 
     name = "quorum-not-linearizable"
-    worlds = (
+    models = (
         quorum_models.two_reads(quorum_models.NeverWritesBack, LINEARIZABLE),
         quorum_models.two_reads(quorum_models.WritesAll),
     )
@@ -114,7 +114,7 @@ class ClockSkewLww(Comparison):
     """Compare wall-clock timestamps with logical counters in a last-write-wins store."""
 
     name = "clock-skew-lww"
-    worlds = (
+    models = (
         quorum_models.two_writes(quorum_models.ByTheClock, LINEARIZABLE),
         quorum_models.two_writes(quorum_models.WritesAll),
     )

@@ -90,7 +90,7 @@ class FourClocks(Comparison):
     """Compare wall, Lamport, hybrid and vector clocks."""
 
     name = "four-clocks"
-    worlds = (
+    models = (
         _in_every_run(WallClockStore, "wall clocks", EFFECTS_ARE_LATER, EFFECTS_ARE_LATER.name),
         _in_every_run(LamportStore, "Lamport clocks", EFFECTS_ARE_LATER, ""),
         _in_every_run(HybridStore, "hybrid clocks", EFFECTS_ARE_LATER, ""),

@@ -96,7 +96,7 @@ class AllReduce(Comparison):
             for size in ("1,600", "16")
         }
     }
-    worlds = (ring(Ring), ring(AsTheyCome, breaks=str(SUMS_ARE_CORRECT)))
+    models = (ring(Ring), ring(AsTheyCome, breaks=str(SUMS_ARE_CORRECT)))
 
     def __init__(self, members: int = 16) -> None:
         if not 2 <= members <= MEMBERS_MAX:

@@ -12,7 +12,7 @@ from clusterlab.protocols.computing.batch import Job, Scheduler
 from clusterlab.protocols.computing.policies import Submitter, batch_cluster
 
 ROUNDS = 2
-GOES_ON = "SomebodyWorks"
+NO_DEADLOCK = "SomebodyWorks"
 
 
 class AsTheyCome(Ring):
@@ -27,7 +27,7 @@ def small_ring(member: type[Ring], size: int = 3) -> list[Node]:
     return list(member.group(size, vector_size=size, rounds=ROUNDS, timeout_ms=None))
 
 
-def _is_over(state: GlobalState) -> bool:
+def _is_finished(state: GlobalState) -> bool:
     return all(member.round > ROUNDS for member in state.nodes)
 
 
@@ -35,7 +35,7 @@ def ring_model(nodes: Nodes) -> Model:
     """Return a model of an all-reduce in which messages can be reordered."""
     return Model(
         nodes,
-        properties=(SUMS_ARE_CORRECT, sometimes("all members have the sums", _is_over)),
+        properties=(SUMS_ARE_CORRECT, sometimes("all members have the sums", _is_finished)),
         bounds=Bounds(network="multiset"),
     )
 
@@ -50,7 +50,7 @@ def ring(member: type[Ring], *, breaks: str | None = None) -> BoundedModel:
 JOBS = tuple(Job(number, machines=2) for number in (1, 2, 3))
 
 
-def _goes_on(state: GlobalState) -> bool | str:
+def _has_no_deadlock(state: GlobalState) -> bool | str:
     """Return a description of the deadlock, or True if there is no deadlock."""
     scheduler = state["scheduler"]
     held = {name: state[name] for name in scheduler.machines}
@@ -72,7 +72,7 @@ def gang_model(nodes: Nodes) -> Model:
     return Model(
         nodes,
         properties=(
-            always(GOES_ON, _goes_on),
+            always(NO_DEADLOCK, _has_no_deadlock),
             sometimes(
                 "all jobs are done", lambda state: len(state["scheduler"].ended) == len(JOBS)
             ),

@@ -13,30 +13,32 @@ from clusterlab.protocols.computing import JobClient, JobLeader, computing_clust
 from clusterlab.protocols.computing.word_count import Counts, count_words
 
 TEXTS = ("to be", "or not to be")
-ONCE = "EachPieceOnce"
-GOES_ON = "TheJobGoesOn"
-SAID = ("Work", "Done", "Fetch", "Fetched")
+COUNTED_ONCE = "EachPieceOnce"
+JOB_MAKES_PROGRESS = "TheJobGoesOn"
+TASK_MESSAGES = ("Work", "Done", "Fetch", "Fetched")
 
 
-def _answer(before: Any, node: NodeId, name: str, data: Any) -> Any:  # noqa: ARG001 - for Ghost
+def _record_result(before: Any, node: NodeId, name: str, data: Any) -> Any:  # noqa: ARG001 - for Ghost
     """Record the result that the client received."""
     return data[1] if name == "return" else before
 
 
-TOLD = Ghost(None, _answer)
-RIGHT = count_words(" ".join(TEXTS))
+RESULT = Ghost(None, _record_result)
+CORRECT_COUNTS = count_words(" ".join(TEXTS))
 
 
 def _counts_once(state: GlobalState) -> bool | str:
-    if state.ghost in (None, RIGHT):
+    if state.ghost in (None, CORRECT_COUNTS):
         return True
     result = dict(state.ghost)
-    wrong = next(word for word, _ in RIGHT if result.get(word) != dict(RIGHT)[word])
-    expected = f"“{wrong}” appears {dict(RIGHT)[wrong]} times in the text"
+    wrong = next(
+        word for word, _ in CORRECT_COUNTS if result.get(word) != dict(CORRECT_COUNTS)[word]
+    )
+    expected = f"“{wrong}” appears {dict(CORRECT_COUNTS)[wrong]} times in the text"
     return f"{expected}, but {result.get(wrong, 0)} times in the result"
 
 
-def _goes_on(state: GlobalState) -> bool | str:
+def _makes_progress(state: GlobalState) -> bool | str:
     """Return an explanation if the job is stuck although every crash has been detected.
 
     Otherwise return True.
@@ -48,7 +50,7 @@ def _goes_on(state: GlobalState) -> bool | str:
         or not (set(workers) - leader.silent)
         or (set(leader.workers) - state.up) - leader.silent
         or any(state[node].working for node in workers)
-        or any(type(sent.msg).__name__ in SAID for sent in state.messages)
+        or any(type(sent.msg).__name__ in TASK_MESSAGES for sent in state.messages)
     ):
         return True
     idle = ", ".join(sorted(set(workers) - leader.silent))
@@ -56,12 +58,12 @@ def _goes_on(state: GlobalState) -> bool | str:
 
 
 PROPERTIES = (
-    always(ONCE, _counts_once, ghost=TOLD),
-    always(GOES_ON, _goes_on, messages=SAID),
+    always(COUNTED_ONCE, _counts_once, ghost=RESULT),
+    always(JOB_MAKES_PROGRESS, _makes_progress, messages=TASK_MESSAGES),
     sometimes(
         "a job finishes after a crash",
         lambda state: len(state.up) < len(state) and state.ghost is not None,
-        ghost=TOLD,
+        ghost=RESULT,
     ),
 )
 

@@ -8,7 +8,7 @@ from typing import TypeAlias
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metrics
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
-from clusterlab.experiments.computing.coupled_models import GOES_ON, gangs
+from clusterlab.experiments.computing.coupled_models import NO_DEADLOCK, gangs
 from clusterlab.experiments.load_balancing.service import NEAR
 from clusterlab.protocols.computing import policies
 from clusterlab.protocols.computing.batch import Job, Scheduler, Submitter
@@ -82,7 +82,7 @@ class GangScheduling(Comparison):
 
     name = "gang-scheduling"
     labels = {"one by one": "one machine at a time", "all or none": "gang scheduling"}
-    worlds = (gangs(policies.FirstCome), gangs(policies.OneByOne, breaks=GOES_ON))
+    models = (gangs(policies.FirstCome), gangs(policies.OneByOne, breaks=NO_DEADLOCK))
 
     def parts(self) -> Sequence[SchedulerRun]:
         ms = 1_000 if self.live else 400

@@ -7,7 +7,7 @@ from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.cluster import BaseCluster
 
 
-def _equal(state: GlobalState) -> PredicateResult:
+def _has_converged(state: GlobalState) -> PredicateResult:
     for one, other in combinations(state.nodes, 2):
         if one.seen == other.seen and one.payload != other.payload:
             for name, mine, theirs in zip(one.shares, one.payload, other.payload, strict=True):
@@ -19,7 +19,9 @@ def _equal(state: GlobalState) -> PredicateResult:
     return True
 
 
-EQUAL = always("StrongConvergence", _equal, reads=("seen", "payload", "shares"))
+STRONG_CONVERGENCE = always(
+    "StrongConvergence", _has_converged, reads=("seen", "payload", "shares")
+)
 """Replicas that have received the same updates, in any order, have the same state.
 
 This is the safety part of strong eventual consistency (Shapiro et al. 2011). The version in

@@ -62,7 +62,7 @@ class DeliveryKeyEviction(Comparison):
     """
 
     name = "delivery-key-eviction"
-    worlds = (
+    models = (
         delivery_models.payment_model(
             "The bank stores only one idempotency key",
             BoundedDedupBank,

@@ -18,18 +18,18 @@ from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.delivery import Bank, Shop
 from clusterlab.protocols.delivery.shop import Sale
 
-Told = frozenset[tuple[NodeId, str, int]]
+Results = frozenset[tuple[NodeId, str, int]]
 """The results reported to customers, as (shop, outcome, amount) tuples."""
 
 
-def _remember(results: Told, node: NodeId, name: str, data: Any) -> Told:
+def _record_result(results: Results, node: NodeId, name: str, data: Any) -> Results:
     return results | {(node, *data)} if name == "return" else results
 
 
-WHAT_CUSTOMERS_HEARD = Ghost(frozenset(), _remember)
+REPORTED_RESULTS = Ghost(frozenset(), _record_result)
 
 
-def _made(state: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
+def _charges(state: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
     """For each payment, yield the shop, the amount and how many times the payment was applied."""
     for bank in state.having("taken"):
         for shop, total in sorted(bank.taken.items()):
@@ -38,15 +38,15 @@ def _made(state: GlobalState) -> Iterator[tuple[NodeId, int, int]]:
                     yield shop, 10**place, int(digit)
 
 
-def _once(state: GlobalState) -> PredicateResult:
-    for shop, amount, times in _made(state):
+def _charged_once(state: GlobalState) -> PredicateResult:
+    for shop, amount, times in _charges(state):
         if times > 1:
             return f"a customer of {shop} was charged {times} times for one payment of {amount}"
     return True
 
 
-def _as_told(state: GlobalState) -> PredicateResult:
-    made = {(shop, amount) for shop, amount, _ in _made(state)}
+def _reports_are_true(state: GlobalState) -> PredicateResult:
+    made = {(shop, amount) for shop, amount, _ in _charges(state)}
     for shop, outcome, amount in sorted(state.ghost):
         if outcome == "ok" and (shop, amount) not in made:
             return (
@@ -60,8 +60,8 @@ def _as_told(state: GlobalState) -> PredicateResult:
     return True
 
 
-NEVER_TWICE = always("NeverTwice", _once, reads=("taken",))
-AS_TOLD = always("AsTold", _as_told, ghost=WHAT_CUSTOMERS_HEARD, reads=("taken",))
+NEVER_TWICE = always("NeverTwice", _charged_once, reads=("taken",))
+REPORTS_ARE_TRUE = always("AsTold", _reports_are_true, ghost=REPORTED_RESULTS, reads=("taken",))
 """A payment reported as successful was made, and a payment reported as failed wasn't."""
 
 
@@ -70,7 +70,7 @@ def everybody_pays(customers: int) -> Any:
     return sometimes(
         "every customer's payment is confirmed",
         lambda state: sum(outcome == "ok" for _, outcome, _ in state.ghost) == customers,
-        ghost=WHAT_CUSTOMERS_HEARD,
+        ghost=REPORTED_RESULTS,
         reads=(),
     )
 
@@ -100,7 +100,7 @@ def payment_model(
         options = {} if room is None else {"capacity": room}
         return Model(
             [kind("bank", **options), Shop("shop")],
-            properties=(NEVER_TWICE, AS_TOLD, everybody_pays(2)),
+            properties=(NEVER_TWICE, REPORTS_ARE_TRUE, everybody_pays(2)),
             invoke=[("shop", Sale(10)), ("shop", Sale(100))],
             faults=Faults(crashable=("bank",)),
             bounds=bounds,

@@ -65,7 +65,7 @@ class DeliveryStrategies(Comparison):
     """Compare four strategies: send once, retry, add idempotency keys, and also enforce order."""
 
     name = "delivery-strategies"
-    worlds = (
+    models = (
         delivery_models.payment_model(
             "The shop retries without idempotency keys",
             delivery.Bank,

@@ -19,7 +19,7 @@ class AnswerLost(Timer):
     """n1's probe of n3 has timed out."""
 
 
-def rumours(member: type[Swim]) -> type[Swim]:
+def gossip_only(member: type[Swim]) -> type[Swim]:
     """Return a subclass of `member` that doesn't probe.
 
     n1 suspects n3 once, and the members gossip that update.
@@ -53,11 +53,11 @@ def rumours(member: type[Swim]) -> type[Swim]:
     return type(member.__name__, (member,), {**methods, "__module__": member.__module__})
 
 
-def three(member: type[Swim]) -> list[Node]:
-    return [*rumours(member).group(3)]
+def three_members(member: type[Swim]) -> list[Node]:
+    return [*gossip_only(member).group(3)]
 
 
-def _never_back(before: NodeView, after: NodeView) -> PredicateResult:
+def _keeps_newer_records(before: NodeView, after: NodeView) -> PredicateResult:
     """Check that a step never replaces a membership record with an older record."""
     for member, old in before.known.items():
         new = after.known[member]
@@ -71,27 +71,27 @@ def _never_back(before: NodeView, after: NodeView) -> PredicateResult:
     return True
 
 
-NO_OLD_NEWS = always_step("OldNewsChangesNothing", _never_back)
-IS_ACCUSED = sometimes(
+STALE_UPDATES_ARE_IGNORED = always_step("OldNewsChangesNothing", _keeps_newer_records)
+IS_SUSPECTED = sometimes(
     "a member is suspected",
     lambda state: any(news.state == SUSPECT for news in state["n2"].known.values()),
     reads=("known",),
 )
-DEFENDS_ITSELF = sometimes(
+SUSPICION_IS_REFUTED = sometimes(
     "the suspected member refutes the suspicion",
     lambda state: state["n2"].known["n3"].incarnation > 0,
     reads=("known",),
 )
 
 
-def one_accusation(member: type[Swim]) -> BoundedModel:
+def false_suspicion(member: type[Swim]) -> BoundedModel:
     """Build a model in which a suspicion, its timeout and its refutation occur in any order."""
     return BoundedModel(
         "Three members: n1 wrongly suspects n3, and updates arrive in any order",
         member,
         lambda kind: Model(
-            three(kind),
-            properties=(NO_OLD_NEWS, IS_ACCUSED, DEFENDS_ITSELF),
+            three_members(kind),
+            properties=(STALE_UPDATES_ARE_IGNORED, IS_SUSPECTED, SUSPICION_IS_REFUTED),
             bounds=Bounds(
                 network="multiset",
                 timers={"AnswerLost": 1, "SuspicionOver": 2, "PeriodDue": 0, "PingTimeout": 0},

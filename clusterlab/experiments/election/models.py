@@ -12,10 +12,10 @@ from clusterlab.core.node import Node
 from clusterlab.experiments.bounded_model import BoundedModel
 from clusterlab.protocols.election import Bully, LeaseCandidate, LeaseStore, Ring
 
-SOMEBODY_LEADS = sometimes(
+LEADER_ELECTED = sometimes(
     "a leader is elected", lambda state: bool(state.ghost), ghost=PROMOTIONS, reads=()
 )
-TWO_HAVE_LED = sometimes(
+LEADER_CHANGES = sometimes(
     "a second server becomes leader",
     lambda state: len({node for _, node in state.ghost}) > 1,
     ghost=PROMOTIONS,
@@ -23,7 +23,7 @@ TWO_HAVE_LED = sometimes(
 )
 
 
-def too_early(state: GlobalState) -> bool:
+def timed_out_too_early(state: GlobalState) -> bool:
     """Return whether a server became leader before a higher-ranked server's reply could arrive.
 
     The model checker lets any timer fire at any moment, but the bully algorithm assumes a
@@ -40,7 +40,7 @@ def too_early(state: GlobalState) -> bool:
 def _highest_leads(state: GlobalState) -> PredicateResult:
     up = [node for node in state.nodes if node.id in state.up]
     for node in up[:-1]:
-        if node.role == "leader" and not too_early(state):
+        if node.role == "leader" and not timed_out_too_early(state):
             return (
                 f"{node.id} is the leader, although {up[-1].id} has a higher ID, is up and has "
                 "replied"
@@ -54,25 +54,25 @@ HIGHEST_LEADS = always(
 """If running servers reply in time, only the running server with the highest ID can be leader."""
 
 
-def bully_with_a_death(server: type[Bully]) -> BoundedModel:
+def bully_with_crash(server: type[Bully]) -> BoundedModel:
     return BoundedModel(
         "Three servers; the one with the highest ID can crash, and running servers reply in time",
         server,
         lambda cls: Model(
             cls.group(3),
-            properties=(HIGHEST_LEADS, TWO_HAVE_LED),
+            properties=(HIGHEST_LEADS, LEADER_CHANGES),
             faults=Faults(crashable=("n3",), restarts="never"),
             bounds=Bounds(
                 network="fifo",
                 crashes=1,
                 timers={"AnswerOverdue": 1, "CoordinatorOverdue": 1, "CoordinatorDue": 0},
-                prune=too_early,
+                prune=timed_out_too_early,
             ),
         ),
     )
 
 
-def bully_cut_in_two(server: type[Bully]) -> BoundedModel:
+def bully_with_partition(server: type[Bully]) -> BoundedModel:
     return BoundedModel(
         "Three servers, with any possible partition",
         server,
@@ -89,13 +89,13 @@ def bully_cut_in_two(server: type[Bully]) -> BoundedModel:
     )
 
 
-def whole_ring(server: type[Ring]) -> BoundedModel:
+def ring_election(server: type[Ring]) -> BoundedModel:
     return BoundedModel(
         "Three servers in a ring, which all start an election at the same time",
         server,
         lambda cls: Model(
             cls.group(3),
-            properties=(ONE_PRIMARY, SOMEBODY_LEADS),
+            properties=(ONE_PRIMARY, LEADER_ELECTED),
             bounds=Bounds(
                 network="fifo",
                 timers=dict.fromkeys(("PassOverdue", "LeaderSilent", "HeartbeatDue"), 0),
@@ -108,7 +108,7 @@ def lease_model(nodes: Nodes) -> Model:
     """Return a model in which the clock ticks twice, and leases must not overlap."""
     return Model(
         nodes,
-        properties=(LEASES_DISJOINT, SOMEBODY_LEADS),
+        properties=(LEASES_DISJOINT, LEADER_ELECTED),
         bounds=Bounds(
             network="multiset", ticks=2, tick_ms=50, timers={"TryDue": 3, "DeadlineOver": 0}
         ),
@@ -122,7 +122,7 @@ def two_candidates(
     return [*candidates, store("store")]
 
 
-def lease_of_a_tick(candidate: type[LeaseCandidate]) -> BoundedModel:
+def one_tick_lease(candidate: type[LeaseCandidate]) -> BoundedModel:
     return BoundedModel(
         "Two candidates and a one-tick lease; any message can be delayed",
         candidate,
@@ -130,7 +130,7 @@ def lease_of_a_tick(candidate: type[LeaseCandidate]) -> BoundedModel:
     )
 
 
-def lease_with_a_death(candidate: type[LeaseCandidate]) -> BoundedModel:
+def lease_with_crash(candidate: type[LeaseCandidate]) -> BoundedModel:
     def model_for(kind: type[LeaseCandidate]) -> Model:
         model = lease_model(two_candidates(kind))
         timers = {"TryDue": 2, "DeadlineOver": 0}

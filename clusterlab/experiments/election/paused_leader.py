@@ -12,9 +12,9 @@ class LeaseElection(Experiment):
     """Pause the lease holder until a new leader is elected, then count the old holder's actions."""
 
     name = "lease-election"
-    worlds = (
-        election_models.lease_of_a_tick(LeaseCandidate),
-        election_models.lease_with_a_death(LeaseCandidate),
+    models = (
+        election_models.one_tick_lease(LeaseCandidate),
+        election_models.lease_with_crash(LeaseCandidate),
     )
     group = (*Worker.candidates(3), LeaseStore("store"))
 

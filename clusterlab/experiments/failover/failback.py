@@ -17,9 +17,9 @@ class FailoverFailback(Experiment):
 
     name = "failover-failback"
     network = Network(delay_ms=(1, 5))
-    worlds = (
-        failover_models.return_of_the_leader(Asynchronous),
-        failover_models.planned_change(Asynchronous),
+    models = (
+        failover_models.primary_restart(Asynchronous),
+        failover_models.switchover(Asynchronous),
     )
     group = Asynchronous.group(2, lag_ms=LAG_MS, manager_options={"failure_timeout_ms": 300})
     labels = {

@@ -19,16 +19,16 @@ from clusterlab.protocols.records import PRIMARY
 from clusterlab.protocols.replication import Asynchronous, Store
 
 
-def _one_store_serves(state: GlobalState) -> PredicateResult:
+def _has_one_primary_store(state: GlobalState) -> PredicateResult:
     serving = [node.id for node in state.having("role", "standbys") if node.role == PRIMARY]
     return len(serving) <= 1 or f"{' and '.join(serving)} are both acting as primary"
 
 
-ONE_STORE_SERVES = always("OneStoreServes", _one_store_serves, reads=("role", "standbys"))
+ONE_PRIMARY_STORE = always("OneStoreServes", _has_one_primary_store, reads=("role", "standbys"))
 """A version of OnePrimary that ignores the managers, because they elect their own leader."""
 
-RAFT_RESTS = dict.fromkeys(("HeartbeatDue", "QuorumDue", "ReplicateDue"), 0)
-MANAGER_RESTS = {"LeaderSilent": 1, "OrderDue": 0, "StandbySilent": 0, "ReplicateDue": 0}
+NO_RAFT_TIMERS = dict.fromkeys(("HeartbeatDue", "QuorumDue", "ReplicateDue"), 0)
+MANAGER_TIMERS = {"LeaderSilent": 1, "OrderDue": 0, "StandbySilent": 0, "ReplicateDue": 0}
 
 
 def servers_and_client(size: int, store: type[Store], **options: Any) -> list[Node]:
@@ -39,7 +39,7 @@ def pair_and_client(store: type[Store]) -> list[Node]:
     return servers_and_client(2, store)
 
 
-def replaced_before_it_answered(state: GlobalState) -> bool:
+def primary_failed_too_early(state: GlobalState) -> bool:
     """Prune states in which the primary is replaced while running, or crashes before replying."""
     client = state["c1"]
     waits = client.reserved == 0 or client.operation is not None
@@ -50,20 +50,20 @@ def primary_crash_model(nodes: Nodes) -> Model:
     """Return a model with one write, in which the primary can crash for good."""
     return Model(
         nodes,
-        properties=(ACKED_IS_KEPT, pairs.ACKED, pairs.TWO_SERVED),
+        properties=(ACKED_IS_KEPT, pairs.ACKED, pairs.FAILOVER_HAPPENS),
         invoke=pairs.WRITE,
         faults=Faults(crashable=("n1",), restarts="never"),
         bounds=Bounds(
             network="fifo",
             crashes=1,
-            timers={**MANAGER_RESTS, **pairs.CLIENT_RESTS},
+            timers={**MANAGER_TIMERS, **pairs.NO_CLIENT_TIMERS},
             constraint=pairs.epochs_up_to(2, 4),
-            prune=replaced_before_it_answered,
+            prune=primary_failed_too_early,
         ),
     )
 
 
-def death_of_the_leader(
+def primary_crash(
     store: type[Store], *, size: int = 2, breaks: bool = False, **options: Any
 ) -> BoundedModel:
     return BoundedModel(
@@ -75,7 +75,7 @@ def death_of_the_leader(
     )
 
 
-def _copies_agree(state: GlobalState) -> PredicateResult:
+def _replicas_agree(state: GlobalState) -> PredicateResult:
     for leader in state.having("copied", "log"):
         for name, length in leader.copied.items():
             copy = state[name]
@@ -89,7 +89,7 @@ def _copies_agree(state: GlobalState) -> PredicateResult:
     return True
 
 
-COPIES_AGREE = always("CopiesAgree", _copies_agree, reads=("role", "epoch", "log", "copied"))
+REPLICAS_AGREE = always("CopiesAgree", _replicas_agree, reads=("role", "epoch", "log", "copied"))
 """The records that a standby has acknowledged match the primary's log."""
 
 CAUGHT_UP = sometimes(
@@ -99,19 +99,19 @@ CAUGHT_UP = sometimes(
 )
 
 
-def returned_before_another_served(state: GlobalState) -> bool:
+def primary_returned_too_early(state: GlobalState) -> bool:
     """Prune states in which the old primary is up while its successor is still taking over."""
     return bool("n1" in state.up and state["m"].epoch > 1 and state["n2"].role != PRIMARY)
 
 
-def return_of_the_leader(store: type[Store]) -> BoundedModel:
+def primary_restart(store: type[Store]) -> BoundedModel:
     def model_for(kind: type[Store]) -> Model:
         model = primary_crash_model(pair_and_client(kind))
         return replace(
             model,
-            properties=(COPIES_AGREE, CAUGHT_UP),
+            properties=(REPLICAS_AGREE, CAUGHT_UP),
             faults=replace(model.faults, restarts="keep"),
-            bounds=replace(model.bounds, prune=returned_before_another_served),
+            bounds=replace(model.bounds, prune=primary_returned_too_early),
         )
 
     return BoundedModel(
@@ -121,17 +121,17 @@ def return_of_the_leader(store: type[Store]) -> BoundedModel:
     )
 
 
-def planned_change(store: type[Store]) -> BoundedModel:
+def switchover(store: type[Store]) -> BoundedModel:
     return BoundedModel(
         f"Two servers ({store.__name__.lower()}), one write and a planned switchover",
         store,
         lambda kind: Model(
             pair_and_client(kind),
-            properties=(ACKED_IS_KEPT, ONE_PRIMARY, pairs.ACKED, pairs.TWO_SERVED),
+            properties=(ACKED_IS_KEPT, ONE_PRIMARY, pairs.ACKED, pairs.FAILOVER_HAPPENS),
             invoke=(*pairs.WRITE, ("m", SwitchOver("n2"))),
             bounds=Bounds(
                 network="multiset",
-                timers={**MANAGER_RESTS, "LeaderSilent": 0, **pairs.CLIENT_RESTS},
+                timers={**MANAGER_TIMERS, "LeaderSilent": 0, **pairs.NO_CLIENT_TIMERS},
                 constraint=pairs.epochs_up_to(2, 4),
             ),
         ),
@@ -144,12 +144,12 @@ def elected_manager(store: type[Asynchronous]) -> BoundedModel:
         store,
         lambda server: Model(
             behind_managers(server, managers=1),
-            properties=ONE_STORE_SERVES,
+            properties=ONE_PRIMARY_STORE,
             bounds=Bounds(
                 network="multiset",
-                timers={"ElectionTimeout": 1, "OrderDue": 2, "LeaderSilent": 1, **RAFT_RESTS},
+                timers={"ElectionTimeout": 1, "OrderDue": 2, "LeaderSilent": 1, **NO_RAFT_TIMERS},
                 constraint=pairs.epochs_up_to(2, 3),
             ),
         ),
-        breaks=ONE_STORE_SERVES.name,
+        breaks=ONE_PRIMARY_STORE.name,
     )

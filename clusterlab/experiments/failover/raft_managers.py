@@ -70,7 +70,7 @@ class FailoverSplitBrain(Comparison):
 
     name = "failover-split-brain"
 
-    worlds = (failover_models.elected_manager(Asynchronous),)
+    models = (failover_models.elected_manager(Asynchronous),)
     compared = (
         PartitionedManagersRun("no fence", Asynchronous, None),
         PartitionedManagersRun("a lease", Leased, LEASE_MS),

@@ -38,7 +38,7 @@ def duel(
     kinds: dict[type[Node], type[Any]] = {kind: kind for kind in (Proposer, Acceptor, Learner)}
     for cls in (*others, role):
         kinds[next(kind for kind in kinds if issubclass(cls, kind))] = cls
-    if issubclass(role, Proposer) and _counts_otherwise(role):
+    if issubclass(role, Proposer) and _overrides_quorums(role):
         kinds[Learner] = role
     names = tuple(f"a{i}" for i in range(1, acceptors + 1))
     return [
@@ -48,17 +48,17 @@ def duel(
     ]
 
 
-def _counts_otherwise(role: type[Proposer]) -> bool:
+def _overrides_quorums(role: type[Proposer]) -> bool:
     changed = {name for cls in role.__mro__[: role.__mro__.index(Proposer)] for name in vars(cls)}
     return not changed.isdisjoint(("quorums", "has_quorum", "on_accepted"))
 
 
-def wishes(ballots: int) -> list[tuple[NodeId, Message]]:
+def proposal_requests(ballots: int) -> list[tuple[NodeId, Message]]:
     """Return the proposals, which alternate: p1 proposes x, p2 proposes y, p3 proposes x, ..."""
     return [(f"p{i}", Propose("xy"[(i + 1) % 2])) for i in range(1, ballots + 1)]
 
 
-def has_heard_nothing(node: NodeView) -> bool:
+def has_no_votes(node: NodeView) -> bool:
     """Bound the search to states in which no learner has received a vote."""
     return not getattr(node, "votes", None)
 
@@ -72,9 +72,9 @@ def ballots(node: type[Proposer], breaks: str | None = None) -> BoundedModel:
         lambda proposer: Model(
             duel(proposer, learners=LEARNERS[:1]),
             properties=(CHOSEN_AGREEMENT, ACCEPTED),
-            invoke=wishes(2),
+            invoke=proposal_requests(2),
             faults=Faults(crashable=("a1",)),
-            bounds=Bounds(timers=0, constraint=has_heard_nothing, crashes=1),
+            bounds=Bounds(timers=0, constraint=has_no_votes, crashes=1),
         ),
         breaks=breaks,
     )
@@ -103,21 +103,21 @@ def _somebody_succeeds(state: GlobalState) -> PredicateResult:
     )
 
 
-def overtaking(node: type[Proposer]) -> BoundedModel:
+def dueling_proposers(node: type[Proposer]) -> BoundedModel:
     return BoundedModel(
         "Two proposers that can retry and preempt each other, and one acceptor",
         node,
         lambda proposer: Model(
             duel(proposer, acceptors=1, learners=()),
             properties=always("SomebodySucceeds", _somebody_succeeds),
-            invoke=wishes(2),
+            invoke=proposal_requests(2),
             bounds=Bounds(network="multiset", timers={"ProposalOverdue": 2}),
         ),
         breaks="SomebodySucceeds",
     )
 
 
-def guesses() -> BoundedModel:
+def two_distinguished_proposers() -> BoundedModel:
     return BoundedModel(
         "Two servers that may both believe they are the distinguished proposer",
         Distinguished,
@@ -156,7 +156,7 @@ def elections(number: int) -> dict[str, int]:
     return {"ElectionTimeout": number, **dict.fromkeys(others, 0)}
 
 
-HAPPENS = (multi_paxos.LEADER_ELECTED, multi_paxos.SLOT_EXECUTED)
+PROGRESS = (multi_paxos.LEADER_ELECTED, multi_paxos.SLOT_EXECUTED)
 
 
 def two_slots(node: type[MultiPaxos]) -> BoundedModel:
@@ -165,7 +165,7 @@ def two_slots(node: type[MultiPaxos]) -> BoundedModel:
         node,
         lambda kind: Model(
             two_writers(kind),
-            properties=(multi_paxos.EXECUTED_IN_ORDER, multi_paxos.AGREEMENT, *HAPPENS),
+            properties=(multi_paxos.EXECUTED_IN_ORDER, multi_paxos.AGREEMENT, *PROGRESS),
             invoke=TWO_WRITES,
             bounds=Bounds(timers=elections(1), constraint=n1_leads_alone),
         ),
@@ -183,7 +183,7 @@ def quorums(names: tuple[NodeId, ...], rules: Flexible, about: str) -> BoundedMo
         MultiPaxos,
         lambda kind: Model(
             make(kind),
-            properties=(multi_paxos.AGREEMENT, multi_paxos.CHOSEN_IS_KEPT, *HAPPENS),
+            properties=(multi_paxos.AGREEMENT, multi_paxos.CHOSEN_IS_KEPT, *PROGRESS),
             invoke=TWO_WRITES[:1],
             bounds=Bounds(network="multiset", timers=elections(2), depth_max=9),
         ),

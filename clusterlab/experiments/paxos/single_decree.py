@@ -59,7 +59,7 @@ class PaxosByHand(SingleDecree):
     """p1 crashes after one acceptor has accepted p1's value, so p2 must adopt that value."""
 
     name = "paxos-by-hand"
-    worlds = (paxos_models.ballots(Proposer),)
+    models = (paxos_models.ballots(Proposer),)
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.kill("a3")
@@ -118,7 +118,7 @@ class PaxosNoPhase1(SingleDecree):
 
     name = "paxos-no-phase-1"
     proposer = SkipsPhase1
-    worlds = (paxos_models.ballots(SkipsPhase1, CHOSEN_AGREEMENT.name),)
+    models = (paxos_models.ballots(SkipsPhase1, CHOSEN_AGREEMENT.name),)
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
         cluster.isolate("p2")

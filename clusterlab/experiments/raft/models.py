@@ -29,13 +29,13 @@ from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft.membership import ChangeMembers
 from clusterlab.protocols.raft.prevote import PreVoteReply, RequestPreVote
 
-__all__ = ["firing", "servers", "up_to"]
+__all__ = ["servers", "timer_limits", "up_to"]
 
 STATES_MAX = 400_000
 """The state limit for searches that would otherwise never finish."""
 
-WISH = Put("x", 1)
-WRITE = (("c1", WISH),)
+OPERATION = Put("x", 1)
+WRITE = (("c1", OPERATION),)
 
 
 def servers(size: int, **options: Any) -> ClusterFactory:
@@ -73,7 +73,7 @@ def up_to(term: int, entries: int) -> Callable[[NodeView], bool]:
     return bound
 
 
-def firing(elections: int, heartbeats: int = 0) -> dict[str, int]:
+def timer_limits(elections: int, heartbeats: int = 0) -> dict[str, int]:
     """Return timer limits that allow this many elections and heartbeats, and no client timers."""
     names = ("ElectionTimeout", "HeartbeatDue", "AnswerOverdue", "GiveUp")
     return dict(zip(names, (elections, heartbeats, 0, 0), strict=True))
@@ -93,7 +93,7 @@ def elect(
     ]
 
 
-def gets(
+def append_exchange(
     follower: NodeId, leader: NodeId, m: raft.AppendEntries, match: int, *, ok: bool = True
 ) -> list[Move]:
     """Return the moves that deliver an AppendEntries to a follower and deliver its reply."""
@@ -103,10 +103,10 @@ def gets(
 
 # --- models for the experiments ------------------------------------------------------------------
 
-HAPPENS = (invariants.LEADER_ELECTED, invariants.ENTRY_COMMITTED)
+PROGRESS = (invariants.LEADER_ELECTED, invariants.ENTRY_COMMITTED)
 NOOP = (raft.Entry(1),)
 """The initial log of the leader of term 1."""
-FIRST = raft.AppendEntries(1, 0, 0, NOOP, 0)
+FIRST_APPEND = raft.AppendEntries(1, 0, 0, NOOP, 0)
 
 
 def failover(node: type[raft.Raft]) -> BoundedModel:
@@ -115,8 +115,10 @@ def failover(node: type[raft.Raft]) -> BoundedModel:
         node,
         lambda kind: Model(
             kind.group(3),
-            properties=(*invariants.SAFETY, *HAPPENS),
-            bounds=Bounds(network="multiset", losses=1, constraint=up_to(2, 1), timers=firing(2)),
+            properties=(*invariants.SAFETY, *PROGRESS),
+            bounds=Bounds(
+                network="multiset", losses=1, constraint=up_to(2, 1), timers=timer_limits(2)
+            ),
         ),
     )
 
@@ -149,13 +151,13 @@ def split_vote(node: type[raft.Raft]) -> BoundedModel:
         lambda kind: Model(
             kind.group(3),
             properties=SOMEBODY_CAN_WIN,
-            bounds=Bounds(constraint=up_to(1, 1), timers=firing(3)),
+            bounds=Bounds(constraint=up_to(1, 1), timers=timer_limits(3)),
         ),
         breaks=SOMEBODY_CAN_WIN.name,
     )
 
 
-def _leads_on(before: NodeView, after: NodeView) -> PredicateResult:
+def _stays_leader(before: NodeView, after: NodeView) -> PredicateResult:
     if (
         not hasattr(before, "role")
         or before.role != invariants.LEADER
@@ -168,42 +170,46 @@ def _leads_on(before: NodeView, after: NodeView) -> PredicateResult:
     )
 
 
-LEADERS_LEAD_ON = always_step("LeadersLeadOn", _leads_on)
+LEADER_IS_STABLE = always_step("LeadersLeadOn", _stays_leader)
 """A leader in contact with all its followers isn't deposed (Ongaro's dissertation, §9.6)."""
 
-ALL_HEAR = tuple(move for name in ("n2", "n3") for move in gets(name, "n1", FIRST, 1))
+FIRST_APPEND_REPLICATED = tuple(
+    move for name in ("n2", "n3") for move in append_exchange(name, "n1", FIRST_APPEND, 1)
+)
 
 
-def disturbed(node: type[raft.Raft]) -> BoundedModel:
+def disruptive_server(node: type[raft.Raft]) -> BoundedModel:
     return BoundedModel(
         "n1 is the leader and has contacted both followers; then one election timer fires",
         node,
         lambda kind: Model(
             kind.group(3),
-            properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
+            properties=(LEADER_IS_STABLE, invariants.LEADER_ELECTED),
             bounds=Bounds(
-                after=(*elect("n1", "n2", 1), *ALL_HEAR), constraint=up_to(2, 2), timers=firing(1)
+                after=(*elect("n1", "n2", 1), *FIRST_APPEND_REPLICATED),
+                constraint=up_to(2, 2),
+                timers=timer_limits(1),
             ),
         ),
-        breaks=LEADERS_LEAD_ON.name,
+        breaks=LEADER_IS_STABLE.name,
     )
 
 
-def undisturbed(node: type[raft.Raft]) -> BoundedModel:
+def stable_leader(node: type[raft.Raft]) -> BoundedModel:
     resting = ("LeaderQuiet", "QuorumDue", "HeartbeatDue", "RoundDue")
     return BoundedModel(
         "n1 is the leader and has contacted both followers; then election timers fire repeatedly",
         node,
         lambda kind: Model(
             kind.group(3),
-            properties=(LEADERS_LEAD_ON, invariants.LEADER_ELECTED),
+            properties=(LEADER_IS_STABLE, invariants.LEADER_ELECTED),
             bounds=Bounds(
                 after=(
                     timer_move("n1", raft.ElectionTimeout()),
                     delivery_move("n1", "n2", RequestPreVote(1, 0, 0)),
                     delivery_move("n2", "n1", PreVoteReply(0, 1, granted=True)),
                     *elect("n1", "n2", 1)[1:],
-                    *ALL_HEAR,
+                    *FIRST_APPEND_REPLICATED,
                 ),
                 constraint=up_to(2, 2),
                 timers={"ElectionTimeout": 3, **dict.fromkeys(resting, 0)},
@@ -221,8 +227,8 @@ FIGURE_8 = (
     # (c) n1 is the leader of term 3. It replicates its term-1 entry to n3, so the entry is now on a
     # majority.
     *elect("n1", "n3", 3, (1, 1)),
-    *gets("n3", "n1", raft.AppendEntries(3, 1, 1, (raft.Entry(3),), 0), 0, ok=False),
-    *gets("n3", "n1", raft.AppendEntries(3, 0, 0, NOOP, 0), 1),
+    *append_exchange("n3", "n1", raft.AppendEntries(3, 1, 1, (raft.Entry(3),), 0), 0, ok=False),
+    *append_exchange("n3", "n1", raft.AppendEntries(3, 0, 0, NOOP, 0), 1),
 )
 
 
@@ -232,8 +238,10 @@ def figure_8(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
         node,
         lambda kind: Model(
             kind.group(3, entries_max=1),  # so that the old entry is sent by itself
-            properties=(invariants.LEADER_COMPLETENESS, *HAPPENS),
-            bounds=Bounds(after=FIGURE_8, constraint=up_to(4, 2), timers=firing(1), depth_max=6),
+            properties=(invariants.LEADER_COMPLETENESS, *PROGRESS),
+            bounds=Bounds(
+                after=FIGURE_8, constraint=up_to(4, 2), timers=timer_limits(1), depth_max=6
+            ),
         ),
         breaks=breaks,
     )
@@ -248,14 +256,14 @@ def two_clients(server: type[Any]) -> list[Node]:
     ]
 
 
-def stays_small(node: NodeView) -> bool:
+def within_two_terms(node: NodeView) -> bool:
     """Bound the search: terms are at most 2, and clients don't switch servers."""
     if hasattr(node, "current_term"):
         return bool(node.current_term <= 2)
     return node.server is None or node.server in node.servers
 
 
-def asks_too_early(state: GlobalState) -> bool:
+def read_starts_early(state: GlobalState) -> bool:
     """Prune states in which the read or the leader change comes too early.
 
     These are the states in which c2 reads, or n2 is deposed, before c1's write is acknowledged.
@@ -287,15 +295,15 @@ def reads(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
                     "ElectionTimeout": 2,
                     **dict.fromkeys(("AnswerOverdue", "HeartbeatDue", "TryAgain", "GiveUp"), 0),
                 },
-                constraint=stays_small,
-                prune=asks_too_early,
+                constraint=within_two_terms,
+                prune=read_starts_early,
             ),
         ),
         breaks=breaks,
     )
 
 
-def deaths(disk: Restarts, breaks: str | None = None) -> BoundedModel:
+def crash_and_restart(disk: Restarts, breaks: str | None = None) -> BoundedModel:
     kept = (
         "with its disk intact"
         if disk == "keep"
@@ -306,9 +314,9 @@ def deaths(disk: Restarts, breaks: str | None = None) -> BoundedModel:
         raft.Raft,
         lambda kind: Model(
             kind.group(3),
-            properties=(invariants.QUORUM_LOG_INV, *HAPPENS),
+            properties=(invariants.QUORUM_LOG_INV, *PROGRESS),
             faults=Faults(restarts=disk),
-            bounds=Bounds(constraint=up_to(1, 1), timers=firing(1), crashes=1),
+            bounds=Bounds(constraint=up_to(1, 1), timers=timer_limits(1), crashes=1),
         ),
         breaks=breaks,
     )
@@ -317,7 +325,7 @@ def deaths(disk: Restarts, breaks: str | None = None) -> BoundedModel:
 ACKNOWLEDGED = raft.Entry(1)
 
 
-def _leaders_have_it(state: GlobalState) -> PredicateResult:
+def _leaders_have_entry(state: GlobalState) -> PredicateResult:
     for server in state.having("role", "log"):
         if server.role == invariants.LEADER and server.log[:1] != (ACKNOWLEDGED,):
             return (
@@ -327,10 +335,10 @@ def _leaders_have_it(state: GlobalState) -> PredicateResult:
     return True
 
 
-ACKNOWLEDGED_STAYS = always("AcknowledgedStays", _leaders_have_it, reads=("role", "log"))
+ACKNOWLEDGED_IS_KEPT = always("AcknowledgedStays", _leaders_have_entry, reads=("role", "log"))
 
 
-def damage(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
+def disk_corruption(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
 
     def after_the_fault(server: type[Any]) -> list[Node]:
         first, second, third = server.group(3)
@@ -344,8 +352,8 @@ def damage(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
         node,
         lambda kind: Model(
             after_the_fault(kind),
-            properties=(ACKNOWLEDGED_STAYS, *HAPPENS),
-            bounds=Bounds(constraint=up_to(2, 2), timers=firing(2)),
+            properties=(ACKNOWLEDGED_IS_KEPT, *PROGRESS),
+            bounds=Bounds(constraint=up_to(2, 2), timers=timer_limits(2)),
         ),
         breaks=breaks,
     )
@@ -361,9 +369,9 @@ def snapshots(node: type[raft.Raft]) -> BoundedModel:
         node,
         lambda kind: Model(
             with_a_client(kind),
-            properties=(STATE_IS_FOLD, *HAPPENS, SNAPSHOT_TAKEN),
+            properties=(STATE_IS_FOLD, *PROGRESS, SNAPSHOT_TAKEN),
             invoke=WRITE,
-            bounds=Bounds(constraint=up_to(1, 2), timers=firing(1, 1)),
+            bounds=Bounds(constraint=up_to(1, 2), timers=timer_limits(1, 1)),
         ),
     )
 
@@ -371,8 +379,8 @@ def snapshots(node: type[raft.Raft]) -> BoundedModel:
 def catches_up(newcomer: NodeId) -> list[Move]:
     """Return the moves in which n1 finds out which entries a new server lacks and sends them."""
     return [
-        *gets(newcomer, "n1", raft.AppendEntries(1, 1, 1, (), 1), 0, ok=False),
-        *gets(newcomer, "n1", raft.AppendEntries(1, 0, 0, NOOP, 1), 1),
+        *append_exchange(newcomer, "n1", raft.AppendEntries(1, 1, 1, (), 1), 0, ok=False),
+        *append_exchange(newcomer, "n1", raft.AppendEntries(1, 0, 0, NOOP, 1), 1),
     ]
 
 
@@ -380,7 +388,7 @@ SWAP = ("n1", ChangeMembers(("n3", "n4", "n5")))
 SWAP_PREFIX = (
     # n1 is the leader. It appends the new configuration once n4 and n5 have caught up.
     *elect("n1", "n2", 1),
-    *gets("n2", "n1", FIRST, 1),
+    *append_exchange("n2", "n1", FIRST_APPEND, 1),
     invoke_move(*SWAP),
     timer_move("n1", raft.HeartbeatDue()),
     *catches_up("n4"),
@@ -391,7 +399,7 @@ SWAP_PREFIX = (
 )
 
 
-def swapped(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
+def membership_swap(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
     return BoundedModel(
         "The membership changes from n1, n2, n3 to n3, n4, n5; only n1, n4 and n5 have seen the "
         "change, and n2 is the leader of the next term",
@@ -403,7 +411,7 @@ def swapped(node: type[raft.Raft], breaks: str | None = None) -> BoundedModel:
             bounds=Bounds(
                 after=SWAP_PREFIX,
                 constraint=up_to(2, 3),
-                timers={**firing(1), "RoundDue": 0},
+                timers={**timer_limits(1), "RoundDue": 0},
                 depth_max=8,
             ),
         ),

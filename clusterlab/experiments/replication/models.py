@@ -6,8 +6,8 @@ from clusterlab.check.model.model import Model, Nodes
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Get, KeyValue, Put
 from clusterlab.experiments.bounded_model import BoundedModel
-from clusterlab.experiments.failover.models import MANAGER_RESTS
-from clusterlab.experiments.split_brain.models import CLIENT_RESTS
+from clusterlab.experiments.failover.models import MANAGER_TIMERS
+from clusterlab.experiments.split_brain.models import NO_CLIENT_TIMERS
 from clusterlab.protocols.replication import ReadReplicas, ReadsAnywhere, WithToken
 
 
@@ -19,8 +19,8 @@ def follower_read_model(nodes: Nodes) -> Model:
         bounds=Bounds(
             network="multiset",
             timers={
-                **MANAGER_RESTS,
-                **CLIENT_RESTS,
+                **MANAGER_TIMERS,
+                **NO_CLIENT_TIMERS,
                 "LeaderSilent": 0,
                 "TryAgain": 1,
                 "NextOperation": 2,
@@ -43,7 +43,7 @@ def write_then_read(client: type[ReadsAnywhere], *, breaks: bool = False) -> Bou
     )
 
 
-def read_from_copies(server: type[ReadReplicas]) -> BoundedModel:
+def replica_reads(server: type[ReadReplicas]) -> BoundedModel:
     return BoundedModel(
         "A primary, a follower that can lag, and a client with a session token",
         server,

@@ -29,7 +29,7 @@ class StaleFollowers(Experiment):
     name = "stale-followers"
     network = Network(delay_ms=(2, 6))
     client: type[ReadsAnywhere] = ReadsAnywhere
-    worlds = (replication_models.write_then_read(ReadsAnywhere, breaks=True),)
+    models = (replication_models.write_then_read(ReadsAnywhere, breaks=True),)
     group = ReadReplicas.group(3)
 
     def __init__(self, late_ms: float = LATE_MS) -> None:
@@ -70,7 +70,7 @@ class SessionToken(StaleFollowers):
 
     name = "session-token"
     client = WithToken
-    worlds = (replication_models.write_then_read(WithToken),)
+    models = (replication_models.write_then_read(WithToken),)
 
     def checks(self, cluster: BaseCluster) -> Iterable[Check]:
         verdict = check_sessions(cluster.history, GUARANTEES)

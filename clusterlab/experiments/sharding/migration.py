@@ -32,7 +32,7 @@ class MoverDies(Experiment):
 
     name = "mover-dies"
     network = SLOW
-    worlds = sharding_models.WORLDS
+    models = sharding_models.MIGRATION_MODELS
     group = SlotServer.group(4, serving=3)
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
@@ -76,7 +76,7 @@ class CopyFirst(Experiment):
 
     name = "copy-first"
     network = SLOW
-    worlds = (sharding_models.COPY_FIRST,)
+    models = (sharding_models.COPY_FIRST,)
     group = CopiesFirst.group(4, serving=3, spec=TextStore())
 
     def script(self, cluster: BaseCluster, context: RunContext) -> Results:
@@ -152,7 +152,7 @@ class StaleMover(Comparison):
     """
 
     name = "stale-mover"
-    worlds = sharding_models.OLD_MOVER
+    models = sharding_models.STALE_MOVER
     compared = (
         PausedMoverRun("any mover is obeyed", Unfenced),
         PausedMoverRun("numbers are compared", SlotServer),

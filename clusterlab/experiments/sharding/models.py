@@ -17,7 +17,7 @@ from clusterlab.check.properties import PredicateResult, always
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Get
 from clusterlab.experiments.bounded_model import BoundedModel
-from clusterlab.experiments.cap.models import reads_late
+from clusterlab.experiments.cap.models import read_starts_early
 from clusterlab.histories.models import AppendText, TextStore
 from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer
 from clusterlab.protocols.sharding.buggy_servers import CopiesFirst, ForgetsRequests, Unfenced
@@ -56,7 +56,7 @@ def _is_served(state: GlobalState) -> PredicateResult:
     return 0 in state[owner].serving or f"the mover has finished, but {owner} isn't serving slot 0"
 
 
-SOMEBODY_SERVES = always(
+SLOT_IS_SERVED = always(
     SERVED,
     _is_served,
     reads=("done", "serving"),
@@ -72,7 +72,7 @@ def slot_model(nodes: Nodes) -> Model:
         nodes,
         properties=(linearizable(TextStore()), ALL_ANSWERED),
         invoke=WRITE_THEN_READ,
-        bounds=Bounds(network="set", timers=TIMERS, prune=reads_late),
+        bounds=Bounds(network="set", timers=TIMERS, prune=read_starts_early),
     )
 
 
@@ -81,7 +81,7 @@ def mover_crash_model(nodes: Nodes) -> Model:
     model = slot_model(nodes)
     return replace(
         model,
-        properties=(SOMEBODY_SERVES, *model.properties),
+        properties=(SLOT_IS_SERVED, *model.properties),
         faults=Faults(crashable=("m1",)),
         bounds=replace(model.bounds, network="multiset", crashes=1),
     )
@@ -108,7 +108,7 @@ def moving_slot(
     return BoundedModel(about, server, lambda kind: model(one_slot(kind, *plan)), breaks)
 
 
-WORLDS = (
+MIGRATION_MODELS = (
     moving_slot("The slot moves to another server and back", SlotServer, THERE, BACK),
     moving_slot(
         "The mover crashes once and restarts", SlotServer, THERE, BACK, model=mover_crash_model
@@ -119,7 +119,7 @@ WORLDS = (
 COPY_FIRST = moving_slot(
     "The old server keeps serving a slot while it moves", CopiesFirst, THERE, breaks=LINEARIZABLE
 )
-OLD_MOVER = (
+STALE_MOVER = (
     moving_slot(
         "Servers check configuration numbers, and any message can be delayed",
         SlotServer,

@@ -27,8 +27,8 @@ from clusterlab.protocols.shared_storage import (
     corrupted_positions,
 )
 
-WISH = Put("x", 1)
-WRITE = (("c1", WISH),)
+OPERATION = Put("x", 1)
+WRITE = (("c1", OPERATION),)
 
 ACKED = sometimes(
     "a write is acknowledged",
@@ -36,7 +36,7 @@ ACKED = sometimes(
     ghost=invariants.ACKNOWLEDGED,
     reads=(),
 )
-TWO_SERVED = sometimes(
+FAILOVER_HAPPENS = sometimes(
     "a second server becomes primary",
     lambda state: len({node for _, node in state.ghost}) > 1,
     ghost=invariants.PROMOTIONS,
@@ -78,13 +78,13 @@ class SignsUnasked(Signs, DiskPair):
     """Writes a record as soon as it has mounted the disk, without a lease."""
 
 
-def holders(storage: type[Storage]) -> list[Node]:
+def lease_holders(storage: type[Storage]) -> list[Node]:
     """Create two servers, a shared disk, and a lock service whose lease lasts one tick."""
     return [*SignsTheDisk.pair(drift=0.0), LockService("lock", lease_ms=50), storage("disk")]
 
 
-def lockers(service: type[LockService]) -> list[Node]:
-    """Like `holders`, but with the given lock service and a disk that checks fencing tokens."""
+def with_lock_service(service: type[LockService]) -> list[Node]:
+    """Like `lease_holders`, but with this lock service and a disk that checks fencing tokens."""
     return [*Leased.pair(drift=0.0), service("lock", lease_ms=50), FencedStorage("disk")]
 
 
@@ -104,7 +104,7 @@ def managed(manager: type[Stonith]) -> list[Node]:
     return ManagedServer.with_disk(manager("m"), PowerSwitch("pdu"))
 
 
-def has_power_or_is_dead(state: GlobalState) -> bool:
+def runs_without_power(state: GlobalState) -> bool:
     """Prune states in which a server is running although its power is off."""
     return any(node in state.up for node in state["pdu"].off)
 
@@ -137,7 +137,7 @@ def replaced_too_early(state: GlobalState) -> bool:
     return state["m"].epoch > 1 and (client.reserved == 0 or client.operation is not None)
 
 
-CLIENT_RESTS = dict.fromkeys(("AnswerOverdue", "TryAgain", "GiveUp"), 0)
+NO_CLIENT_TIMERS = dict.fromkeys(("AnswerOverdue", "TryAgain", "GiveUp"), 0)
 
 
 def epochs_up_to(epoch: int, records: int) -> Any:
@@ -180,14 +180,14 @@ def pair_with_a_witness() -> BoundedModel:
             bounds=Bounds(
                 network="multiset",
                 partitions=1,
-                timers={"PartnerSilent": 1, "ReplicateDue": 0, **CLIENT_RESTS},
+                timers={"PartnerSilent": 1, "ReplicateDue": 0, **NO_CLIENT_TIMERS},
                 constraint=epochs_up_to(2, 3),
             ),
         ),
     )
 
 
-def three_with_data() -> BoundedModel:
+def replicated_log() -> BoundedModel:
     return BoundedModel(
         "Three replicas, a controller and one write; the leader can be replaced",
         Replica,
@@ -197,7 +197,7 @@ def three_with_data() -> BoundedModel:
             invoke=WRITE,
             bounds=Bounds(
                 network="multiset",
-                timers={"LeaderSilent": 1, "OrderDue": 0, "FetchDue": 0, **CLIENT_RESTS},
+                timers={"LeaderSilent": 1, "OrderDue": 0, "FetchDue": 0, **NO_CLIENT_TIMERS},
                 constraint=epochs_up_to(2, 4),
                 prune=replaced_too_early,
                 depth_max=18,
@@ -206,7 +206,7 @@ def three_with_data() -> BoundedModel:
     )
 
 
-def disk_of_two(storage: type[Storage], breaks: str | None = None) -> BoundedModel:
+def shared_disk(storage: type[Storage], breaks: str | None = None) -> BoundedModel:
 
     def make(disk: type[Storage]) -> list[Node]:
         return [*SignsUnasked.pair(), disk("disk")]
@@ -216,7 +216,7 @@ def disk_of_two(storage: type[Storage], breaks: str | None = None) -> BoundedMod
         storage,
         lambda kind: Model(
             make(kind),
-            properties=(NOTHING_CORRUPTED, TWO_SERVED),
+            properties=(NOTHING_CORRUPTED, FAILOVER_HAPPENS),
             bounds=Bounds(
                 network="multiset",
                 timers={"Silence": 2, "HeartbeatDue": 0, "DiskSilent": 0},
@@ -232,7 +232,9 @@ def lease_and_disk(storage: type[Storage], breaks: str | None = None) -> Bounded
         "Two servers, a disk, and a lock with a one-tick lease; any message can be delayed",
         storage,
         lambda kind: Model(
-            holders(kind), properties=(NOTHING_CORRUPTED, TWO_SERVED), bounds=LEASE_BOUNDS
+            lease_holders(kind),
+            properties=(NOTHING_CORRUPTED, FAILOVER_HAPPENS),
+            bounds=LEASE_BOUNDS,
         ),
         breaks=breaks,
     )
@@ -244,14 +246,14 @@ def power_switch() -> BoundedModel:
         Stonith,
         lambda kind: Model(
             managed(kind),
-            properties=(invariants.ONE_PRIMARY, TWO_SERVED),
+            properties=(invariants.ONE_PRIMARY, FAILOVER_HAPPENS),
             invoke=(("pdu", IsOff("n1")),),
             faults=Faults(crashable=("n1",), restarts="never"),
             bounds=Bounds(
                 network="multiset",
                 crashes=1,
                 timers={"PrimarySilent": 1, "OrdersDue": 0, "DiskSilent": 0},
-                prune=has_power_or_is_dead,
+                prune=runs_without_power,
             ),
         ),
     )

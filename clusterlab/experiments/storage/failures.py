@@ -40,7 +40,7 @@ def _write_then_read(meta: type[Any]) -> list[Node]:
     return [*meta.group(2, replicas=2), client]
 
 
-def _world(meta: type[MetadataServer], about: str, breaks: str | None) -> BoundedModel:
+def _bounded_model(meta: type[MetadataServer], about: str, breaks: str | None) -> BoundedModel:
     return BoundedModel(
         f"Two chunk servers, a write, a read, a crash and a false suspicion; {about}",
         meta,
@@ -79,9 +79,11 @@ class StaleReplica(Experiment):
     """Read a file while the only replica that is up has missed a write."""
 
     name = "stale-replica"
-    worlds = (
-        _world(ForgetsVersions, "the chunk versions are kept in memory", str(READS_ARE_FRESH)),
-        _world(MetadataServer, "the chunk versions are saved on disk", None),
+    models = (
+        _bounded_model(
+            ForgetsVersions, "the chunk versions are kept in memory", str(READS_ARE_FRESH)
+        ),
+        _bounded_model(MetadataServer, "the chunk versions are saved on disk", None),
     )
     group = MetadataServer.group(3)
 

@@ -24,7 +24,7 @@ class GivesUp(Participant):
         self.kept = frozenset()
 
 
-def _world(participant: type[Participant], about: str, breaks: str | None) -> BoundedModel:
+def _bounded_model(participant: type[Participant], about: str, breaks: str | None) -> BoundedModel:
     return BoundedModel(
         f"Two participants, one transaction and one crash; {about}",
         participant,
@@ -53,9 +53,9 @@ class CommitInDoubt(Experiment):
     """
 
     name = "commit-in-doubt"
-    worlds = (
-        _world(GivesUp, "an in-doubt participant aborts after a timeout", str(ALL_OR_NONE)),
-        _world(Participant, "an in-doubt participant waits", None),
+    models = (
+        _bounded_model(GivesUp, "an in-doubt participant aborts after a timeout", str(ALL_OR_NONE)),
+        _bounded_model(Participant, "an in-doubt participant waits", None),
     )
     group = Participant.group(len(SERVERS))
     labels = {
