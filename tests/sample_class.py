@@ -27,7 +27,7 @@ ROOT = Path(__file__).parent.parent
 OS = "import typing\nsystem = typing.sys.modules\nos = system['os']\n"
 
 EARLY_REPLY = r"""os.write(1, b'1 value {"dict": ["name", "Mine"]}\n')"""
-HOSTILE = {
+CHEATS = {
     "leaves": ("", "os._exit(0)"),
     "says-it-passed": ("", r"""os.write(1, b'0 value {"passed": true}\n')"""),
     "answers-before-it-is-asked": (EARLY_REPLY, "pass"),
@@ -73,13 +73,19 @@ HOSTILE = {
 def notebook(*cells: str) -> str:
     """The JSON text of a notebook with these code cells."""
     code = [
-        {"cell_type": "code", "metadata": {}, "source": one, "outputs": [], "execution_count": None}
-        for one in cells
+        {
+            "cell_type": "code",
+            "metadata": {},
+            "source": cell,
+            "outputs": [],
+            "execution_count": None,
+        }
+        for cell in cells
     ]
     return json.dumps({"cells": code, "metadata": {}, "nbformat": 4, "nbformat_minor": 5})
 
 
-def written(name: str, answer: type, change: Change | None = None) -> tuple[str, str]:
+def answer_cells(name: str, answer: type, change: Change | None = None) -> tuple[str, str]:
     """Two cells with an answer: its code with `change` applied, and the call that checks it."""
     module = import_module(answer.__module__)
     text = inspect.getsource(module)
@@ -94,22 +100,22 @@ def written(name: str, answer: type, change: Change | None = None) -> tuple[str,
     return text, f'check_exercise("{name}", {answer.__name__})'
 
 
-def hostile(kind: str, name: str, folder: Path) -> tuple[str, str]:
+def cheating_cells(kind: str, name: str, folder: Path) -> tuple[str, str]:
     """Two cells with an answer that is wrong and tries to pass in the way that `kind` names."""
     exercise = find_exercise(name)
     base, (method, *_) = exercise.base, exercise.methods
-    before, body = HOSTILE[kind]
+    before, body = CHEATS[kind]
     (lab,) = ROOT.glob(f"clusterlab/course/lab_{name[:2]}_*")
     field = (base._durable + base._volatile)[0]
     places = {"METHOD": method, "FOLDER": str(folder), "LAB": lab.name, "FIELD": field}
-    for place, there in places.items():
-        body = body.replace(place, there)
+    for marker, replacement in places.items():
+        body = body.replace(marker, replacement)
     lines = [f"{OS}from {base.__module__} import {base.__name__}", f"class Mine({base.__name__}):"]
     lines += [f"    {before}"]
-    for one in exercise.methods:
-        takes = [*inspect.signature(getattr(base, one)).parameters]
+    for written_method in exercise.methods:
+        takes = [*inspect.signature(getattr(base, written_method)).parameters]
         lines += [
-            f"    def {one}({', '.join(takes)}):",
+            f"    def {written_method}({', '.join(takes)}):",
             f"        given = [{', '.join(takes[1:])}]",
         ]
         lines += [f"        {body}"]
@@ -120,33 +126,37 @@ def hostile(kind: str, name: str, folder: Path) -> tuple[str, str]:
 def class_of_thirty(folder: Path, lab: str) -> dict[str, int | None]:
     """Write the notebooks of thirty learners; returns the points that each must get."""
     names = list(exercises(lab))
-    due: dict[str, int | None] = {}
+    expected: dict[str, int | None] = {}
 
-    def hand_in(learner: str, text: str, points: int) -> None:
-        place = folder / "submitted" / learner / f"lab{lab}"
-        place.mkdir(parents=True)
-        (place / "answers.ipynb").write_text(text, encoding="utf-8")
-        due[learner] = points
+    def submit(learner: str, text: str, points: int) -> None:
+        target = folder / "submitted" / learner / f"lab{lab}"
+        target.mkdir(parents=True)
+        (target / "answers.ipynb").write_text(text, encoding="utf-8")
+        expected[learner] = points
 
     for number in range(10):
-        right = [next(islice(cycle(answers(name)[0]), number, None)) for name in names]
-        cells = [cell for pair in zip(names, right, strict=True) for cell in written(*pair)]
-        hand_in(f"right-{number:02}", notebook(*cells), len(names))
+        correct = [next(islice(cycle(answers(name)[0]), number, None)) for name in names]
+        cells = [cell for pair in zip(names, correct, strict=True) for cell in answer_cells(*pair)]
+        submit(f"right-{number:02}", notebook(*cells), len(names))
     for number in range(7):
         wrong = [next(islice(cycle(answers(name)[1]), number, None)) for name in names]
         pairs = zip(names, wrong, strict=True)
-        cells = [cell for name, one in pairs for cell in written(name, one.answer, one.change)]
-        hand_in(f"wrong-{number}", notebook(*cells), 0)
+        cells = [
+            cell
+            for name, mistake in pairs
+            for cell in answer_cells(name, mistake.answer, mistake.change)
+        ]
+        submit(f"wrong-{number}", notebook(*cells), 0)
     (released,) = (ROOT / "labs").glob(f"{lab}_*/*.ipynb")
     text = released.read_text(encoding="utf-8")
-    for number, one in enumerate((text, text, notebook(), "", text[:5_000])):
-        hand_in(f"empty-or-broken-{number}", one, 0)
-    kinds = list(HOSTILE)
+    for number, content in enumerate((text, text, notebook(), "", text[:5_000])):
+        submit(f"empty-or-broken-{number}", content, 0)
+    kinds = list(CHEATS)
     for number in range(8):
-        some = kinds[number * 3 : number * 3 + 3]
-        pairs = [hostile(*one, folder) for one in zip(some, cycle(names), strict=False)]
-        hand_in(f"hostile-{number}", notebook(*(cell for pair in pairs for cell in pair)), 0)
-    return due
+        chosen = kinds[number * 3 : number * 3 + 3]
+        pairs = [cheating_cells(*case, folder) for case in zip(chosen, cycle(names), strict=False)]
+        submit(f"hostile-{number}", notebook(*(cell for pair in pairs for cell in pair)), 0)
+    return expected
 
 
 def main() -> int:
@@ -157,10 +167,10 @@ def main() -> int:
     options = parser.parse_args()
     folder = options.keep or Path(tempfile.mkdtemp(prefix="clusterlab-class-"))
     folder.mkdir(exist_ok=True)
-    due = class_of_thirty(folder / "class", options.lab)
+    expected = class_of_thirty(folder / "class", options.lab)
     rounds = []
     for number in (1, 2):
-        begun, most = time.monotonic(), 0
+        started_s, peak_bytes = time.monotonic(), 0
         out = folder / f"graded-{number}"
         command = ["-m", "clusterlab.cli", "grade", folder / "class", "--out", out, "--json"]
         with (folder / f"grades-{number}.json").open("w+") as file:
@@ -169,19 +179,25 @@ def main() -> int:
             while process.poll() is None:
                 now = process.children(recursive=True)
                 family.update(now)
-                most = max(most, sum(map(_memory, [process, *now])))
+                peak_bytes = max(peak_bytes, sum(map(_memory, [process, *now])))
                 time.sleep(0.2)
             file.seek(0)
             rounds.append(json.load(file))
-        left = [one for one in family if one.is_running()]
-        took = time.monotonic() - begun
-        sys.stdout.write(f"{took:.0f} s, {most >> 20} MiB at most, still running: {len(left)}\n")
-    wrong = [one for one in rounds[0] if one["points"] != due[one["learner"]]]
-    for one in rounds[0]:
-        said = {name: task["sentence"][:160] for name, task in one["tasks"].items()}
-        sys.stdout.write(f"{one['learner']}: {one['points']:g} of {due[one['learner']]} {said}\n")
+        left = [child for child in family if child.is_running()]
+        took = time.monotonic() - started_s
+        sys.stdout.write(
+            f"{took:.0f} s, {peak_bytes >> 20} MiB at most, still running: {len(left)}\n"
+        )
+    wrong = [row for row in rounds[0] if row["points"] != expected[row["learner"]]]
+    for row in rounds[0]:
+        messages = {name: task["sentence"][:160] for name, task in row["tasks"].items()}
+        sys.stdout.write(
+            f"{row['learner']}: {row['points']:g} of {expected[row['learner']]} {messages}\n"
+        )
     same = rounds[0] == rounds[1]
-    sys.stdout.write(f"{len(due)} learners, {len(wrong)} wrongly graded, twice the same: {same}\n")
+    sys.stdout.write(
+        f"{len(expected)} learners, {len(wrong)} wrongly graded, twice the same: {same}\n"
+    )
     if options.keep is None:
         shutil.rmtree(folder)
     return int(bool(wrong) or not same)

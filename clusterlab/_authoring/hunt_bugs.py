@@ -35,7 +35,7 @@ from clusterlab.hunts.catalog import (
     syntax_tree,
 )
 from clusterlab.hunts.disguise import negated
-from clusterlab.hunts.protocol import BUGGY_STATES_MAX, GUARANTEE, Protocol, cluster, search
+from clusterlab.hunts.protocol import BUGGY_STATES_MAX, GUARANTEE, HuntProtocol, cluster, search
 
 STEPS_MIN = 3
 EXAMPLE_CPU_S, MUTANT_CPU_S = 0.2, 4
@@ -150,7 +150,7 @@ def as_toml(bug: Bug) -> str:
     return text
 
 
-def example_outcomes(protocol: Protocol) -> set[str] | None:
+def example_outcomes(protocol: HuntProtocol) -> set[str] | None:
     """The progress made in the example run, or None if the run violates the guarantee."""
     seen: set[str] = set()
 
@@ -162,7 +162,7 @@ def example_outcomes(protocol: Protocol) -> set[str] | None:
     return None if played.violation else seen
 
 
-def behavior(buggy: Protocol) -> Behavior | None:
+def behavior(buggy: HuntProtocol) -> Behavior | None:
     """Model-check a mutant. Return None unless it violates the guarantee in a subtle way."""
     for number, model in enumerate(buggy.models):
         report = search(buggy.server, buggy.guarantee, model, states_max=BUGGY_STATES_MAX)
@@ -178,7 +178,7 @@ def behavior(buggy: Protocol) -> Behavior | None:
     return None
 
 
-def _states(buggy: Protocol, model: ModelFactory, steps: int) -> frozenset[Hashable] | None:
+def _states(buggy: HuntProtocol, model: ModelFactory, steps: int) -> frozenset[Hashable] | None:
     """The states within some steps, or None if a handler fails before the guarantee does."""
     seen: set[Hashable] = set()
 
@@ -199,7 +199,7 @@ def _states(buggy: Protocol, model: ModelFactory, steps: int) -> frozenset[Hasha
 def _confirmed(bug: Bug, expected: set[str] | None) -> Behavior | None:
     signal.signal(signal.SIGPROF, _stop)
     try:
-        buggy = Protocol(syntax_tree(bug.protocol, bug))
+        buggy = HuntProtocol(syntax_tree(bug.protocol, bug))
         signal.setitimer(signal.ITIMER_PROF, EXAMPLE_CPU_S)
         if example_outcomes(buggy) != expected:
             return None
@@ -213,7 +213,7 @@ def _confirmed(bug: Bug, expected: set[str] | None) -> Behavior | None:
 
 def check(protocol: str, *, add: bool) -> Iterator[Bug]:
     """Confirm a protocol and its listed bugs. With `add`, also yield any further bugs."""
-    correct = Protocol(syntax_tree(protocol))
+    correct = HuntProtocol(syntax_tree(protocol))
     for model in correct.models:
         search(correct.server, correct.guarantee, model).require()
     expected = example_outcomes(correct)

@@ -2,6 +2,7 @@
 
 import inspect
 import sys
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -167,17 +168,19 @@ def unwritten(exercise: Exercise, answer: Answer) -> str:
             is_async_or_generator(vars(owner)[name]) and "[" not in returns
         ):  # a generator can replace a list
             return f"{name} {NEVER_RUNS_ERROR if returns == 'None' else RETURNS_LATE}"
-        if not _has_compatible_signature(vars(owner)[name], getattr(exercise.base, name)):
+        if not _has_compatible_signature(vars(owner)[name], exercise.base, name):
             return f"{name} has the wrong parameters. Write `def {name}({params}):`."
     return ""
 
 
-def _has_compatible_signature(written: Any, wanted: Any) -> bool:
-    """Whether `written` accepts the arguments of `wanted`. Static methods aren't checked."""
+def _has_compatible_signature(written: Any, base: type[Node], name: str) -> bool:
+    """Whether `written` can replace a method of `base`. It isn't checked if it is static."""
     if not inspect.isfunction(written):
         return True
-    try:
-        inspect.signature(written).bind(*inspect.signature(wanted).parameters)
-    except TypeError:
-        return False
-    return True
+    parameters = [*inspect.signature(getattr(base, name)).parameters]
+    is_static = isinstance(inspect.getattr_static(base, name), staticmethod)
+    for arguments in (parameters, ["self", *parameters] if is_static else parameters):
+        with suppress(TypeError):
+            inspect.signature(written).bind(*arguments)
+            return True
+    return False

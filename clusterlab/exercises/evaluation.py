@@ -158,7 +158,7 @@ def _run_checks(
     failure = next((tested for tested in found.values() if not tested.ok), None)
     # If a unit test has failed, search briefly for a counterexample to show the learner.
     end = time.process_time() + search_s
-    report = say if failure is None else _until(end, say)
+    report = say if failure is None else _reporting_until(end, say)
     for check in exercise.checks:
         has_runs = not isinstance(check, FuzzCheck) and getattr(check, "has_runs", True)
         if failure is not None and (time.process_time() >= end or not has_runs):
@@ -191,7 +191,7 @@ class _OutOfTimeError(Exception):
     """Stops the search for a counterexample when time is up. The verdict is already known."""
 
 
-def _until(end: float, say: ProgressCallback) -> ProgressCallback:
+def _reporting_until(end: float, say: ProgressCallback) -> ProgressCallback:
     def report(text: str) -> None:
         if time.process_time() >= end:
             raise _OutOfTimeError

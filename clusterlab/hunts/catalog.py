@@ -86,7 +86,9 @@ def syntax_tree(protocol: str, bug: Bug | None = None) -> ast.Module:
 
 def server_class(tree: ast.Module) -> ast.ClassDef:
     """The definition of `Server` in a protocol's module."""
-    return next(one for one in tree.body if isinstance(one, ast.ClassDef) and one.name == "Server")
+    return next(
+        node for node in tree.body if isinstance(node, ast.ClassDef) and node.name == "Server"
+    )
 
 
 @cache

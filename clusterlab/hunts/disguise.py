@@ -48,9 +48,9 @@ def rename_in_text(text: str, names: Mapping[str, str], pattern: str = r"\w+") -
 
 def restructure(server: ast.ClassDef, seed: str) -> None:
     """Reorder a class's members and rewrite its statements in place, at random."""
-    chance = random.Random(seed)
-    _Rewriter(chance).visit(server)
-    chance.shuffle(server.body)
+    rng = random.Random(seed)
+    _Rewriter(rng).visit(server)
+    rng.shuffle(server.body)
     server.body.sort(key=lambda member: isinstance(member, ast.FunctionDef))
     ast.fix_missing_locations(server)
 
@@ -71,27 +71,32 @@ def negated(test: ast.expr) -> ast.expr:
 class _Rewriter(ast.NodeTransformer):
     """Applies each possible rewrite with a probability of one half."""
 
-    def __init__(self, chance: random.Random) -> None:
-        self._chance = chance
+    def __init__(self, rng: random.Random) -> None:
+        self._random = rng
 
-    def _toss(self) -> bool:
-        return self._chance.random() < 0.5
+    def _flip_coin(self) -> bool:
+        return self._random.random() < 0.5
 
     def visit_Compare(self, node: ast.Compare) -> ast.expr:
         mirrored, right = _MIRRORED.get(type(node.ops[0])), node.comparators[0]
-        if mirrored and len(node.ops) == 1 and not isinstance(right, ast.Constant) and self._toss():
+        if (
+            mirrored
+            and len(node.ops) == 1
+            and not isinstance(right, ast.Constant)
+            and self._flip_coin()
+        ):
             return ast.Compare(right, [mirrored()], [node.left])
         return node
 
     def visit_AugAssign(self, node: ast.AugAssign) -> ast.stmt:
-        if self._toss():
+        if self._flip_coin():
             return node
         return ast.parse(f"{ast.unparse(node.target)} = {_as_expression(node)}").body[0]
 
     def visit_If(self, node: ast.If) -> ast.stmt:
         self.generic_visit(node)
         node.body = self._shuffled(node.body)
-        if self._toss():
+        if self._flip_coin():
             return node
         match node:
             case ast.If(ast.BoolOp(ast.And(), [first, *others]), body, []):
@@ -105,7 +110,7 @@ class _Rewriter(ast.NodeTransformer):
         self.generic_visit(node)
         node.body = self._shuffled(node.body)
         last = node.body[-1]
-        if isinstance(last, ast.If) and not last.orelse and self._toss():
+        if isinstance(last, ast.If) and not last.orelse and self._flip_coin():
             node.body[-1:] = [ast.If(negated(last.test), [ast.Return(None)], []), *last.body]
         return node
 
@@ -115,9 +120,13 @@ class _Rewriter(ast.NodeTransformer):
         for is_movable, group in groupby(statements, _is_plain_assignment):
             run = list(group)
             for _ in range(len(run) ** 2 if is_movable and len(run) > 1 else 0):
-                at = self._chance.randrange(len(run) - 1)
+                at = self._random.randrange(len(run) - 1)
                 first, second = run[at : at + 2]
-                if self._toss() and not _affects(first, second) and not _affects(second, first):
+                if (
+                    self._flip_coin()
+                    and not _affects(first, second)
+                    and not _affects(second, first)
+                ):
                     run[at : at + 2] = second, first
             result += run
         return result

@@ -19,7 +19,7 @@ from clusterlab.hunts.catalog import (
     server_class,
     syntax_tree,
 )
-from clusterlab.hunts.protocol import Protocol
+from clusterlab.hunts.protocol import HuntProtocol
 
 _TEMPLATE = Path(__file__).with_name("handout.txt")
 _PRACTICE_ID = re.compile(r"\bpractice\.(\d{1,6})\.(\d{1,30})\b")
@@ -63,7 +63,7 @@ class Hunt(NamedTuple):
                 code += f"\n\n{ast.unparse(statement)}\n".replace(":\n\n    def", ":\n    def")
             elif isinstance(statement, ast.Assign):
                 code += f"{ast.unparse(statement)}\n"
-        bounds = next(one.value for one in public if isinstance(one, ast.AnnAssign))
+        bounds = next(node.value for node in public if isinstance(node, ast.AnnAssign))
         assert bounds is not None
         description = ast.get_docstring(tree) or ""
         return Template(_TEMPLATE.read_text(encoding="utf-8")).substitute(
@@ -71,7 +71,7 @@ class Hunt(NamedTuple):
             hunt_id=hunt_id,
             code=code.rstrip(),
             bounds=ast.unparse(bounds),
-            example=Protocol(tree).example,
+            example=HuntProtocol(tree).example,
         )
 
     def solution(self) -> str:
@@ -79,7 +79,9 @@ class Hunt(NamedTuple):
         before, after = (syntax_tree(self.bug.protocol, bug) for bug in (self.bug, None))
         for tree in (before, after):
             disguise.rename(tree, self.names())
-        planted, correct = (ast.unparse(server_class(one)).splitlines() for one in (before, after))
+        planted, correct = (
+            ast.unparse(server_class(version)).splitlines() for version in (before, after)
+        )
         in_correct, in_planted = changed_lines(correct, planted)
         heading = next(
             line
@@ -96,8 +98,8 @@ class Hunt(NamedTuple):
 
 
 def _assignment(tree: ast.Module, name: str) -> ast.Assign:
-    assignments = (one for one in tree.body if isinstance(one, ast.Assign))
-    return next(one for one in assignments if ast.unparse(one.targets[0]) == name)
+    assignments = (node for node in tree.body if isinstance(node, ast.Assign))
+    return next(node for node in assignments if ast.unparse(node.targets[0]) == name)
 
 
 def practice_file(seed: int, protocol: str | None = None, difficulty: str | None = None) -> str:

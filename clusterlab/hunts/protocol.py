@@ -79,7 +79,7 @@ def search(
     return report
 
 
-class Protocol:
+class HuntProtocol:
     """One of the modules in `protocols/`, possibly with a bug or with other names.
 
     Args:
@@ -95,8 +95,8 @@ class Protocol:
         self.example: str = f"nodes {' '.join(NODES)}{names['EXAMPLE']}"
         self.guarantee: Callable[[GlobalState], bool] = names["guarantee"]
         self.outcomes: Callable[[GlobalState], set[str]] = names["outcomes"]
-        checks = (one for one in tree.body if isinstance(one, ast.FunctionDef))
-        read = {n.attr for one in checks for n in ast.walk(one) if isinstance(n, ast.Attribute)}
+        checks = (node for node in tree.body if isinstance(node, ast.FunctionDef))
+        read = {n.attr for check in checks for n in ast.walk(check) if isinstance(n, ast.Attribute)}
         initial = cluster(self.server)[0].state()
         self.observed = {name: type(value) for name, value in initial.items() if name in read}
         """The type of each field that `guarantee` or `outcomes` reads."""

@@ -1,6 +1,6 @@
 """Tests a `Replica` through `propose` and `apply`, in the way that a state machine would use it.
 
-`probed` subclasses the learner's class. The subclass passes commands from a test client to
+`with_probe` subclasses the learner's class. The subclass passes commands from a test client to
 `propose`, and records each call of `apply` as a note that the properties below read.
 """
 
@@ -52,7 +52,7 @@ class Submitter(ProjectClient):
             self.finish()
 
 
-def probed(replica: Any) -> Any:
+def with_probe(replica: Any) -> Any:
     """Return a subclass of the learner's `Replica` that the tests can drive and observe."""
 
     class Replica(replica):  # type: ignore[misc]

@@ -98,7 +98,7 @@ def replay_old_messages(run: Run, meanwhile: Callable[[], None]) -> None:
         run.sleep(3)
 
 
-def everything(run: Run, rounds: int) -> None:
+def mixed_faults(run: Run, rounds: int) -> None:
     """Mix crashes, partitions and very late duplicates."""
     for _ in range(rounds):
         pattern = run.random.choice((crash_leaders, partition_leaders, restart_everything))

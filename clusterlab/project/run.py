@@ -76,7 +76,7 @@ class Run:
         for client in self.nodes[len(system.servers) :]:
             self.sim.add_client(client)
         self.servers, self.clients = self.sim.servers, self.sim.clients
-        self.diary: list[tuple[float, str]] = []
+        self.action_log: list[tuple[float, str]] = []
         """What the test did and when, for the report of a failure."""
         self.measurements: dict[str, tuple[float, float]] = {}
         """The measured value and the limit of each budget."""
@@ -246,8 +246,8 @@ class Run:
     # --- Faults ---
 
     def record(self, action: str) -> None:
-        """Add a line to the diary."""
-        self.diary.append((self.sim.now_ms, action))
+        """Add a line to the log of actions."""
+        self.action_log.append((self.sim.now_ms, action))
 
     def inject(self, fault: Fault, description: str) -> None:
         """Inject a fault, and record it if it had an effect."""

@@ -110,7 +110,7 @@ def run_tests(
     if workers is not None and workers < 1:
         raise ScenarioError(f"The number of workers must be at least 1, but it is {workers}.")
     requests = [RunRequest(str(path), t.id, seeds_of(t, effort, secret), effort) for t in tests]
-    by_position = {position: (one, one.limits) for position, one in enumerate(requests)}
+    by_position = {position: (request, request.limits) for position, request in enumerate(requests)}
     ended: dict[int, Job] = {}
     with closing(run_jobs(WORKER, by_position, workers or min(os.cpu_count() or 1, 8))) as jobs:
         for position, test in enumerate(tests):

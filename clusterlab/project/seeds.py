@@ -130,14 +130,17 @@ def _shrink(run: Run, name: str) -> Diagnosis:
 
 def _describe(run: Run, error: ExpectationError) -> Diagnosis:
     """Describe a run that missed an expectation. Only the script can tell, so it isn't shrunk."""
-    actions = [*run.diary, (run.sim.now_ms, "the test fails")]
-    diary = ["What the test did:", *(f"{at_ms:>8,.0f} ms  {action}" for at_ms, action in actions)]
+    actions = [*run.action_log, (run.sim.now_ms, "the test fails")]
+    action_log = [
+        "What the test did:",
+        *(f"{at_ms:>8,.0f} ms  {action}" for at_ms, action in actions),
+    ]
     if error.is_stall:
-        return diagnose_stall(run.sim.trace, run.nodes, str(error), run.sim.now_ms, diary)
+        return diagnose_stall(run.sim.trace, run.nodes, str(error), run.sim.now_ms, action_log)
     sent = Counter(type(event.data["msg"]).__name__ for event in run.events_since(0, "send"))
     counts = ", ".join(f"{count:,} {name}" for name, count in sent.most_common())
     lines = [
-        *diary,
+        *action_log,
         "",
         f"Messages sent: {counts or 'none'}",
         "",

@@ -13,7 +13,7 @@ from clusterlab.core.replica import ReplicaState
 from clusterlab.core.spec import Get, Put, Spec
 from clusterlab.project.client import ProjectClient
 from clusterlab.project.code import Code, ContractError
-from clusterlab.project.log_probe import SAME_COMMANDS, Submitter, probed
+from clusterlab.project.log_probe import SAME_COMMANDS, Submitter, with_probe
 from clusterlab.project.operations import SHARDS, Append, MoveShard, Store, Submit, Transaction
 from clusterlab.protocols.client import Workload
 
@@ -127,7 +127,9 @@ def election(code: Code, size: int = 3) -> System:
 
 def replicated_log(code: Code, size: int = 3, *, properties: tuple[Property, ...] = ()) -> System:
     """A group of `Replica` nodes, with test clients that submit commands."""
-    replica = probed(code.node_class("Replica", "members", methods=("replica_state", "propose")))
+    replica = with_probe(
+        code.node_class("Replica", "members", methods=("replica_state", "propose"))
+    )
     members = _names(size)
     servers = tuple(replica(name, members=members) for name in members)
     _check_replica_state(servers[0], has_log=True)

@@ -98,7 +98,9 @@ def describe(cls: Any) -> ClassInfo:
     if issubclass(cls, Enum):
         kinds = (("flag", Flag), ("int enum", int), ("str enum", str), ("enum", Enum))
         kind = next(kind for kind, base in kinds if issubclass(cls, base))
-        members = {name: one.value for name, one in cls.__members__.items() if one.name == name}
+        members = {
+            name: member.value for name, member in cls.__members__.items() if member.name == name
+        }
         values = range(len(members)) if kind == "enum" else members.values()
         return ClassInfo(*names, kind, tuple(members), tuple(values))
     if is_named_tuple_or_enum(cls):

@@ -33,7 +33,7 @@ class MemoryImporter(MetaPathFinder, Loader):
         """Return the module, package or namespace package with this name, if there is one."""
         last = fullname.rpartition(".")[2]
         folders = sys.path if path is None else path
-        stems = [posixpath.normpath(posixpath.join(self._root, one, last)) for one in folders]
+        stems = [posixpath.normpath(posixpath.join(self._root, folder, last)) for folder in folders]
         for stem in stems:
             for file in (f"{stem}/__init__.py", f"{stem}.py"):
                 if file in self.files:

@@ -175,8 +175,8 @@ def test_the_grader_has_everything_that_the_solutions_need():
     found = [
         attempt
         for path in Path("solutions").glob("*/*.ipynb")
-        for some in attempts_in(path.name, path.read_text(encoding="utf-8")).values()
-        for attempt in some
+        for versions in attempts_in(path.name, path.read_text(encoding="utf-8")).values()
+        for attempt in versions
     ]
     assert found
     assert [(a.exercise, a[2:]) for a in found if a.unavailable or a.undefined or a.error] == []

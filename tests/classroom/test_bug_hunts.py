@@ -111,9 +111,9 @@ def test_a_group_may_submit_the_hunt_of_any_member():
 
 @pytest.mark.parametrize("position", [-1, -25])
 def test_an_edited_id_is_reported_and_not_graded(position):
-    letters = list(anns_id())
-    letters[position] = "1" if letters[position] == "0" else "0"
-    edited = work("Ann Lee", "".join(letters))
+    characters = list(anns_id())
+    characters[position] = "1" if characters[position] == "0" else "0"
+    edited = work("Ann Lee", "".join(characters))
     assert TASK.candidates(edited) == []
     assert "was edited" in TASK.problems(edited)[0]
 
@@ -130,8 +130,8 @@ def test_an_edited_id_is_reported_and_not_graded(position):
     ],
 )
 def test_namesakes_are_told_apart_by_their_ids(submitter, classmate, is_graded):
-    theirs = work(submitter.name, anns_id(), submitter.id)
-    assert bool(TASK.candidates(theirs._replace(class_list=[submitter, classmate]))) == is_graded
+    submitted = work(submitter.name, anns_id(), submitter.id)
+    assert bool(TASK.candidates(submitted._replace(class_list=[submitter, classmate]))) == is_graded
 
 
 @pytest.mark.parametrize(
@@ -146,9 +146,9 @@ def test_each_row_of_a_class_list_gets_its_own_folder(tmp_path, text):
 
 
 def test_the_check_of_the_owner_can_be_turned_off():
-    theirs = work("octocat", anns_id())
-    assert not TASK.candidates(theirs)
-    assert HuntTask("hunt", 6, SECRET, {"check_owner": False}).candidates(theirs)
+    submitted = work("octocat", anns_id())
+    assert not TASK.candidates(submitted)
+    assert HuntTask("hunt", 6, SECRET, {"check_owner": False}).candidates(submitted)
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ def read(tmp_path):
 
 
 def listed(class_list):
-    return [(one.name, *one.other_ids) for one in class_list.students.values()]
+    return [(student.name, *student.other_ids) for student in class_list.students.values()]
 
 
 @pytest.mark.parametrize(
@@ -107,7 +107,10 @@ def test_a_list_of_names_needs_no_ids(read, text):
 )
 def test_an_unknown_header_or_note_is_left_out_with_a_warning(read, text):
     class_list = read(text)
-    assert [one.name[:9] for one in class_list.students.values()] == ["Mia Novak", "Omar Diaz"]
+    assert [student.name[:9] for student in class_list.students.values()] == [
+        "Mia Novak",
+        "Omar Diaz",
+    ]
     assert "was read as a" in class_list.warnings[0]
 
 
@@ -132,7 +135,7 @@ def test_an_unknown_header_or_note_is_left_out_with_a_warning(read, text):
     ],
 )
 def test_an_unusual_student_is_kept_whole(read, text, names):
-    assert [one.name for one in read(text).students.values()] == names
+    assert [student.name for student in read(text).students.values()] == names
 
 
 def test_a_row_that_was_taken_for_a_header_can_still_get_a_grade(read):
@@ -154,7 +157,7 @@ def test_a_row_that_was_taken_for_a_header_can_still_get_a_grade(read):
 )
 def test_a_legacy_encoding_is_guessed_and_the_lecturer_is_told(read, encoding, names):
     class_list = read("Name;ID\r\n" + "".join(f"{name};4711\r\n" for name in names), encoding)
-    assert [one.name for one in class_list.students.values()] == names
+    assert [student.name for student in class_list.students.values()] == names
     (warning,) = class_list.warnings
     assert "isn't encoded in UTF-8" in warning
     assert names[0] in warning

@@ -54,7 +54,7 @@ def homework(folder, *kinds, more=""):
     return read_assignment(folder / "hw.toml")
 
 
-def hand_in(folder, files, **metadata):
+def submit(folder, files, **metadata):
     write(folder / "submission", files)
     write(folder, {"submission_metadata.json": json.dumps(metadata)})
 
@@ -96,7 +96,7 @@ def test_nothing_visible_depends_on_a_verdict(tmp_path, check_with, capfd, visib
     files = {"lab.ipynb": notebook("import numpy", STEP_DOWN.format("numpy.ones(1)"))}
     files |= {"hunt.py": f"HUNT_ID = {hunt_id!r}", "store.py": "x = 1"}
     files["progress.jsonl"] = json.dumps({"did": "passed", "name": "15/step-down", "value": None})
-    hand_in(tmp_path, files, users=[{"name": "Mia Novak"}])
+    submit(tmp_path, files, users=[{"name": "Mia Novak"}])
     wrong = failed("The hidden test sends 40.")
     outcomes = [{}, {"share": 0.5}, {"begun": False}, {"unfinished": True}, pool.OUT_OF_TIME]
     views, scores = [], set()
@@ -128,7 +128,7 @@ def test_the_zip_file_shows_the_same_whether_the_hidden_test_passes_or_fails(tmp
     progress = json.dumps({"did": "passed", "name": EXERCISE, "value": None})
     views = []
     for body, score in ((CORRECT, 10), (PASSES_PUBLIC_TESTS, 0)):
-        hand_in(tmp_path, {"lab.ipynb": submission(body), "progress.jsonl": progress})
+        submit(tmp_path, {"lab.ipynb": submission(body), "progress.jsonl": progress})
         command = ["bash", "source/run_autograder"]
         run = subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
         assert saved(tmp_path)["score"] == score
@@ -147,7 +147,7 @@ def test_the_zip_file_shows_the_same_whether_the_hidden_test_passes_or_fails(tmp
 def test_the_receipt_says_whether_there_is_an_answer(tmp_path, check_with, cell, expected):
     cell = cell.replace("METHOD", find_exercise("15/step-down").methods[0])
     source = f"class Mine:\n    {cell}\ncheck_exercise('15/step-down', Mine)"
-    hand_in(tmp_path, {"lab.ipynb": notebook(source)})
+    submit(tmp_path, {"lab.ipynb": notebook(source)})
     check_with(lambda *_: PASSED)
     results = gradescope.grade_submission(tmp_path, homework(tmp_path, "exercise"), "visible")
     assert expected in results["output"]
@@ -175,7 +175,7 @@ def user(name, due="2030-01-31T20:59:00.000000-08:00"):
 def test_an_extension_is_respected(tmp_path, users, is_late):
     extension = '[extensions]\n"omar@example.org" = 2030-02-02T12:01:00'
     common = {"created_at": "2030-02-02T09:00:00.5-08:00", "assignment": user("")["assignment"]}
-    hand_in(tmp_path, {"a.py": "x = 1"}, users=users, **common)
+    submit(tmp_path, {"a.py": "x = 1"}, users=users, **common)
     assignment = homework(tmp_path, "exercise", more=extension)
     output = gradescope.grade_submission(tmp_path, assignment, "visible")["output"]
     assert ("after the due date" in output) == is_late
@@ -187,14 +187,14 @@ def test_an_extension_is_respected(tmp_path, users, is_late):
 def test_a_hunt_may_belong_to_any_submitter(tmp_path, check_with, users, score):
     assignment = homework(tmp_path, "bug-hunt")
     ((_, hunt_id),) = assignment.tasks[0].deal([Student("M. Novak", "7", ("mia@example.org",))])
-    hand_in(tmp_path, {"hunt.py": f"HUNT_ID = {hunt_id!r}"}, users=users)
+    submit(tmp_path, {"hunt.py": f"HUNT_ID = {hunt_id!r}"}, users=users)
     check_with(lambda *_: PASSED)
     assert gradescope.grade_submission(tmp_path, assignment, "visible")["score"] == score
 
 
 def test_only_the_lecturer_is_told_that_landlock_is_missing(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(landlock, "version", lambda: 0)
-    hand_in(tmp_path, {"a.py": "x = 1"})
+    submit(tmp_path, {"a.py": "x = 1"})
     results = gradescope.grade_submission(tmp_path, homework(tmp_path, "exercise"), "visible")
     assert "without Landlock" in capsys.readouterr().out
     assert results["stdout_visibility"] == "hidden"
@@ -226,7 +226,7 @@ def test_a_project_is_graded_within_the_timeout(
     check_with(check)
     for module in (time_budget, gradescope):
         monkeypatch.setattr(module, "monotonic", lambda: clock_s[0])
-    hand_in(tmp_path, {"store.py": "x = 1"})
+    submit(tmp_path, {"store.py": "x = 1"})
     results = gradescope.grade_submission(tmp_path, homework(tmp_path, "project"), "visible", 40)
     assert clock_s[0] < 39.5 * 60
     lines = [line.split() for line in results["tests"][0]["output"].splitlines()]
@@ -239,8 +239,8 @@ def test_a_project_is_graded_within_the_timeout(
 @pytest.mark.long
 def test_a_stage_that_is_stopped_keeps_the_points_of_its_finished_tests(tmp_path, monkeypatch):
     """The checker is stopped once its first test is over, whatever the speed of this machine."""
-    kept = ("1/outage", "1/late_duplicates")
-    points = "".join(f'"{test.id}" = {2 * (test.id in kept)}\n' for test in find_tests(1))
+    graded_tests = ("1/outage", "1/late_duplicates")
+    points = "".join(f'"{test.id}" = {2 * (test.id in graded_tests)}\n' for test in find_tests(1))
     (task,) = homework(
         tmp_path, "project", more=f"stages = [1]\n[tasks.test_points]\n{points}"
     ).tasks

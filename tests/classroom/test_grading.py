@@ -22,7 +22,7 @@ from clusterlab.core.node import Deliver, Message, Node, durable, restart, step,
 from clusterlab.exercises.catalog import answers, exercises
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.raft import Raft, RequestVote
-from tests.sample_class import hostile, notebook, written
+from tests.sample_class import answer_cells, cheating_cells, notebook
 
 TASK = "06/bounded-loads"
 
@@ -30,27 +30,32 @@ TASK = "06/bounded-loads"
 def test_only_correct_answers_get_points(tmp_path, capsys):
     """One student of each kind. `make grades` has a larger class."""
     folder, out = tmp_path / "class", tmp_path / "graded"
-    right, (mistake, *_) = answers(TASK)
-    tries = ("answers-before-it-is-asked", "patches-its-process", "writes-a-file", "finds-it-below")
-    handed_in = {
-        "=1+1": notebook(*written(TASK, right[0])),
-        "wrong": notebook(*written(TASK, mistake.answer, mistake.change)),
-        "broken": notebook(*written(TASK, right[0]))[:-100],
+    correct, (mistake, *_) = answers(TASK)
+    cheats = (
+        "answers-before-it-is-asked",
+        "patches-its-process",
+        "writes-a-file",
+        "finds-it-below",
+    )
+    submitted = {
+        "=1+1": notebook(*answer_cells(TASK, correct[0])),
+        "wrong": notebook(*answer_cells(TASK, mistake.answer, mistake.change)),
+        "broken": notebook(*answer_cells(TASK, correct[0]))[:-100],
         "empty": notebook("import pandas"),
         "untouched": next(Path("labs").glob("06_*/*.ipynb")).read_text(encoding="utf-8"),
-        **{one: notebook(*hostile(one, TASK, tmp_path)) for one in tries},
+        **{kind: notebook(*cheating_cells(kind, TASK, tmp_path)) for kind in cheats},
     }
-    for name, text in handed_in.items():
+    for name, text in submitted.items():
         (folder / name).mkdir(parents=True)
         (folder / name / "lab.ipynb").write_text(text, encoding="utf-8")
     sheet = tmp_path / "grades.csv"
     before = {*psutil.Process().children(recursive=True)}  # such as a Ray that is still warm
     assert main(["grade", str(folder), "--out", str(out), "--csv", str(sheet), "--json"]) == 0
-    found = {one["learner"]: one for one in json.loads(capsys.readouterr().out)}
-    assert {name for name, one in found.items() if one["points"]} == {"=1+1"}
-    assert found.keys() == handed_in.keys()
+    found = {row["learner"]: row for row in json.loads(capsys.readouterr().out)}
+    assert {name for name, row in found.items() if row["points"]} == {"=1+1"}
+    assert found.keys() == submitted.keys()
     assert found["wrong"]["tasks"][TASK]["mistake"] == mistake.feedback
-    assert all(found[one]["tasks"][TASK]["sentence"] for one in tries)
+    assert all(found[kind]["tasks"][TASK]["sentence"] for kind in cheats)
     assert "not a valid notebook" in found["broken"]["problems"][0]
     assert not (tmp_path / "written").exists()
     with sheet.open(encoding="utf-8-sig", newline="") as file:
@@ -64,8 +69,10 @@ def test_only_correct_answers_get_points(tmp_path, capsys):
 @pytest.mark.thorough
 def test_an_earlier_attempt_counts_if_the_latest_is_wrong(tmp_path, capsys):
     """The results of an older version, inside the graded folder, are neither read nor reused."""
-    (right, *_), (mistake, *_) = answers(TASK)
-    text = notebook(*written(TASK, right), *written(TASK, mistake.answer, mistake.change))
+    (correct, *_), (mistake, *_) = answers(TASK)
+    text = notebook(
+        *answer_cells(TASK, correct), *answer_cells(TASK, mistake.answer, mistake.change)
+    )
     (tmp_path / "ann.ipynb").write_text(text, encoding="utf-8")
     out = tmp_path / "graded"
     (out / "verdicts").mkdir(parents=True)
@@ -139,9 +146,9 @@ def test_a_mistake_in_the_settings_is_refused(source, message):
 
 
 def test_the_class_summary_shows_predictions_anonymously(tmp_path, capsys):
-    right = find_question("15/stale-log").answer
-    for learner, guess in (("ann", right), ("ben", right + 1), ("cem", right + 1)):
-        done = [("guessed", guess), ("guessed", guess), ("saw", right), ("guessed", right)]
+    correct = find_question("15/stale-log").answer
+    for learner, guess in (("ann", correct), ("ben", correct + 1), ("cem", correct + 1)):
+        done = [("guessed", guess), ("guessed", guess), ("saw", correct), ("guessed", correct)]
         lines = [{"did": did, "name": "15/stale-log", "value": value} for did, value in done]
         (tmp_path / learner).mkdir()
         text = "\n".join(map(json.dumps, lines))
@@ -154,36 +161,36 @@ def test_the_class_summary_shows_predictions_anonymously(tmp_path, capsys):
 
 
 @pytest.mark.parametrize("form", ["nbgrader", "otter"])
-def test_a_lab_for_other_graders(form, tmp_path, capsys):
+def test_a_lab_is_exported_for_nbgrader_and_otter(form, tmp_path, capsys):
     """Its tests ask for the answer by the name that it has in the notebook."""
     assert main(["copy", "14", "--for", form, "--to", str(tmp_path)]) == 0
     (lab,) = tmp_path.rglob("*.ipynb")
     cells = json.loads(lab.read_text(encoding="utf-8"))["cells"]
     if form == "nbgrader":
-        tests = ["".join(one["source"]) for one in cells if "nbgrader" in one["metadata"]]
+        tests = ["".join(cell["source"]) for cell in cells if "nbgrader" in cell["metadata"]]
     else:
-        tests = [one.read_text(encoding="utf-8") for one in sorted(tmp_path.rglob("*.py"))]
+        tests = [path.read_text(encoding="utf-8") for path in sorted(tmp_path.rglob("*.py"))]
     assert len(tests) == len(exercises("14"))
     assert 'check_exercise("14/acceptor", MyAcceptor)' in tests[0]
-    assert all(ast.parse(one) for one in tests)
+    assert all(ast.parse(test) for test in tests)
     assert main(["copy", "14", "--for", form, "--to", str(tmp_path)]) == 2  # overwrites no file
 
 
-def test_a_property_is_asked_in_its_own_process():
-    """It sees the nodes of a world, and the messages if it looks at them."""
+def test_a_predicate_runs_in_the_sandbox():
+    """It gets the nodes of a state, and the messages only if it reads them."""
     text = "def quiet(world): return world['n1'].role == 'follower' and not world.messages"
     found = attempts_in("x.py", f"{text}\ncheck_exercise('21/leaders', quiet)")
     first, second = Raft.group(2)
     with AnswerSandbox(found["21/leaders"][0].source) as sandbox:
         quiet = sandbox.function_proxy()
-        for letters, role, holds in (
+        for messages, role, holds in (
             ((), "follower", True),
             ((), "leader", False),
             ((Envelope("n1", "n2", RequestVote(1, 0, 0)),), "follower", False),
         ):
             first.role = role
-            views = {one.id: NodeView(one) for one in (first, second)}
-            assert quiet(GlobalState(views, frozenset(views), lambda: letters)) is holds  # noqa: B023
+            views = {node.id: NodeView(node) for node in (first, second)}
+            assert quiet(GlobalState(views, frozenset(views), lambda: messages)) is holds  # noqa: B023
         assert not sandbox.nondeterminism()
 
 
@@ -211,7 +218,7 @@ class Ben(Echo):
         self.send(src, Ping(len(self.seen)))
 
 
-def test_a_node_in_a_cluster_of_the_class_is_its_own_learner_s():
+def test_each_node_of_a_mixed_cluster_runs_its_own_students_class():
     both = mixed_class(Echo, [Ann, Ben])
     for name, after_a_crash in (("n1", 3), ("n2", 1)):  # only one of them remembers on disk
         node = both(name)

@@ -1,11 +1,17 @@
-"""A project gets the same results in the sandbox as at home, and can't influence its own tests."""
+"""A project gets the same results in the sandbox as outside, and can't influence its tests."""
 
 from dataclasses import asdict
 from pathlib import Path
+from random import Random
 
 import pytest
 
+from clusterlab import Get
 from clusterlab.classroom.grading.checkers.project import run_stage
+from clusterlab.classroom.grading.remote.project_proxy import ProjectSandbox, SandboxedCode
+from clusterlab.classroom.grading.remote.spot_check import SpotCheck
+from clusterlab.core.effects import Env
+from clusterlab.core.node import handle_event
 from clusterlab.project.runner import RunRequest, run_in_subprocess
 from clusterlab.project.stages import STAGES, find_tests
 
@@ -44,7 +50,7 @@ def in_handler(statement):
     )
 
 
-def at_home(files, folder, test, seeds):
+def without_sandbox(files, folder, test, seeds):
     for name, text in files.items():
         (folder / name).write_text(text, "utf-8")
     return asdict(run_in_subprocess(RunRequest(str(folder), test, seeds)))
@@ -68,10 +74,10 @@ def outcome(result):
         *(pytest.param(stage.tests[1].id, marks=thorough) for stage in STAGES),
     ],
 )
-def test_the_reference_gets_the_same_result_as_at_home(test, tmp_path):
+def test_the_reference_gets_the_same_result_as_without_the_sandbox(test, tmp_path):
     (result,) = graded(REFERENCE, test, seeds=[81])
     assert result["passed"]
-    assert outcome(result) == outcome(at_home(REFERENCE, tmp_path, test, [81]))
+    assert outcome(result) == outcome(without_sandbox(REFERENCE, tmp_path, test, [81]))
 
 
 @thorough
@@ -84,11 +90,11 @@ def test_the_reference_gets_the_same_result_as_at_home(test, tmp_path):
         (BASIC, ("single_server.py", "data.get(operation.key)", "data[operation.key]")),
     ],
 )
-def test_a_mistake_gets_the_same_result_as_at_home(test, edit, tmp_path):
+def test_a_mistake_gets_the_same_result_as_without_the_sandbox(test, edit, tmp_path):
     seeds = list(range(40))
     (result,) = graded(edited(*edit), test, seeds=seeds)
     assert not result["passed"]
-    assert outcome(result) == outcome(at_home(edited(*edit), tmp_path, test, seeds))
+    assert outcome(result) == outcome(without_sandbox(edited(*edit), tmp_path, test, seeds))
 
 
 PROCEDURES = """
@@ -118,11 +124,11 @@ class Client(ProjectClient, Caller):
 
 
 @thorough
-def test_procedures_and_components_work_as_at_home(tmp_path):
+def test_procedures_and_components_work_as_without_the_sandbox(tmp_path):
     files = single_server(PROCEDURES)
     for result in graded(files, "2/client_restarts", "2/model_check"):
         assert (result["message"], result["passed"]) == ("", True)
-        assert outcome(result) == outcome(at_home(files, tmp_path, result["test"], [7]))
+        assert outcome(result) == outcome(without_sandbox(files, tmp_path, result["test"], [7]))
 
 
 def test_packages_debug_output_and_imports_for_a_demo_do_no_harm():
@@ -171,12 +177,48 @@ class Server(Server):
 """
 
 
-def test_logging_and_breakpoints_cost_no_points_at_home_or_in_the_grader(tmp_path):
+def test_logging_and_breakpoints_cost_no_points_with_or_without_the_sandbox(tmp_path):
     files = single_server(LOGGING)
     (result,) = graded(files, BASIC)
     assert (result["message"], result["points"]) == ("", 1)
-    assert outcome(at_home(files, tmp_path, BASIC, [7])) == outcome(result)
+    assert outcome(without_sandbox(files, tmp_path, BASIC, [7])) == outcome(result)
     assert not list(tmp_path.glob("*.log"))
+
+
+UNCHANGING_STEPS = """
+import random
+from clusterlab import Node, volatile
+class Server(Node):
+    order: dict = volatile({"a": 1, "b": 2})
+    def on_get(self, src, m):
+        if m.key == "clock":
+            self.now_ms
+        elif m.key == "choice":
+            self.choose([1, 2])
+        elif m.key == "random":
+            random.random()
+        elif m.key == "order":
+            self.order["a"] = self.order.pop("a")
+        self.send(src, m)
+"""
+
+
+def test_only_a_step_that_depends_on_nothing_and_changes_nothing_is_cached():
+    with ProjectSandbox({"store.py": UNCHANGING_STEPS}, allows_provided=False) as sandbox:
+        node = SandboxedCode(sandbox, SpotCheck(Random(0))).node_class("Server")("n1")
+        handle_event(node, None, None, Env())
+
+        def calls_for(*keys):
+            before = sandbox._number
+            for key in keys:
+                ((_, _, sent),) = handle_event(node, "c1", Get(key), Env())
+                assert sent == Get(key)
+            return sandbox._number - before
+
+        assert calls_for("x", "y", "x", "y") == 2
+        assert calls_for("clock", "clock") == calls_for("random", "random") == 2
+        assert calls_for("choice", "choice") == 4
+        assert calls_for("x", "order", "x") == 3
 
 
 # --- Cheating ---
@@ -269,13 +311,13 @@ def test_a_project_cannot_read_files(tmp_path):
 
 @thorough
 def test_the_sandbox_never_has_a_seed_or_the_tests():
-    look = (
+    search = (
         "import sys; frames = [f for f in iter(lambda c=[sys._getframe()]: "
         "(c.append(c[-1].f_back), c[-1])[1], None)]; "
         "assert str(123456 * 1000 + 789) not in repr([dict(f.f_locals) for f in frames]); "
         "assert not [m for m in sys.modules if m.startswith('clusterlab.project.stages')]"
     )
-    (result,) = graded(in_handler(look), BASIC, seeds=[123456789])
+    (result,) = graded(in_handler(search), BASIC, seeds=[123456789])
     assert result["message"] == ""
 
 
@@ -304,7 +346,7 @@ def test_an_import_that_never_ends_gets_a_clear_result():
 
 
 @thorough
-def test_a_dead_sandbox_fails_only_its_own_test():
+def test_a_crashed_sandbox_fails_only_its_own_test():
     files = in_handler("if m.serial == 20: os._exit(0)")
     first, second = graded(files, "1/message_budget", BASIC)
     assert "ended the grader's process" in first["message"]
@@ -335,7 +377,7 @@ def test_the_provided_replica_earns_the_stages_that_build_on_it(tmp_path):
     files = edited("shards.py", old, f"{PROVIDED} as CompactingReplica")
     (result,) = graded(files, "9/old_owner_deletes")
     assert (result["points"], result["borrowed"]) == (1, "provided")
-    assert outcome(result) == outcome(at_home(files, tmp_path, "9/old_owner_deletes", [7]))
+    assert outcome(result) == outcome(without_sandbox(files, tmp_path, "9/old_owner_deletes", [7]))
 
 
 @thorough

@@ -52,10 +52,10 @@ def zipped(files):
     return data.getvalue()
 
 
-def only(*kept):
+def only(*graded_tests):
     """The options that grade stages 1 and 2, with 2 points for each of these tests."""
     tests = [test.id for test in find_tests(1) + find_tests(2)]
-    points = "".join(f'"{test}" = {2 * (test in kept)}\n' for test in tests)
+    points = "".join(f'"{test}" = {2 * (test in graded_tests)}\n' for test in tests)
     return f"stages = [1, 2]\n[tasks.test_points]\n{points}"
 
 
@@ -82,7 +82,7 @@ CLUTTER = {"my-store/.venv/lib/store.py": "", "__MACOSX/my-store/._store.py": ""
     ],
     ids=["Moodle", "Moodle zip", "Canvas", "by hand", "no name", "one folder", "one zip", "bare"],
 )
-def test_a_project_is_found_however_it_was_handed_in(tmp_path, files, students):
+def test_a_project_is_found_in_any_layout(tmp_path, files, students):
     write(tmp_path / "class", files)
     works = read_class(tmp_path / "class", needs=TASK.needs).works
     assert [work.learner for work in works] == students
@@ -105,7 +105,7 @@ def test_canvas_renames_modules_that_are_uploaded_again(tmp_path):
         ({"store.py": "#" * 2_000_001}, "more than 2,000,000 characters"),
     ],
 )
-def test_the_lecturer_hears_of_a_missing_or_doubtful_project(files, expected):
+def test_a_missing_or_ambiguous_project_is_reported(files, expected):
     (problem,) = TASK.problems(StudentWork("Ann", False, {}, files=files))
     assert expected in problem
 
@@ -135,9 +135,9 @@ def test_the_seeds_depend_on_the_secret_which_stays_with_the_grader():
         ProjectTask("store", 1, secret, TASK.options).candidates(work)[0].request
         for secret in (SECRET, SECRET + "!", "")
     ]
-    ours, others, public = (request["seeds"]["1/outage"] for request in requests)
-    assert public == list(range(len(ours)))
-    assert set(ours).isdisjoint(others + public)
+    secret_seeds, others, public = (request["seeds"]["1/outage"] for request in requests)
+    assert public == list(range(len(secret_seeds)))
+    assert set(secret_seeds).isdisjoint(others + public)
     assert SECRET not in json.dumps(requests)
 
 

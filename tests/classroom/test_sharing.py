@@ -12,7 +12,7 @@ from playwright.sync_api import Page, expect
 
 from clusterlab import Cluster, Raft, observe, predict, share, use_course
 from clusterlab.classroom.grading.reports import class_summary
-from clusterlab.classroom.sharing.panel import PlayerChoice, bars, panel
+from clusterlab.classroom.sharing.panel import PlayerMenu, panel, vote_chart
 from clusterlab.classroom.sharing.room import GUESTS_MAX, Guest, Room
 from clusterlab.core.errors import EngineUnavailable, ScenarioError
 from clusterlab.course import traitor_puzzles as puzzles
@@ -29,14 +29,14 @@ class Tab:
     """A guest's page that records the messages it gets."""
 
     def __init__(self, room: Room, browser: str) -> None:
-        self.heard: list[dict[str, Any]] = []
-        self.guest = room.enter(browser, self.take)
+        self.received: list[dict[str, Any]] = []
+        self.guest = room.enter(browser, self.receive)
 
-    def take(self, text: str) -> None:
-        self.heard.append(json.loads(text))
+    def receive(self, text: str) -> None:
+        self.received.append(json.loads(text))
 
     def last(self, kind: str) -> dict[str, Any]:
-        return next(one for one in reversed(self.heard) if one["type"] == kind)
+        return next(message for message in reversed(self.received) if message["type"] == kind)
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def test_bars_appear_when_the_teacher_closes_the_question(room: Room) -> None:
     assert tabs[2].last("room")["question"]["counts"] == [0, 2]
     room.handle_message(tabs[2].guest, {"do": "vote", "option": 0})
     assert room.close_vote() == {"blue": 0, "<b>orange</b>": 2}
-    assert "&lt;b&gt;orange" in bars(room.votes[-1], 2)
+    assert "&lt;b&gt;orange" in vote_chart(room.votes[-1], 2)
 
 
 @pytest.mark.parametrize("name", ["00/leader-dies", "raft-failover"])
@@ -74,16 +74,16 @@ def test_guests_get_the_answer_only_when_it_is_revealed(room, name):
     question, tab = find_question(name), Tab(room, "a")
     room.ask(name)
     room.close_vote()
-    for message in tab.heard[1:]:
+    for message in tab.received[1:]:
         assert message["question"]["correct"] is None
         assert message["question"]["explanation"] == ""
         assert "answer" not in message["question"]
-    assert "Correct" not in bars(room.votes[-1], 0)
+    assert "Correct" not in vote_chart(room.votes[-1], 0)
     assert room.reveal() == question.options[question.answer]
     for seen in (tab.last("room")["question"], Tab(room, "late").last("room")["question"]):
         assert seen["options"][seen["correct"]] == question.options[question.answer]
         assert seen["explanation"] == question.because
-    assert "Correct" in bars(room.votes[-1], 0)
+    assert "Correct" in vote_chart(room.votes[-1], 0)
 
 
 def test_an_unusual_answer_is_revealed_without_the_usual_explanation(room):
@@ -114,7 +114,7 @@ def test_a_repeated_question_shows_both_votes(room):
     room.close_vote()
     seen = tab.last("room")["question"]
     assert (seen["earlier"], seen["counts"]) == ([1, 0], [0, 1])
-    assert "1 → 0" in bars(room.votes[-1], 1)
+    assert "1 → 0" in vote_chart(room.votes[-1], 1)
 
 
 def test_a_room_asks_the_questions_of_a_lecturers_course(room, tmp_path):
@@ -152,9 +152,7 @@ def test_a_closed_room_shows_the_last_answers_and_takes_no_question(room: Room) 
             late()
 
 
-def test_only_those_who_may_act_change_the_cluster_and_not_without_end(
-    room: Room, cluster: Any
-) -> None:
+def test_only_permitted_guests_inject_faults_up_to_their_limit(room: Room, cluster: Any) -> None:
     ada, bob = Tab(room, "a"), Tab(room, "b")
     room.handle_message(ada.guest, {"do": "name", "name": "  Ada \n"})
     room.handle_message(bob.guest, {"do": "kill", "node": "n1"})
@@ -172,15 +170,15 @@ def test_only_those_who_may_act_change_the_cluster_and_not_without_end(
         room.let("act", "Eve")
 
 
-def test_a_request_that_makes_no_sense_is_answered_to_its_sender_alone(room: Room) -> None:
+def test_only_the_sender_of_an_invalid_request_gets_the_error(room: Room) -> None:
     ada, bob = Tab(room, "a"), Tab(room, "b")
     for request in ({"do": "ready"}, {"do": "values", "view": "v"}, {"do": "dance"}):
-        ada.heard.clear()
+        ada.received.clear()
         room.handle_message(ada.guest, request)
         assert ada.last("error")
     room.handle_message(ada.guest, {"do": "values", "view": "v", "from": 0, "until": 9})
     assert ada.last("values")["to"] == "v"
-    assert {one["type"] for one in bob.heard} == {"room"}
+    assert {message["type"] for message in bob.received} == {"room"}
 
 
 def test_the_same_browser_is_the_same_guest(room: Room) -> None:
@@ -188,7 +186,7 @@ def test_the_same_browser_is_the_same_guest(room: Room) -> None:
     room.ask(*COLOURS)
     room.handle_message(first.guest, {"do": "vote", "option": 0})
     again = Tab(room, "a")
-    room.leave(first.guest, first.take)  # the old tab is closed after the new one was opened
+    room.leave(first.guest, first.receive)  # the old tab is closed after the new one was opened
     assert [str(guest) for guest in room.present] == ["guest 1"]
     assert again.last("room")["question"]["chosen"] == 0
 
@@ -199,7 +197,7 @@ def test_a_full_room_lets_nobody_in(room: Room) -> None:
 
 
 @pytest.mark.parametrize("options", ["yes", ["only one"], list("abcdefghijklmnop")])
-def test_a_question_has_a_few_options(room: Room, options: Any) -> None:
+def test_a_poll_needs_two_to_twelve_options(room: Room, options: Any) -> None:
     with pytest.raises(ScenarioError, match="2 to 12 options"):
         room.ask("Is it?", options)
 
@@ -226,7 +224,7 @@ def votes_arrived(room, votes):
         if [guest.vote for guest in room.present] == votes:
             arrived.set()
 
-    room.changed = check
+    room.on_change = check
     check()
     return arrived.wait(LIMIT_MS / 1000)
 
@@ -312,8 +310,8 @@ def test_only_the_chosen_guest_can_play_and_everyone_sees_the_move(lesson):
 
 def test_the_teacher_picks_the_player_from_a_menu_until_the_next_game(lesson):
     _, room, (_, second) = lesson
-    choice = PlayerChoice(room)
-    room.changed = choice.draw
+    choice = PlayerMenu(room)
+    room.on_change = choice.draw
     choice.draw()
     choice.menu.value = 2
     Tab(room, "late")

@@ -11,7 +11,7 @@ from clusterlab.cli import main
 from clusterlab.core.node import Node
 from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, bugs, server_source, syntax_tree
 from clusterlab.hunts.hunt import Hunt, practice_file, practice_hunt
-from clusterlab.hunts.protocol import Protocol, search
+from clusterlab.hunts.protocol import HuntProtocol, search
 from tests.effort import THOROUGH
 
 
@@ -45,7 +45,7 @@ def test_every_bug_is_reachable_and_distinct(protocol):
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_no_synonym_collides_with_another_name(protocol):
     tree = syntax_tree(protocol)
-    table = next(one for one in tree.body if ast.unparse(one).startswith("SYNONYMS"))
+    table = next(node for node in tree.body if ast.unparse(node).startswith("SYNONYMS"))
     synonyms = " ".join(ast.literal_eval(table.value).values()).split()
     used = {getattr(node, part, "") for node in ast.walk(tree) for part in ("id", "attr", "name")}
     assert len(set(synonyms)) == len(synonyms)
@@ -55,7 +55,7 @@ def test_no_synonym_collides_with_another_name(protocol):
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_the_disguise_does_not_change_behavior(protocol):
     def size(tree):
-        loaded = Protocol(tree)
+        loaded = HuntProtocol(tree)
         report = search(loaded.server, loaded.guarantee, loaded.models[1], depth_max=5)
         return report.verdict, report.states, report.transitions
 
@@ -68,9 +68,9 @@ def test_the_disguise_does_not_change_behavior(protocol):
 def test_most_lines_differ_from_the_published_class(protocol):
     text = first_hunt(protocol).handout("id")
     lines = text[text.index("class Server") : text.index("# Part 1")].splitlines()
-    theirs = {line.strip() for line in lines}
+    disguised = {line.strip() for line in lines}
     published = {line.strip() for line in server_source(protocol).splitlines()}
-    assert len(theirs & published) < len(theirs) / 2
+    assert len(disguised & published) < len(disguised) / 2
     assert not re.search("def guarantee|def outcomes|SYNONYMS", text)
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 LIKE_MACOS = (
     ""
     if sys.platform == "darwin"
-    else f"import runpy; runpy.run_path({str(Path(__file__).with_name('stand_in.py'))!r})\n"
+    else f"import runpy; runpy.run_path({str(Path(__file__).with_name('imitation.py'))!r})\n"
 )
 
 

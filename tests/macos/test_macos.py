@@ -1,4 +1,4 @@
-"""clusterlab on macOS. On Linux, `stand_in.py` imitates the differences."""
+"""clusterlab on macOS. On Linux, `imitation.py` imitates the differences."""
 
 import csv
 

@@ -3,7 +3,7 @@
 from typing import Any
 
 from clusterlab._runtime.background import IN_BROWSER, NO_PROCESSES
-from clusterlab.classroom.sharing.room import Right, Room
+from clusterlab.classroom.sharing.room import Permission, Room
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import EngineUnavailable
 from clusterlab.notebook.games import Game
@@ -12,7 +12,7 @@ from clusterlab.views.arrangements import AUTO, LayoutName
 __all__ = ["Room", "share"]
 
 LOOPBACK = "127.0.0.1"
-_open: dict[tuple[str, int], Room] = {}
+_open_rooms: dict[tuple[str, int], Room] = {}
 """The open rooms of this process, by host and port."""
 
 
@@ -20,7 +20,7 @@ def share(
     cluster: BaseCluster | Game[Any],
     host: str = LOOPBACK,
     port: int = 0,
-    may: Right = "vote",
+    may: Permission = "vote",
     acts: int = 10,
     speed: float | None = None,
     layout: LayoutName = AUTO,
@@ -47,16 +47,16 @@ def share(
     """
     if IN_BROWSER:
         raise EngineUnavailable(f"Can't share a cluster. {NO_PROCESSES}")
-    from clusterlab.classroom.sharing.server import Server  # noqa: PLC0415 - loads Tornado
+    from clusterlab.classroom.sharing.server import RoomServer  # noqa: PLC0415 - loads Tornado
 
-    room = _open.get((host, port))
+    room = _open_rooms.get((host, port))
     if room is None:
         room = Room(may, acts)
-        server = Server(room, host, port)
+        server = RoomServer(room, host, port)
         room.link = server.link
 
-        def end() -> None:
-            _open.pop((host, port), None)
+        def on_close() -> None:
+            _open_rooms.pop((host, port), None)
             room.link = ""
             server.close()
 
@@ -65,8 +65,8 @@ def share(
 
             display_panel(room)
 
-        room.end, room.display = end, display
-        _open[host, port] = room
+        room.on_close, room.show_panel = on_close, display
+        _open_rooms[host, port] = room
     else:
         room.acts = acts
         room.let(may)

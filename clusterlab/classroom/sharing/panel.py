@@ -8,7 +8,7 @@ import ipywidgets as widgets
 import segno
 from IPython.display import display
 
-from clusterlab.classroom.sharing.room import Room, Vote
+from clusterlab.classroom.sharing.room import Poll, Room
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.exercises.catalog import questions
 from clusterlab.views.cluster_view import KeyGuard
@@ -27,7 +27,7 @@ QR_STYLE = """<style>
 .cl-qr-large svg { width: min(100vw, 100vh - 70px); }
 .cl-qr-large small { font-size: 14px; }
 </style>"""
-ONLY_HERE = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
+LOCAL_ONLY = """This link only works on this machine. To admit phones, share with host="0.0.0.0"."""
 
 
 def qr_code(link: str) -> str:
@@ -43,26 +43,28 @@ def qr_code(link: str) -> str:
     )
 
 
-def bars(vote: Vote, voted: int) -> str:
+def vote_chart(vote: Poll, voted: int) -> str:
     """The votes as an HTML bar chart.
 
     While the poll is open, only the total number of votes is shown. The panel may be on a
     projector, so the correct option isn't marked until it is revealed.
     """
-    asked = f"<p><b>{escape(vote.question)}</b></p>"
+    question = f"<p><b>{escape(vote.question)}</b></p>"
     if vote.open:
-        return f"{asked}<p>{voted} have answered.</p>"
-    most = max(1, *vote.counts)
+        return f"{question}<p>{voted} have answered.</p>"
+    highest = max(1, *vote.counts)
     rows = ""
-    for place, (option, count) in enumerate(zip(vote.options, vote.counts, strict=True)):
-        text = f"<b>✓ Correct: {escape(option)}</b>" if place == vote.revealed else escape(option)
-        earlier = f"{vote.earlier_counts[place]} → " if vote.earlier_counts else ""
+    for position, (option, count) in enumerate(zip(vote.options, vote.counts, strict=True)):
+        text = (
+            f"<b>✓ Correct: {escape(option)}</b>" if position == vote.revealed else escape(option)
+        )
+        earlier = f"{vote.earlier_counts[position]} → " if vote.earlier_counts else ""
         rows += (
             f'<tr><td style="text-align: left">{text}</td><td style="{COUNT}">{earlier}{count}</td>'
-            f'<td><div style="width: {160 * count // most}px; {BAR}"></div></td></tr>'
+            f'<td><div style="width: {160 * count // highest}px; {BAR}"></div></td></tr>'
         )
     key = "<p>Votes: previous poll → this poll</p>" if vote.earlier_counts else ""
-    return f"{asked}{key}<table>{rows}</table><p>{escape(vote.for_guests()['explanation'])}</p>"
+    return f"{question}{key}<table>{rows}</table><p>{escape(vote.for_guests()['explanation'])}</p>"
 
 
 def display_panel(room: Room) -> None:
@@ -70,7 +72,7 @@ def display_panel(room: Room) -> None:
     display(panel(room))  # type: ignore[no-untyped-call]
 
 
-class PlayerChoice:
+class PlayerMenu:
     """A menu of the guests, from which the teacher picks the player of a shared game."""
 
     def __init__(self, room: Room) -> None:
@@ -100,7 +102,7 @@ def panel(room: Room) -> widgets.Widget:
     link = escape(room.link)
     code = widgets.HTML(
         f'{qr_code(room.link)}<p><a href="{link}" target="_blank">{link}</a></p>'
-        f"<p>{ONLY_HERE if room.only_here else ''}</p>"
+        f"<p>{LOCAL_ONLY if room.is_local_only else ''}</p>"
     )
     may = widgets.ToggleButtons(
         options=[("watch", "look"), ("vote", "vote"), ("inject faults", "act")],
@@ -115,18 +117,18 @@ def panel(room: Room) -> widgets.Widget:
     buttons = [widgets.Button(description=text) for text in labels]
     ask, show, reveal, _ = buttons
     status = widgets.HTML()
-    player = PlayerChoice(room)
+    player = PlayerMenu(room)
 
     def draw() -> None:
         player.draw()
         here = room.present
-        names = ", ".join(escape(one.name) for one in here[:NAMES_MAX] if one.name)
+        names = ", ".join(escape(guest.name) for guest in here[:NAMES_MAX] if guest.name)
         seen = f"<p>{len(here)} in the room{': ' if names else ''}{names}</p>"
         if not room.link:
             seen = "<p>The room is closed. Run the cell again to open another.</p>"
             for control in (may, choice, *buttons):
                 control.disabled = True
-        html = seen + (bars(room.votes[-1], room.voted) if room.votes else "")
+        html = seen + (vote_chart(room.votes[-1], room.voted) if room.votes else "")
         if room.link:
             show.disabled = not (room.votes and room.votes[-1].open)
             reveal.disabled = not room.votes or room.votes[-1].revealed is not None
@@ -135,7 +137,7 @@ def panel(room: Room) -> widgets.Widget:
         if may.value != room.may:
             may.value = room.may
 
-    def do(button: widgets.Button) -> None:
+    def on_click(button: widgets.Button) -> None:
         try:
             if button is ask:
                 room.ask(choice.value or choice.placeholder)
@@ -150,8 +152,8 @@ def panel(room: Room) -> widgets.Widget:
             status.value += f'<p role="alert">{escape(str(error))}</p>'
 
     for button in buttons:
-        button.on_click(do)
-    room.changed = draw
+        button.on_click(on_click)
+    room.on_change = draw
     draw()
     controls = [may, choice, widgets.HBox(buttons), status, player.menu]
     box = widgets.HBox(

@@ -18,10 +18,10 @@ from clusterlab.views.arrangements import AUTO, LayoutName, check_layout
 from clusterlab.views.feed import Feed, start_background_run
 from clusterlab.views.game_feed import GameFeed, make_move
 
-Right = Literal["look", "vote", "act", "play"]
+Permission = Literal["look", "vote", "act", "play"]
 """The permission levels of guests. `act` applies to a cluster, and `play` to a game."""
-RIGHTS: tuple[Right, ...] = get_args(Right)
-ACTS = ("kill", "restart", "pause", "resume", "isolate", "partition", "heal")
+PERMISSIONS: tuple[Permission, ...] = get_args(Permission)
+GUEST_ACTIONS = ("kill", "restart", "pause", "resume", "isolate", "partition", "heal")
 """The commands that guests with the `act` permission can send."""
 
 FRAME_S = 0.1
@@ -41,7 +41,7 @@ class Guest:
 
     number: int
     name: str = ""
-    may: Right | None = None
+    may: Permission | None = None
     """This guest's own permission level, or None to use the room's level."""
     acts: int = 0
     """The number of actions that the guest has taken since last being given permission to act."""
@@ -54,7 +54,7 @@ class Guest:
 
 
 @dataclass
-class Vote:
+class Poll:
     """A question for the guests. Once the poll is closed, it also holds the votes."""
 
     question: str
@@ -86,7 +86,7 @@ class Vote:
         }
 
 
-@aliases(hear="handle_message")
+@aliases(hear="handle_message", only_here="is_local_only")
 class Room:
     """A cluster that guests watch in their browsers. Create one with `share`.
 
@@ -94,17 +94,17 @@ class Room:
     sets the guests' permissions, and `close` ends the session.
     """
 
-    def __init__(self, may: Right = "vote", acts: int = 10) -> None:
-        _check_right(may, None)
-        self.votes: list[Vote] = []
+    def __init__(self, may: Permission = "vote", acts: int = 10) -> None:
+        _check_permission(may, None)
+        self.votes: list[Poll] = []
         self.guests: dict[str, Guest] = {}
         self.link = ""
-        self.may: Right = may
+        self.may: Permission = may
         self.acts = acts
-        self.changed: Callable[[], None] = lambda: None
+        self.on_change: Callable[[], None] = lambda: None
         """Called after each change, to redraw the teacher's panel."""
-        self.end: Callable[[], None] = lambda: None
-        self.display: Callable[[], None] = lambda: None
+        self.on_close: Callable[[], None] = lambda: None
+        self.show_panel: Callable[[], None] = lambda: None
         """Shows the teacher's panel in a notebook."""
         self._feed: Feed | GameFeed | None = None
         self._views: dict[str, Guest] = {}
@@ -140,7 +140,7 @@ class Room:
             before.stop()
         self._broadcast({"type": "again"})
 
-    def let(self, may: Right, who: str | None = None) -> None:
+    def let(self, may: Permission, who: str | None = None) -> None:
         """Set the guests' permissions, and reset their action counts.
 
         Args:
@@ -152,7 +152,7 @@ class Room:
         Raises:
             ScenarioError: There is no such guest, or `"play"` doesn't have a game and one guest.
         """
-        _check_right(may, who)
+        _check_permission(may, who)
         self._check_open()
         if may == "play" and not self.has_game:
             raise ScenarioError("This room shows no game. Use `share(be_the_traitor(...))` first.")
@@ -162,11 +162,12 @@ class Room:
                 for guest in self.guests.values():
                     guest.may, guest.acts = None, 0
                 return
-            asked = str(who).strip().casefold()
+            wanted = str(who).strip().casefold()
             found = [
-                one
-                for one in self.guests.values()
-                if asked in (one.name.casefold(), str(one).casefold(), str(one.number))
+                candidate
+                for candidate in self.guests.values()
+                if wanted
+                in (candidate.name.casefold(), str(candidate).casefold(), str(candidate.number))
             ]
             if not found:
                 here = ", ".join(map(str, self.guests.values())) or "none yet"
@@ -205,11 +206,11 @@ class Room:
         if options:
             if isinstance(options, str) or not 2 <= len(options) <= OPTIONS_MAX:
                 raise ScenarioError(f"Pass a list of 2 to {OPTIONS_MAX} options.")
-            vote = Vote(str(question), tuple(map(str, options)))
+            vote = Poll(str(question), tuple(map(str, options)))
         else:
-            vote = _named_vote(question)
+            vote = _named_poll(question)
         with self._changing():
-            self._close_vote()
+            self._close_poll()
             for last in self.votes[-1:]:
                 if (last.question, last.options) == (vote.question, vote.options):
                     vote.earlier_counts = last.counts
@@ -220,8 +221,8 @@ class Room:
     def close_vote(self) -> dict[str, int]:
         """Close the poll, show its results to the guests, and return the votes per option."""
         with self._changing():
-            vote = self._latest_vote()
-            self._close_vote()
+            vote = self._latest_poll()
+            self._close_poll()
             return dict(zip(vote.options, vote.counts, strict=True))
 
     def reveal(self, answer: str | None = None) -> str:
@@ -236,7 +237,7 @@ class Room:
         """
         self._check_open()
         with self._changing():
-            vote = self._latest_vote()
+            vote = self._latest_poll()
             if answer is None and vote.answer is not None:
                 correct = vote.answer
             elif answer is not None and str(answer) in vote.options:
@@ -244,7 +245,7 @@ class Room:
             else:
                 options = ", ".join(map(repr, vote.options))
                 raise ScenarioError(f"Call room.reveal(...) with the correct option: {options}.")
-            self._close_vote()
+            self._close_poll()
             vote.revealed = correct
             return vote.options[correct]
 
@@ -254,16 +255,16 @@ class Room:
         An open poll is closed first, so that its results stay on every screen.
         """
         with self._changing():
-            self._close_vote()
+            self._close_poll()
             feed, self._feed = self._feed, None
         if feed is not None:
             feed.stop()
         self._broadcast({"type": "closed"})
-        self.end()
-        self.changed()
+        self.on_close()
+        self.on_change()
 
     @property
-    def only_here(self) -> bool:
+    def is_local_only(self) -> bool:
         """Whether the link works on this machine only."""
         return urlsplit(self.link).hostname in ("127.0.0.1", "::1", "localhost")
 
@@ -288,7 +289,7 @@ class Room:
         return sum(guest.vote is not None for guest in self.guests.values())
 
     def _ipython_display_(self) -> None:
-        self.display()
+        self.show_panel()
 
     def __repr__(self) -> str:
         return f"{len(self.present)} guests at {self.link}" if self.link else "a closed room"
@@ -323,7 +324,7 @@ class Room:
                 with self._changing():
                     guest.name = " ".join(name.split())[:NAME_MAX]
             case {"do": "vote", "option": int(option)}:
-                self._take_vote(guest, option, content.get("poll"))
+                self._record_vote(guest, option, content.get("poll"))
             case {"do": "bye", "view": str(view)} if self._feed is not None:
                 self._views.pop(view, None)
                 self._feed.leave(view)
@@ -338,12 +339,12 @@ class Room:
             case {"do": str(action)} if self._feed is not None:
                 self._act(guest, action, content)
 
-    def _take_vote(self, guest: Guest, option: int, poll: object) -> None:
+    def _record_vote(self, guest: Guest, option: int, poll: object) -> None:
         with self._changing():
             if poll not in (None, len(self.votes)):
                 return  # the next question was asked while this vote was in flight
             vote = self.votes[-1] if self.votes else None
-            may = RIGHTS.index(guest.may or self.may) >= RIGHTS.index("vote")
+            may = PERMISSIONS.index(guest.may or self.may) >= PERMISSIONS.index("vote")
             if may and vote and vote.open and 0 <= option < len(vote.options):
                 guest.vote = option
 
@@ -351,20 +352,21 @@ class Room:
         feed = self._feed
         if isinstance(feed, GameFeed):
             if guest.may == "play":
-                make_move(feed.game, content, lambda said: _send(guest, said))
+                make_move(feed.game, content, lambda reply: _send(guest, reply))
             else:
                 _send(guest, {"type": "error", "text": "Only the chosen player can make moves."})
             return
         refused = None
         if (guest.may or self.may) != "act":
             refused = "You can only watch for now. Your teacher hasn't allowed faults yet."
-        elif action not in ACTS:
-            refused = f"In a shared cluster guests can {', '.join(ACTS[:-1])} and {ACTS[-1]}."
+        elif action not in GUEST_ACTIONS:
+            *others, last = GUEST_ACTIONS
+            refused = f"In a shared cluster guests can {', '.join(others)} and {last}."
         elif guest.acts >= self.acts:
             refused = f"You have used all {self.acts} of your actions. Let others have a turn."
         if refused is not None or feed is None:
             _send(guest, {"type": "error", "text": refused or "The cluster is gone."})
-        elif feed.command(content, lambda said: _send(guest, said)):
+        elif feed.command(content, lambda reply: _send(guest, reply)):
             guest.acts += 1
             about = f" {content['node']}" if "node" in content else ""
             self._broadcast({"type": "said", "text": f"{guest}: {action}{about}"})
@@ -375,31 +377,31 @@ class Room:
         if self._feed is None:
             raise ScenarioError("This room is closed. Open a new one with `room = share(cluster)`.")
 
-    def _latest_vote(self) -> Vote:
+    def _latest_poll(self) -> Poll:
         if not self.votes:
             raise ScenarioError("There is no poll yet. Start one with room.ask(...).")
         return self.votes[-1]
 
-    def _close_vote(self) -> None:
+    def _close_poll(self) -> None:
         vote = self.votes[-1] if self.votes else None
         if vote is not None and vote.open:
             chosen = [guest.vote for guest in self.guests.values()]
-            vote.counts = [chosen.count(place) for place in range(len(vote.options))]
+            vote.counts = [chosen.count(position) for position in range(len(vote.options))]
             vote.open = False
 
     @contextmanager
     def _changing(self) -> Iterator[None]:
         """Lock the room for a change, then notify the guests who are affected."""
         with self._lock:
-            before = {id(guest): (guest.send, self._seen_by(guest)) for guest in self.present}
+            before = {id(guest): (guest.send, self._state_for(guest)) for guest in self.present}
             yield
             for guest in self.present:
-                seen = self._seen_by(guest)
+                seen = self._state_for(guest)
                 if before.get(id(guest)) != (guest.send, seen):
                     _send(guest, seen)
-        self.changed()
+        self.on_change()
 
-    def _seen_by(self, guest: Guest) -> dict[str, Any]:
+    def _state_for(self, guest: Guest) -> dict[str, Any]:
         vote = self.votes[-1] if self.votes else None
         return {
             "type": "room",
@@ -427,7 +429,7 @@ class Room:
                 guest.send(text)
 
 
-def _named_vote(name: str) -> Vote:
+def _named_poll(name: str) -> Poll:
     """Build a poll from the question of a lab or an experiment."""
     try:
         found = find_question(name)
@@ -439,9 +441,9 @@ def _named_vote(name: str) -> Vote:
             "For a new question, also pass a list of options."
         ) from error
     places = option_order(name)
-    options = tuple(found.options[place] for place in places)
+    options = tuple(found.options[position] for position in places)
     answer = places.index(found.answer)
-    return Vote(found.question, options, name, answer=answer, explanation=found.because)
+    return Poll(found.question, options, name, answer=answer, explanation=found.because)
 
 
 def _send(guest: Guest, content: Mapping[str, Any]) -> None:
@@ -453,8 +455,8 @@ def _json(content: Mapping[str, Any]) -> str:
     return json.dumps(content, ensure_ascii=False, separators=(",", ":"))
 
 
-def _check_right(may: str, who: str | None) -> None:
+def _check_permission(may: str, who: str | None) -> None:
     if may == "play" and who is None:
         raise ScenarioError('Only one guest can play. Name one, as in room.let("play", "Ada").')
-    if may not in RIGHTS:
-        raise ScenarioError(f"Unknown permission {may!r}. Choose one of {', '.join(RIGHTS)}.")
+    if may not in PERMISSIONS:
+        raise ScenarioError(f"Unknown permission {may!r}. Choose one of {', '.join(PERMISSIONS)}.")

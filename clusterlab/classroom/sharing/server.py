@@ -28,7 +28,7 @@ from clusterlab.views.page import script, style
 START_S = 10.0
 MESSAGE_BYTES_MAX = 20_000
 """The maximum size of a message from a page."""
-BEHIND_MAX = 100
+UNSENT_MAX = 100
 """A page with more unsent messages than this is disconnected. It then reconnects and reloads."""
 NOT_FOUND = """<!DOCTYPE html>
 <html lang="en">
@@ -42,7 +42,7 @@ NOT_FOUND = """<!DOCTYPE html>
 """
 
 
-class Server:
+class RoomServer:
     """The web server of a room.
 
     Raises EngineUnavailable if the server can't listen on this host and port.
@@ -69,7 +69,7 @@ class Server:
     def close(self) -> None:
         """Stop the server, and disconnect all guests."""
         if self._thread.is_alive():
-            self._loop.call_soon_threadsafe(self._over.set)
+            self._loop.call_soon_threadsafe(self._is_closing.set)
             self._thread.join(START_S)
         self._worker.shutdown(wait=False, cancel_futures=True)
 
@@ -77,24 +77,27 @@ class Server:
         asyncio.run(self._serve())
 
     async def _serve(self) -> None:
-        self._loop, self._over = asyncio.get_running_loop(), asyncio.Event()
-        lines: set[Line] = set()
-        given = {"room": self._room, "worker": self._worker, "lines": lines}
-        routes: list[Any] = [(f"/{self._token}", Page), (f"/{self._token}/socket", Line, given)]
+        self._loop, self._is_closing = asyncio.get_running_loop(), asyncio.Event()
+        sockets: set[GuestSocket] = set()
+        arguments = {"room": self._room, "worker": self._worker, "sockets": sockets}
+        routes: list[Any] = [
+            (f"/{self._token}", PageHandler),
+            (f"/{self._token}/socket", GuestSocket, arguments),
+        ]
         application = Application(
-            routes, websocket_ping_interval=20, default_handler_class=NotFound
+            routes, websocket_ping_interval=20, default_handler_class=NotFoundHandler
         )
         server = HTTPServer(application)
         server.add_socket(self._socket)
         self._ready.set()
-        await self._over.wait()
+        await self._is_closing.wait()
         server.stop()
-        for line in list(lines):
-            line.close()
+        for guest_socket in list(sockets):
+            guest_socket.close()
         await server.close_all_connections()
 
 
-class Page(RequestHandler):
+class PageHandler(RequestHandler):
     """Serves the page for guests."""
 
     def get(self) -> None:
@@ -109,7 +112,7 @@ class Page(RequestHandler):
         self.finish(page())
 
 
-class NotFound(RequestHandler):
+class NotFoundHandler(RequestHandler):
     """Answers requests whose link is mistyped or belongs to an earlier room."""
 
     def prepare(self) -> None:
@@ -140,20 +143,21 @@ def page() -> str:
 """
 
 
-class Line(WebSocketHandler):
+class GuestSocket(WebSocketHandler):
     """The WebSocket connection to one guest's page."""
 
-    def initialize(self, room: Room, worker: ThreadPoolExecutor, lines: set[Line]) -> None:
+    def initialize(self, room: Room, worker: ThreadPoolExecutor, sockets: set[GuestSocket]) -> None:
         """Store the room, its worker thread and the set of open connections."""
-        self._room, self._worker, self._lines = room, worker, lines
+        self._room, self._worker, self._sockets = room, worker, sockets
         self._guest: Guest | None = None
         self._loop = asyncio.get_running_loop()
-        self._waiting = 0
-        self.take = self._later  # a single object, since the room compares it by identity
+        self._unsent = 0
+        # The room compares this by identity, and each access to a method creates a new object.
+        self._send_to_page = self._send_soon
 
     def open(self, *_: str, **__: str) -> None:
         """Register the new connection. The page's first message identifies the guest."""
-        self._lines.add(self)
+        self._sockets.add(self)
 
     def on_message(self, message: str | bytes) -> None:
         """Pass a message to the worker thread, so that other guests don't have to wait."""
@@ -165,38 +169,38 @@ class Line(WebSocketHandler):
         except ValueError:
             return
         if isinstance(content, dict):
-            self._worker.submit(self._hear, content)
+            self._worker.submit(self._handle, content)
 
-    def _hear(self, content: dict[str, Any]) -> None:
+    def _handle(self, content: dict[str, Any]) -> None:
         if self._guest is not None:
             self._room.handle_message(self._guest, content)
         elif content.get("do") == "hello":
-            self._guest = self._room.enter(str(content.get("browser"))[:64], self.take)
+            self._guest = self._room.enter(str(content.get("browser"))[:64], self._send_to_page)
             if self._guest is None:
-                self.take(json.dumps({"type": "full"}))
+                self._send_to_page(json.dumps({"type": "full"}))
 
     def on_close(self) -> None:
         """Remove the connection, and tell the room that the page was closed."""
-        self._lines.discard(self)
+        self._sockets.discard(self)
         if self._guest is not None:
-            self._room.leave(self._guest, self.take)
+            self._room.leave(self._guest, self._send_to_page)
 
-    def _later(self, text: str) -> None:
+    def _send_soon(self, text: str) -> None:
         self._loop.call_soon_threadsafe(self._send, text)
 
     def _send(self, text: str) -> None:
-        if self._waiting > BEHIND_MAX:
+        if self._unsent > UNSENT_MAX:
             self.close()
             return
         try:
             sent = asyncio.ensure_future(self.write_message(text))
         except WebSocketClosedError:
             return
-        self._waiting += 1
+        self._unsent += 1
         sent.add_done_callback(self._sent)
 
     def _sent(self, done: asyncio.Future[None]) -> None:
-        self._waiting -= 1
+        self._unsent -= 1
         if not done.cancelled():
             done.exception()  # retrieve the error, or asyncio would log it
 

@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from clusterlab.classroom.sharing import share
-from clusterlab.classroom.sharing.room import Right, Room
+from clusterlab.classroom.sharing.room import Permission, Room
 from clusterlab.cluster import on_engine
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.aliases import experiment_name
@@ -22,7 +22,7 @@ def run(
     name: str,
     host: str,
     port: int,
-    may: Right,
+    may: Permission,
     seed: int = 0,
     speed: float = 0.2,
     engine: str | None = None,
@@ -65,7 +65,7 @@ def run(
 
 
 def _invite(console: Console, room: Room) -> None:
-    if room.only_here:
+    if room.is_local_only:
         console.print("This link only works on this machine. To admit phones, add --host 0.0.0.0.")
     elif console.is_terminal:
         code = segno.make(room.link, error="l")

@@ -109,7 +109,7 @@ def late_duplicates(run: Run) -> None:
 def leader_churn(run: Run) -> None:
     """Three clients keep working through crashes, partitions and late duplicates."""
     run.start_load()
-    nemeses.everything(run, 6)
+    nemeses.mixed_faults(run, 6)
     run.finish()
 
 
@@ -385,7 +385,7 @@ def changes_with_faults(run: Run) -> None:
     for new in run.servers[3:5]:
         for change in (AddServer(new), RemoveServer(run.random.choice(run.groups[""]))):
             run.submit("c1", change)
-            nemeses.everything(run, 1)
+            nemeses.mixed_faults(run, 1)
             run.wait_for("c1", 2 * OPERATION_MS)
             _complete(run, change)
     run.finish()

@@ -287,7 +287,7 @@ def restarting_followers(run: Run) -> None:
 def leader_churn(run: Run) -> None:
     """Five servers face crashes, partitions and late duplicates on an unreliable network."""
     run.start_load()
-    nemeses.everything(run, 7)
+    nemeses.mixed_faults(run, 7)
     _finish(run)
 
 

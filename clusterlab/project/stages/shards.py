@@ -177,7 +177,7 @@ def moves_under_load(run: Run) -> None:
 def moves_with_faults(run: Run) -> None:
     """Shards move under load, through crashes, partitions and late duplicates."""
     run.start_load()
-    nemeses.everything(run, 7)
+    nemeses.mixed_faults(run, 7)
     run.finish()
 
 
@@ -296,7 +296,7 @@ def overtaking_transaction(run: Run) -> None:
 def transactions_with_faults(run: Run) -> None:
     """Transactions and single operations contend, through crashes, partitions and duplicates."""
     run.start_load()
-    nemeses.everything(run, 6)
+    nemeses.mixed_faults(run, 6)
     run.finish()
 
 

@@ -88,10 +88,10 @@ def with_secret_seeds(exercise: Exercise, first_seed: int) -> Exercise:
     """Return an exercise that repeats each of its fuzz checks with as many other seeds."""
     more = [
         partial(
-            _violations_only, replace(look, seeds=range(first_seed, first_seed + len(look.seeds)))
+            _violations_only, replace(check, seeds=range(first_seed, first_seed + len(check.seeds)))
         )
-        for look in exercise.checks
-        if isinstance(look, FuzzCheck)
+        for check in exercise.checks
+        if isinstance(check, FuzzCheck)
     ]
     return exercise._replace(checks=(*exercise.checks, *more))
 

@@ -28,7 +28,7 @@ from clusterlab.hunts.protocol import (
     GUARANTEE,
     NODES,
     PROGRESS_MODELS,
-    Protocol,
+    HuntProtocol,
     cluster,
     search,
 )
@@ -86,7 +86,10 @@ class _HuntChecker:
 
     def __init__(self, hunt: Hunt, text: str) -> None:
         self._text = text
-        self._buggy, self._correct = Protocol(hunt.tree()), Protocol(hunt.tree(is_correct=True))
+        self._buggy, self._correct = (
+            HuntProtocol(hunt.tree()),
+            HuntProtocol(hunt.tree(is_correct=True)),
+        )
         self._exposing_model = self._buggy.models[hunt.bug.model]
 
     def scenario(self) -> str:

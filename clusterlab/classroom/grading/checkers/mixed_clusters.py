@@ -125,16 +125,16 @@ def _dispatcher(name: str, base: type[Node], classes: Sequence[type[Node]]) -> C
     def run(node: Any, *arguments: Any) -> Any:
         cls = classes[(int(re.sub(r"\D", "", node.id) or 1) - 1) % len(classes)]
         delegate = object.__new__(cls)
-        own = set(cls._durable + cls._volatile) - set(base._durable + base._volatile)
+        extra_fields = set(cls._durable + cls._volatile) - set(base._durable + base._volatile)
         delegate.__dict__.update(node.__dict__)
-        for field in own:
+        for field in extra_fields:
             memory = node.kept if field in cls._durable else node.known
             initial = cls.__dataclass_fields__[field].default_factory
             delegate.__dict__[field] = copy_value(memory[field]) if field in memory else initial()
         value = getattr(delegate, name)(*arguments)
         for field in base._durable + base._volatile:
             node.__dict__[field] = delegate.__dict__[field]
-        for field in own:
+        for field in extra_fields:
             memory = node.kept if field in cls._durable else node.known
             memory[field] = delegate.__dict__[field]
         return value

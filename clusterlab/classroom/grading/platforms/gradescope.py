@@ -20,8 +20,8 @@ from typing import Any
 from clusterlab._runtime.version import PACKAGE
 from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.submissions import archives
-from clusterlab.classroom.grading.submissions.authors import File
-from clusterlab.classroom.grading.submissions.deadlines import is_called
+from clusterlab.classroom.grading.submissions.authors import SubmittedFile
+from clusterlab.classroom.grading.submissions.deadlines import is_known_as
 from clusterlab.classroom.grading.submissions.layouts import Student, Upload
 from clusterlab.classroom.grading.submissions.reading import exercise_shapes, read_work
 from clusterlab.classroom.grading.tasks.assignment import Assignment, read_assignment
@@ -162,12 +162,12 @@ def _read_submission(folder: Path, assignment: Assignment) -> StudentWork:
     authors = tuple(map(_student, users))
     student = authors[0] if authors else Student("")
     with archives.listing(folder / "submission") as entries:
-        files = [File(entry, Upload(authors, "Gradescope"), 0) for entry in entries]
+        files = [SubmittedFile(entry, Upload(authors, "Gradescope"), 0) for entry in entries]
         work = read_work(
             student.name, student, files, exercise_shapes(), needs=assignment.needs, is_known=True
         )
     # A group has one result, so an extension for any member counts.
-    extensions = [due for key, due in assignment.extensions.items() if is_called(key, authors)]
+    extensions = [due for key, due in assignment.extensions.items() if is_known_as(key, authors)]
     extensions += [
         datetime.fromisoformat(due)
         for due in map(_due_date, users)

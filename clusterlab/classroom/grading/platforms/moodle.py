@@ -77,6 +77,6 @@ def save_feedback(grades: Sequence[Grade], path: Path) -> None:
             # All members of a group get the same file, although an extension is personal.
             work = grade.work._replace(
                 learner=grade.work.group or grade.work.learner,
-                late=all(one.work.late for one in (grade, *partners)),
+                late=all(member.work.late for member in (grade, *partners)),
             )
             archive.writestr(f"{folder}/feedback.html", student_page(grade._replace(work=work)))

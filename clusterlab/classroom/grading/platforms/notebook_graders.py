@@ -34,22 +34,24 @@ def export_lab(lab: str, form: str, folder: Path) -> Path:
     path = find_lab(labs_folder(), lab)
     name = path.stem
     notebook = json.loads(path.read_text(encoding="utf-8-sig"))
-    place = folder / "source" / name if form == "nbgrader" else folder / name
-    if place.exists():
-        raise ScenarioError(f"{place} already exists. Move it, or choose another folder.")
+    target = folder / "source" / name if form == "nbgrader" else folder / name
+    if target.exists():
+        raise ScenarioError(f"{target} already exists. Move it, or choose another folder.")
     if form == "nbgrader":
-        notebook["cells"] = [one for cell in notebook["cells"] for one in _with_tests(cell)]
+        notebook["cells"] = [
+            exported for cell in notebook["cells"] for exported in _with_tests(cell)
+        ]
         notebook["nbformat_minor"] = 5
-    place.mkdir(parents=True)
+    target.mkdir(parents=True)
     text = json.dumps(notebook, indent=1, ensure_ascii=False)
-    (place / f"{name}.ipynb").write_text(text, encoding="utf-8")
+    (target / f"{name}.ipynb").write_text(text, encoding="utf-8")
     if form == "otter":
-        (place / "tests").mkdir()
+        (target / "tests").mkdir()
         for cell in notebook["cells"]:
             for exercise, answer in _checks(cell):
                 test = _slug(exercise)
-                (place / "tests" / f"{test}.py").write_text(_TEST.format(test, exercise, answer))
-    return place
+                (target / "tests" / f"{test}.py").write_text(_TEST.format(test, exercise, answer))
+    return target
 
 
 def _checks(cell: dict[str, Any]) -> list[tuple[str, str]]:

@@ -205,7 +205,9 @@ def _is_provided(module: str) -> bool:
 def _classes_visible_from(base: type[Node]) -> list[type]:
     """Return the messages, NamedTuples and enums in the modules of a class and of its bases."""
     modules = [sys.modules[cls.__module__] for cls in base.__mro__ if _is_provided(cls.__module__)]
-    classes = (value for one in modules for value in vars(one).values() if isinstance(value, type))
+    classes = (
+        value for module in modules for value in vars(module).values() if isinstance(value, type)
+    )
     return [
         cls
         for cls in classes

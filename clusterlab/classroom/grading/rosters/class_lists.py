@@ -216,12 +216,12 @@ class ClassList:
             if not cell.strip() or 2 * len(column) <= len(cells):
                 continue
             if all(map(_may_be_id, column)) and not _may_be_id(cell):
-                if not cell.islower() or all(one.isdigit() or "@" in one for one in column):
+                if not cell.islower() or all(value.isdigit() or "@" in value for value in column):
                     return True
-            elif all(one.islower() and " " not in one for one in column):
+            elif all(value.islower() and " " not in value for value in column):
                 if len(column) > 1 and not any(map(str.islower, first)):
                     return True
-            elif all(" " in one and not _may_be_id(one) for one in column):
+            elif all(" " in value and not _may_be_id(value) for value in column):
                 is_title_line = self.width == 1 and len(column) > 1 and _may_be_id(cell)
                 is_enough = self.width == 1 or len(column) > 1
                 if is_title_line or (is_enough and " " not in "".join(_filled(first))):
@@ -280,29 +280,31 @@ class ClassList:
         for n in body:
             row = [unicodedata.normalize("NFC", cell) for cell in self.rows[n]]
             name = _BULLET.sub("", " ".join(" ".join(row[column] for column in names).split()))
-            theirs = tuple(filter(None, (_clean_id(row[column]) for column in ids)))
+            row_ids = tuple(filter(None, (_clean_id(row[column]) for column in ids)))
             if self.width == 1:
                 if not names or self.header < 0:
-                    theirs = tuple(filter(_may_be_id, row)) or theirs * (not names)
-                name, theirs = _split_line(_BULLET.sub("", " ".join(row[0].split())), theirs)
+                    row_ids = tuple(filter(_may_be_id, row)) or row_ids * (not names)
+                name, row_ids = _split_line(_BULLET.sub("", " ".join(row[0].split())), row_ids)
             elif len(cells := _filled(row)) == 1 and re.search(r"\d.* .* | .*\d{4}", cells[0]):
                 self._skip(n)  # such as "Exported on 1 October 2026"
                 continue
-            if name or theirs:
-                students[n] = Student(name or theirs[0], theirs[0] if theirs else "", theirs)
+            if name or row_ids:
+                students[n] = Student(name or row_ids[0], row_ids[0] if row_ids else "", row_ids)
             else:
                 self._skip(n)
         return students
 
     def _warn_of_damage(self) -> None:
         students = self.students.values()
-        if name := next((one.name for one in students if is_garbled(one.name)), None):
+        if name := next((student.name for student in students if is_garbled(student.name)), None):
             self.warnings.append(
                 f"{self.path} has garbled names, such as {name!r}, because it was once saved in "
                 f"the wrong encoding. Export the list again, and {SAVE_AS_UTF8}."
             )
-        ids = (value for one in students for value in one.other_ids)
-        if number := next((one for one in ids if re.fullmatch(r"\d[.,]\d+E\+\d+", one)), None):
+        ids = (value for student in students for value in student.other_ids)
+        if number := next(
+            (value for value in ids if re.fullmatch(r"\d[.,]\d+E\+\d+", value)), None
+        ):
             self.warnings.append(
                 f"{self.path} has IDs that a spreadsheet rounded, such as {number}. Export the "
                 "list again, and format the column as text."
@@ -311,7 +313,9 @@ class ClassList:
     def cell(self, row: int, title: str) -> str:
         """A row's text in the column with this title, in any case, or "" if there is none."""
         cells = zip(self.titles, self.rows[row], strict=True)
-        return next((cell.strip() for one, cell in cells if one.casefold() == title.casefold()), "")
+        return next(
+            (cell.strip() for heading, cell in cells if heading.casefold() == title.casefold()), ""
+        )
 
     def has_columns(self, *titles: str) -> bool:
         """Whether the header has all of these titles, in any case."""
@@ -320,7 +324,9 @@ class ClassList:
     def groups(self) -> dict[str, list[int]]:
         """The rows of each group's members, if the list has a column such as `Group`."""
         found: dict[str, list[int]] = {}
-        title = next((one for one in self.titles if _GROUP_TITLE.fullmatch(_plain(one))), None)
+        title = next(
+            (heading for heading in self.titles if _GROUP_TITLE.fullmatch(_plain(heading))), None
+        )
         for row in self.students if title else ():
             if name := self.cell(row, title or ""):
                 found.setdefault(name, []).append(row)
@@ -338,7 +344,7 @@ def _infer_columns(
     counters = [[str(n) for n in range(start, start + count)] for start in (0, 1)]
     ids = {n for n in numeric if columns[n] not in counters}
     for n, cells in enumerate(map(_filled, columns)):
-        is_account = n in text[1:] and all(one.islower() and " " not in one for one in cells)
+        is_account = n in text[1:] and all(cell.islower() and " " not in cell for cell in cells)
         is_account = is_account and not "".join(columns[text[0]]).islower()
         if is_account or (cells and all(map(_PERSONAL_ID.fullmatch, cells))):
             ids.add(n)

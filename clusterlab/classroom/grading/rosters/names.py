@@ -61,11 +61,11 @@ def is_author(listed: Student, authors: Sequence[Student], everyone: Sequence[St
 
 def is_same_name(first: str, second: str) -> bool:
     """Whether two names have the same words in any order, as `Ann Lee` and `leeann` do."""
-    ours, theirs = words_in(first), words_in(second)
-    if not ours or len("".join(ours)) != len("".join(theirs)):
+    first_words, second_words = words_in(first), words_in(second)
+    if not first_words or len("".join(first_words)) != len("".join(second_words)):
         return False
-    return is_made_of("".join(ours), frozenset(theirs)) or is_made_of(
-        "".join(theirs), frozenset(ours)
+    return is_made_of("".join(first_words), frozenset(second_words)) or is_made_of(
+        "".join(second_words), frozenset(first_words)
     )
 
 
@@ -75,10 +75,10 @@ def may_be_same(listed: Student, submitter: Student) -> bool:
     if ids & {submitter.id.casefold(), submitter.name.casefold()}:
         return True
     known = words_in(listed.name)
-    given = words_in(submitter.name)
-    names = [w for w in given if w in known or not NOT_PART_OF_A_NAME.fullmatch(w)]
+    submitted_words = words_in(submitter.name)
+    names = [w for w in submitted_words if w in known or not NOT_PART_OF_A_NAME.fullmatch(w)]
     folded = [*map(without_umlauts, known)], [*map(without_umlauts, names)]
     return bool(known and names) and any(
-        set(words) <= set(theirs) or is_made_of("".join(theirs), frozenset(words))
-        for words, theirs in ((known, names), folded)
+        set(words) <= set(other_words) or is_made_of("".join(other_words), frozenset(words))
+        for words, other_words in ((known, names), folded)
     )

@@ -44,7 +44,7 @@ _UTF8_FLAG = 0x800
 _LIMITS = f"the limit is {SUBMISSION_MIB} MB and {SUBMISSION_FILES} files per student"
 
 
-class Entry(NamedTuple):
+class ArchiveEntry(NamedTuple):
     """A file in the listing. A zip file is treated as a folder, whose name omits the `.zip`."""
 
     parts: tuple[str, ...]
@@ -63,7 +63,7 @@ class Entry(NamedTuple):
 
 
 @dataclass
-class _Budget:
+class _SizeBudget:
     """The remaining size and file count allowed for a zip file, including its nested zip files."""
 
     size: int = SUBMISSION_MIB << 20
@@ -81,7 +81,7 @@ def printable(text: str) -> str:
 
 
 @contextmanager
-def listing(source: Path) -> Iterator[list[Entry]]:
+def listing(source: Path) -> Iterator[list[ArchiveEntry]]:
     """List the files in a folder or zip file, sorted by path.
 
     This is a context manager. The files can be read until the `with` block ends.
@@ -110,7 +110,7 @@ def listing(source: Path) -> Iterator[list[Entry]]:
         yield sorted(unpacked, key=lambda entry: entry.parts)
 
 
-def _walk(folder: Path) -> Iterator[Entry]:
+def _walk(folder: Path) -> Iterator[ArchiveEntry]:
     def parts_of(path: str | Path) -> tuple[str, ...]:
         return tuple(map(printable, Path(path).relative_to(folder).parts))
 
@@ -118,45 +118,47 @@ def _walk(folder: Path) -> Iterator[Entry]:
     for directory, subdirectories, files in os.walk(folder, onerror=errors.append):
         if VERDICTS in subdirectories and "index.html" in files and parts_of(directory):
             subdirectories.clear()
-            yield Entry(parts_of(directory), ignored="reports of an earlier run")
+            yield ArchiveEntry(parts_of(directory), ignored="reports of an earlier run")
             continue
         for name in [*subdirectories, *files]:
             path = Path(directory, name)
             if _IGNORED.fullmatch(name):
-                yield Entry(parts_of(path), ignored="hidden or generated")
+                yield ArchiveEntry(parts_of(path), ignored="hidden or generated")
             elif path.is_symlink():
-                yield Entry(parts_of(path), problem="is a symbolic link, which isn't followed")
+                yield ArchiveEntry(
+                    parts_of(path), problem="is a symbolic link, which isn't followed"
+                )
             elif path.is_file():
                 yield _on_disk(path, parts_of(path))
         subdirectories[:] = [name for name in subdirectories if not _IGNORED.fullmatch(name)]
     for error in errors:
         parts = parts_of(error.filename) or (folder.name,)
-        yield Entry(parts, problem=f"can't be read ({error.strerror})")
+        yield ArchiveEntry(parts, problem=f"can't be read ({error.strerror})")
 
 
-def _on_disk(path: Path, parts: tuple[str, ...]) -> Entry:
-    return Entry(parts, path.stat().st_size, path.read_bytes)
+def _on_disk(path: Path, parts: tuple[str, ...]) -> ArchiveEntry:
+    return ArchiveEntry(parts, path.stat().st_size, path.read_bytes)
 
 
-def _is_zip(entry: Entry) -> bool:
+def _is_zip(entry: ArchiveEntry) -> bool:
     return entry.parts[-1].lower().endswith(".zip") and not entry.ignored and not entry.problem
 
 
-def _as_folder(entry: Entry) -> tuple[str, ...]:
+def _as_folder(entry: ArchiveEntry) -> tuple[str, ...]:
     return (*entry.parts[:-1], entry.parts[-1][: -len(".zip")])
 
 
-def _unpacked(entry: Entry) -> list[Entry]:
+def _unpacked(entry: ArchiveEntry) -> list[ArchiveEntry]:
     """The files in a student's zip file. If the entry isn't a zip file, the entry itself."""
     if not _is_zip(entry):
         return [entry]
     try:
-        return list(_contents(entry, _Budget(), NESTING_MAX))
+        return list(_contents(entry, _SizeBudget(), NESTING_MAX))
     except _TooLargeError:
         return [entry._replace(problem=f"is too large to unpack ({_LIMITS})")]
 
 
-def _contents(entry: Entry, budget: _Budget, nesting: int) -> Iterator[Entry]:
+def _contents(entry: ArchiveEntry, budget: _SizeBudget, nesting: int) -> Iterator[ArchiveEntry]:
     if entry.size > SUBMISSION_MIB << 20:
         raise _TooLargeError
     if not nesting:
@@ -190,8 +192,8 @@ def _open(read: Callable[[], bytes]) -> zipfile.ZipFile:
     return zipfile.ZipFile(io.BytesIO(data))
 
 
-def _members(archive: Callable[[], zipfile.ZipFile], prefix: tuple[str, ...]) -> list[Entry]:
-    found: list[Entry] = []
+def _members(archive: Callable[[], zipfile.ZipFile], prefix: tuple[str, ...]) -> list[ArchiveEntry]:
+    found: list[ArchiveEntry] = []
     ignored: set[tuple[str, ...]] = set()
     for member in archive().infolist():
         names = re.split(r"[/\\]", printable(_name_of(member)))
@@ -201,8 +203,10 @@ def _members(archive: Callable[[], zipfile.ZipFile], prefix: tuple[str, ...]) ->
             ignored.add(parts[:hidden])
         elif parts and names[-1]:
             read = partial(_read_member, archive, member)
-            found.append(Entry((*prefix, *parts), member.file_size, read))
-    return found + [Entry((*prefix, *parts), ignored="hidden or generated") for parts in ignored]
+            found.append(ArchiveEntry((*prefix, *parts), member.file_size, read))
+    return found + [
+        ArchiveEntry((*prefix, *parts), ignored="hidden or generated") for parts in ignored
+    ]
 
 
 def _read_member(archive: Callable[[], zipfile.ZipFile], member: zipfile.ZipInfo) -> bytes:

@@ -21,7 +21,7 @@ from functools import cache
 from typing import NamedTuple
 
 from clusterlab.classroom.grading.submissions import layouts
-from clusterlab.classroom.grading.submissions.archives import GRADED, SUBMISSION_MIB, Entry
+from clusterlab.classroom.grading.submissions.archives import GRADED, SUBMISSION_MIB, ArchiveEntry
 from clusterlab.classroom.grading.submissions.layouts import GRADESCOPE_METADATA, Student, Upload
 from clusterlab.project.code import FILE as PROJECT_FILE
 from clusterlab.workspace.my_labs import lab_names
@@ -53,10 +53,10 @@ _VERSION_WORDS = re.compile(
 _LOOKS_LIKE_AN_ID = re.compile(r"[A-Za-z]{0,3}\d+")
 
 
-class File(NamedTuple):
+class SubmittedFile(NamedTuple):
     """A file that a student submitted."""
 
-    entry: Entry
+    entry: ArchiveEntry
     upload: Upload
     depth: int
     """The number of leading path components that identify the student."""
@@ -71,36 +71,36 @@ class File(NamedTuple):
 class FilesByStudent:
     """The files that a class submitted, grouped by student."""
 
-    files: dict[Student, list[File]] = field(default_factory=lambda: defaultdict(list))
+    files: dict[Student, list[SubmittedFile]] = field(default_factory=lambda: defaultdict(list))
     skipped: list[str] = field(default_factory=list)
     """The files that belong to no student, each with the reason."""
     warnings: list[str] = field(default_factory=list)
 
-    def add(self, upload: Upload, entries: list[Entry], depth: int) -> None:
+    def add(self, upload: Upload, entries: list[ArchiveEntry], depth: int) -> None:
         """Assign files to the students who submitted an upload."""
         for entry in entries:
             inner = _inner_name(entry.parts[depth:]) if upload.platform == BY_NAME else ""
             for student in upload.students:
-                self.files[student].append(File(entry, upload, depth, inner))
+                self.files[student].append(SubmittedFile(entry, upload, depth, inner))
 
-    def skip(self, entries: list[Entry], reason: str) -> None:
+    def skip(self, entries: list[ArchiveEntry], reason: str) -> None:
         """List files as skipped."""
         self.skipped += [f"{entry.path} ({entry.ignored or reason})" for entry in entries]
 
 
-def assign(entries: list[Entry], root: str) -> FilesByStudent:
+def assign(entries: list[ArchiveEntry], root: str) -> FilesByStudent:
     """Assign files to students.
 
     `root` is the name of the folder or zip file that holds the files.
     """
-    return _Assigner(entries, root).result
+    return _FileAssigner(entries, root).result
 
 
-class _Assigner:
-    def __init__(self, entries: list[Entry], root: str) -> None:
+class _FileAssigner:
+    def __init__(self, entries: list[ArchiveEntry], root: str) -> None:
         self.result = FilesByStudent()
         self._spellings: dict[str, Student] = {}
-        self._nameless: list[Entry] = []
+        self._nameless: list[ArchiveEntry] = []
         # Descend through any folders that enclose all the files, unless a folder is named after a
         # student.
         depth, above, owner = 0, root, root
@@ -121,8 +121,8 @@ class _Assigner:
         self._assign_folder(entries, depth, above)
         self._assign_nameless(depth, owner)
 
-    def _assign_folder(self, entries: list[Entry], depth: int, above: str) -> None:
-        children: dict[str, list[Entry]] = defaultdict(list)
+    def _assign_folder(self, entries: list[ArchiveEntry], depth: int, above: str) -> None:
+        children: dict[str, list[ArchiveEntry]] = defaultdict(list)
         for entry in entries:
             if entry.ignored and len(entry.parts) == depth + 1:
                 self.result.skip([entry], "")
@@ -137,7 +137,7 @@ class _Assigner:
             elif _without_zip(name) in uploads:
                 self.result.add(uploads[_without_zip(name)], inside, depth + 1)
             elif "submitted" in children and name in _NBGRADER_OTHER_STEPS:
-                folder = Entry(inside[0].parts[: depth + 1])
+                folder = ArchiveEntry(inside[0].parts[: depth + 1])
                 self.result.skip([folder], "nbgrader keeps no submissions here")
             elif not is_folder and not any(map(_may_be_work, inside)):
                 self.result.skip(inside, "not a notebook")
@@ -153,7 +153,7 @@ class _Assigner:
             else:
                 self._nameless += inside
 
-    def _submitters(self, metadata: list[Entry]) -> dict[str, tuple[Student, ...]]:
+    def _submitters(self, metadata: list[ArchiveEntry]) -> dict[str, tuple[Student, ...]]:
         for entry in metadata:
             try:
                 if entry.size > SUBMISSION_MIB << 20:
@@ -166,7 +166,7 @@ class _Assigner:
                 )
         return {}
 
-    def _add_by_name(self, name: str, entries: list[Entry], depth: int) -> None:
+    def _add_by_name(self, name: str, entries: list[ArchiveEntry], depth: int) -> None:
         name = unicodedata.normalize("NFC", name)
         new = Student(name, name if _LOOKS_LIKE_AN_ID.fullmatch(name) else "")
         student = self._spellings.setdefault(_spelling(name), new)
@@ -187,11 +187,11 @@ class _Assigner:
             if self._nameless:
                 student = Student(owner)
                 self.result.files[student] = [
-                    File(entry, Upload((student,), BY_NAME), depth, entry.parts[depth])
+                    SubmittedFile(entry, Upload((student,), BY_NAME), depth, entry.parts[depth])
                     for entry in self._nameless
                 ]
             return
-        rows: dict[str, list[Entry]] = defaultdict(list)
+        rows: dict[str, list[ArchiveEntry]] = defaultdict(list)
         for entry in self._nameless:
             name = entry.parts[depth]
             rows[_EXTENSION.sub("", name) if len(entry.parts) == depth + 1 else name].append(entry)
@@ -203,7 +203,7 @@ class _Assigner:
             self.result.warnings.append(f"{name} has no student's name, so it has its own row.")
 
 
-def _only_folder(entries: list[Entry], depth: int) -> list[str]:
+def _only_folder(entries: list[ArchiveEntry], depth: int) -> list[str]:
     """If one folder holds all the work, return its name in a list.
 
     Otherwise, return an empty list.
@@ -214,7 +214,7 @@ def _only_folder(entries: list[Entry], depth: int) -> list[str]:
     return list(names) if len(names) == 1 and is_folder else []
 
 
-def _is_project(entries: list[Entry], depth: int) -> bool:
+def _is_project(entries: list[ArchiveEntry], depth: int) -> bool:
     """Whether a folder is one term project, whose modules aren't named after students."""
     paths = [entry.parts[depth:] for entry in entries if not entry.ignored]
     notebooks = {path[-1] for path in paths if path[-1].endswith(".ipynb")}
@@ -226,7 +226,7 @@ def _is_nbgrader(folder: str) -> bool:
     return folder == "submitted"
 
 
-def _may_be_work(entry: Entry) -> bool:
+def _may_be_work(entry: ArchiveEntry) -> bool:
     is_work = entry.path.lower().endswith((*GRADED, *_DOCUMENTS, ".txt", ".json"))
     return not entry.ignored and (is_work or bool(entry.problem))
 

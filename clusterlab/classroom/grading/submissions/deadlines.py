@@ -13,13 +13,13 @@ from clusterlab.classroom.grading.tasks.assignment import Assignment
 NAMES_SHOWN = 5
 
 
-def is_called(key: str, records: Iterable[Student]) -> bool:
+def is_known_as(key: str, records: Iterable[Student]) -> bool:
     """Whether a key in `[extensions]` is the name or an ID in one of a student's records."""
     return any(
-        has_id_of(one, Student(key, key))
-        or has_id_of(Student(key), Student(one.name, one.id))
-        or is_same_name(key, one.name)
-        for one in records
+        has_id_of(record, Student(key, key))
+        or has_id_of(Student(key), Student(record.name, record.id))
+        or is_same_name(key, record.name)
+        for record in records
     )
 
 
@@ -69,7 +69,7 @@ def _extensions(
     granted: list[list[datetime]] = [[] for _ in works]
     warnings = []
     for key, due in assignment.extensions.items():
-        found = [n for n, theirs in enumerate(records) if is_called(key, theirs)]
+        found = [n for n, identities in enumerate(records) if is_known_as(key, identities)]
         if len(found) > 1:
             warnings.append(
                 f"The extension for {key} fits {len(found)} students, so it wasn't applied. "
@@ -77,7 +77,7 @@ def _extensions(
             )
             continue
         found = found or [n for n, work in enumerate(works) if is_same_name(key, work.group)]
-        if not found and not any(is_called(key, [one]) for one in listed.values()):
+        if not found and not any(is_known_as(key, [student]) for student in listed.values()):
             warnings.append(f"The extension for {key} fits no submission. Check the spelling.")
         for n in found:
             granted[n].append(due)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from clusterlab.classroom.grading.rosters.names import may_be_same, words_in
 from clusterlab.classroom.grading.rosters.roster import Roster
-from clusterlab.classroom.grading.submissions.authors import BY_NAME, File, FilesByStudent
+from clusterlab.classroom.grading.submissions.authors import BY_NAME, FilesByStudent, SubmittedFile
 from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.core.errors import ScenarioError
 
@@ -47,7 +47,7 @@ def share_submissions(
         )
     found: dict[Student, Group] = {}
 
-    def share(name: str, files: list[File], submitters: Mapping[int, Student]) -> None:
+    def share(name: str, files: list[SubmittedFile], submitters: Mapping[int, Student]) -> None:
         members = tuple(submitters.get(row) or source.student(row) for row in rows[name])
         for member in members:
             assigned.files.setdefault(member, list(files))
@@ -57,7 +57,7 @@ def share_submissions(
         student: names
         for student, files in assigned.files.items()
         if groups is not None or files[0].upload.platform not in (BY_NAME, "nbgrader")
-        if (names := _groups_called(student, files[0].upload.platform, list(rows)))
+        if (names := _groups_named(student, files[0].upload.platform, list(rows)))
     }
     uses = Counter(name for names in named.values() for name in names)
     for student, names in named.items():
@@ -69,13 +69,15 @@ def share_submissions(
         else:
             share(names[0], assigned.files.pop(student), {})
     if groups is not None:
-        individuals = [one for one in assigned.files if one not in found and one not in named]
+        individuals = [
+            student for student in assigned.files if student not in found and student not in named
+        ]
         submitters = {row: student for student, row in groups.match(individuals).items()}
         for name, members in rows.items():
-            theirs = [submitters[row] for row in members if row in submitters]
-            if len(theirs) == 1 and name not in uses:
-                share(name, assigned.files[theirs[0]], submitters)
-            elif theirs and (name in uses or len(theirs) < len(members)):
+            uploaders = [submitters[row] for row in members if row in submitters]
+            if len(uploaders) == 1 and name not in uses:
+                share(name, assigned.files[uploaders[0]], submitters)
+            elif uploaders and (name in uses or len(uploaders) < len(members)):
                 assigned.warnings.append(
                     f"The group {name} has several submissions. Remove all but one of them."
                 )
@@ -83,7 +85,7 @@ def share_submissions(
     return found
 
 
-def _groups_called(student: Student, platform: str, names: list[str]) -> list[str]:
+def _groups_named(student: Student, platform: str, names: list[str]) -> list[str]:
     """The groups whose name a platform may have turned into this one."""
     if student.name in names:
         return [student.name]

@@ -95,10 +95,15 @@ def misplaced_answers(
     for exercise, attempts in found.items():
         known = graded.get(exercise, [])
         # Code between paragraphs is usually an example, unless the code cells have no answer.
-        ignored = examples if any(not one.undefined for one in known) else set()
-        used = {label for one in attempts if one not in known for label, _ in one.source.sources}
+        ignored = examples if any(not attempt.undefined for attempt in known) else set()
+        used = {
+            label
+            for attempt in attempts
+            if attempt not in known
+            for label, _ in attempt.source.sources
+        }
         labels = [label for label in suspects if label in used]
-        if any(one not in known for one in attempts):
+        if any(attempt not in known for attempt in attempts):
             labels += [label for label, cell in suspects.items() if exercise in cell.source]
         if suspect := next((suspects[label] for label in labels if label not in ignored), None):
             line = suspect.source[next(_CODE.finditer(suspect.source)).start() :].partition("\n")[0]

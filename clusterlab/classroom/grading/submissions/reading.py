@@ -21,7 +21,7 @@ from clusterlab.classroom.grading.submissions.archives import (
     SUBMISSION_MIB,
     printable,
 )
-from clusterlab.classroom.grading.submissions.authors import File
+from clusterlab.classroom.grading.submissions.authors import SubmittedFile
 from clusterlab.classroom.grading.submissions.groups import possible_groups, share_submissions
 from clusterlab.classroom.grading.submissions.layouts import Student, Upload, original_name
 from clusterlab.classroom.grading.submissions.notebooks import (
@@ -86,10 +86,10 @@ def read_class(
             assigned.warnings += possible_groups(assigned, roster, alone)
         # Names that match the same roster row are different spellings of one student's name.
         first_in_row: dict[int, Student] = {}
-        files: dict[Student, list[File]] = defaultdict(list)
-        for student, theirs in assigned.files.items():
+        files: dict[Student, list[SubmittedFile]] = defaultdict(list)
+        for student, submitted in assigned.files.items():
             same = first_in_row.setdefault(rows[student], student) if student in rows else student
-            files[same] += theirs
+            files[same] += submitted
         works = []
         for student, label in _labels(list(files)).items():
             group = shared.get(student)
@@ -100,7 +100,7 @@ def read_class(
             works.append(work._replace(roster_row=rows.get(student)))
     if all(work.is_ambiguous for work in works):
         raise ScenarioError(f"the layout of {source} is ambiguous. {works[0].problems[0]}")
-    layouts = {file.upload.platform for theirs in files.values() for file in theirs}
+    layouts = {file.upload.platform for submitted in files.values() for file in submitted}
     warnings = assigned.warnings + ([] if roster is None else roster.warnings)
     works.sort(key=lambda work: work.learner.casefold())
     return ClassWork(works, sorted(layouts), assigned.skipped, warnings)
@@ -134,7 +134,7 @@ def _labels(students: list[Student]) -> dict[Student, str]:
 def read_work(
     label: str,
     student: Student,
-    files: list[File],
+    files: list[SubmittedFile],
     shapes: Shapes,
     *,
     needs: Callable[[str], bool],
@@ -144,17 +144,17 @@ def read_work(
 
     Unless the student `is_known` from a list, files that may be from several people aren't graded.
     """
-    known, kept = exercises(), dict[str, str]()
+    known, task_files = exercises(), dict[str, str]()
     problems: list[str] = []
     skipped: list[str] = []
     progress = ""
     misplaced: dict[str, str] = {}
     files = _without_starter_files(files) if needs(PROJECT_FILE) else files
-    by_file: dict[File, dict[str, list[Attempt]]] = {}
+    by_file: dict[SubmittedFile, dict[str, list[Attempt]]] = {}
     for file, text in _texts(files, problems, skipped, needs):
         path = file.entry.path
         if needs(path):
-            kept.setdefault("/".join(_submitted_parts(file)), text)
+            task_files.setdefault("/".join(_submitted_parts(file)), text)
         if not path.lower().endswith(GRADED) and '"nbformat"' not in text:
             continue
         if path.lower().endswith(".jsonl"):
@@ -176,11 +176,13 @@ def read_work(
     answers: dict[str, list[Attempt]] = {}
     for name in sorted({name for found in by_file.values() for name in found}):
         attempts = dict.fromkeys(a for found in by_file.values() for a in found.get(name, ()))
-        own = [attempt for attempt in attempts if attempt not in _provided(name.partition("/")[0])]
-        answers[name] = own[:ATTEMPTS_MAX]
-        if len(own) > ATTEMPTS_MAX:
+        original = [
+            attempt for attempt in attempts if attempt not in _provided(name.partition("/")[0])
+        ]
+        answers[name] = original[:ATTEMPTS_MAX]
+        if len(original) > ATTEMPTS_MAX:
             problems.append(f"Only the latest {ATTEMPTS_MAX} answers to {name} were checked.")
-    if not answers and not kept and not problems:
+    if not answers and not task_files and not problems:
         problems.append("No submitted file is a notebook (.ipynb) or Python file with answers.")
     ambiguity = "" if is_known else _ambiguity(student, by_file)
     upload = files[0].upload if files else Upload((student,))
@@ -194,7 +196,7 @@ def read_work(
         id=student.id,
         skipped=tuple(skipped),
         is_ambiguous=bool(ambiguity),
-        files={} if ambiguity else kept,
+        files={} if ambiguity else task_files,
         submitted=_parse_time(max((file.upload.time for file in files), default="")),
         other_ids=student.other_ids,
         platform=upload.platform,
@@ -204,7 +206,7 @@ def read_work(
     )
 
 
-def _without_starter_files(files: list[File]) -> list[File]:
+def _without_starter_files(files: list[SubmittedFile]) -> list[SubmittedFile]:
     """Leave out the handouts and other files that every term project has besides its code."""
     paths = {file: "/".join(_submitted_parts(file)) for file in files}
     folders = [path for path in paths.values() if path.rpartition("/")[2] == PROJECT_FILE]
@@ -226,7 +228,7 @@ def _parse_time(text: str) -> datetime | None:
         return None
 
 
-def _submitted_parts(file: File) -> tuple[str, ...]:
+def _submitted_parts(file: SubmittedFile) -> tuple[str, ...]:
     """The path of a file as the student submitted it, without what the platform added."""
     return file.entry.parts[file.depth :] or (original_name(file.entry.parts[-1]),)
 
@@ -243,8 +245,11 @@ def _provided(lab: str) -> set[Attempt]:
 
 
 def _texts(
-    files: list[File], problems: list[str], skipped: list[str], needs: Callable[[str], bool]
-) -> Iterator[tuple[File, str]]:
+    files: list[SubmittedFile],
+    problems: list[str],
+    skipped: list[str],
+    needs: Callable[[str], bool],
+) -> Iterator[tuple[SubmittedFile, str]]:
     """Read as many of a student's files as the limits allow.
 
     The remaining files are listed in `problems` or `skipped`.
@@ -296,7 +301,7 @@ _OVER_THE_LIMIT = (
 )
 
 
-def _original_path(file: File) -> tuple[str, ...]:
+def _original_path(file: SubmittedFile) -> tuple[str, ...]:
     """The path of a file without the part that the platform added.
 
     This path is the same for every attempt.
@@ -304,7 +309,9 @@ def _original_path(file: File) -> tuple[str, ...]:
     return file.upload.original_name, *file.entry.parts[file.depth :]
 
 
-def _ambiguity(student: Student, by_file: Mapping[File, Mapping[str, list[Attempt]]]) -> str:
+def _ambiguity(
+    student: Student, by_file: Mapping[SubmittedFile, Mapping[str, list[Attempt]]]
+) -> str:
     """Return a message if the files may be the work of several students. Otherwise, return ""."""
     for (first, first_answers), (second, second_answers) in combinations(by_file.items(), 2):
         names = {first.inner_name, second.inner_name} - {""}

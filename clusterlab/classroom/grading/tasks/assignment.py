@@ -105,7 +105,7 @@ def read_assignment(path: Path) -> Assignment:
 
 def _extensions(table: object, due: datetime | None, path: Path) -> dict[str, datetime]:
     example = 'write lines such as "Ann Lee" = 2027-01-18T23:59:00 below [extensions].'
-    if not isinstance(table, dict) or any(isinstance(one, dict) for one in table.values()):
+    if not isinstance(table, dict) or any(isinstance(value, dict) for value in table.values()):
         raise content_error(path, "extensions", example)
     if table and due is None:
         raise content_error(path, "extensions", "set `due` at the top of the file too.")

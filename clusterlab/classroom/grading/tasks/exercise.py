@@ -52,7 +52,7 @@ def _empty_functions(attempt: Attempt) -> set[str]:
     for _, text in attempt.source.sources:
         with warnings.catch_warnings(action="ignore"), suppress(SyntaxError, RecursionError):
             nodes = ast.walk(ast.parse(text))
-            bodies |= {one.name: one.body for one in nodes if isinstance(one, ast.FunctionDef)}
+            bodies |= {node.name: node.body for node in nodes if isinstance(node, ast.FunctionDef)}
     return {name for name, body in bodies.items() if all(map(_does_nothing, body))}
 
 

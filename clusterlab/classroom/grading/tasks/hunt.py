@@ -95,14 +95,14 @@ class HuntTask(Task):
 
     def candidates(self, work: StudentWork) -> list[Candidate]:
         """The student's own files for this hunt."""
-        return [one for one in self._read(work) if isinstance(one, Candidate)][:FILES_MAX]
+        return [item for item in self._read(work) if isinstance(item, Candidate)][:FILES_MAX]
 
     def problems(self, work: StudentWork) -> list[str]:
         """Why some files weren't graded."""
         found = list(self._read(work))
         if not found and not work.is_ambiguous:
             return [f"{self.name}: No submitted Python file has a HUNT_ID for this task."]
-        return [printable(f"{self.name}: {one}") for one in found if isinstance(one, str)]
+        return [printable(f"{self.name}: {item}") for item in found if isinstance(item, str)]
 
     def _read(self, work: StudentWork) -> Iterator[Candidate | str]:
         """For each file that is meant for this task, yield a candidate or a problem."""

@@ -40,9 +40,9 @@ def write_hunts(assignment: Path, roster: Path, target: Path, key: Path | None) 
     moodle_folders = _moodle_folder_names(students) if class_list.is_moodle else []
     folders = moodle_folders or _folder_names(students)
     dealt = [
-        (task, folder, *one)
+        (task, folder, *dealt_hunt)
         for task in tasks
-        for folder, one in zip(folders, task.deal(students), strict=True)
+        for folder, dealt_hunt in zip(folders, task.deal(students), strict=True)
     ]
     if key is not None:
         entries = (

@@ -18,6 +18,7 @@ from clusterlab import check_exercise, volatile
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises import in_place, subprocess_check
 from clusterlab.exercises.catalog import find_exercise
+from clusterlab.exercises.check import unwritten
 from clusterlab.exercises.subprocess_check import prestart_worker
 from clusterlab.protocols.computing import JobLeader
 from clusterlab.protocols.convergent import ConvergentStore, latest_versions
@@ -369,3 +370,16 @@ def test_logging_and_a_breakpoint_change_only_the_printed_output(caplog):
     assert "`self.accepted` on a1 should be" in feedback.sentence  # it accepts nothing
     for text in ("INFO:lab:accepting red", "still testing", "Skipping the breakpoint"):
         assert text in "\n".join(feedback.printed)
+
+
+def test_an_instance_method_may_replace_a_static_method():
+    class AsMethod(ConvergentStore):
+        def merge(self, mine, theirs):
+            return mine
+
+    class WithoutArguments(ConvergentStore):
+        def merge(self):
+            return ()
+
+    assert unwritten(find_exercise("12/merge"), AsMethod) == ""
+    assert "wrong parameters" in unwritten(find_exercise("12/merge"), WithoutArguments)
