@@ -74,7 +74,7 @@ def test_a_trace_with_old_message_names_replays(make, renamed):
         assert NEW_CLASS_NAMES[old] == new
         assert f'"{new}"' in text
         text = text.replace(f'"{new}"', f'"{old}"')
-    assert not replay(Trace.parse(text.split("\n")), make()).disagreements
+    assert replay(Trace.parse(text.split("\n")), make()).ok
 
 
 def test_an_answer_written_with_old_names_passes_its_exercise():

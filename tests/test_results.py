@@ -8,7 +8,7 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from clusterlab.exercises.classifying import LabelFeedback
+from clusterlab.exercises.labeling import LabelFeedback
 
 import clusterlab
 from clusterlab import (
@@ -166,7 +166,7 @@ CASES = {
     "linearizability": {
         OK: lambda: register(1),
         VIOLATED: lambda: register(2),
-        INCONCLUSIVE: lambda: undecided_register(),
+        INCONCLUSIVE: undecided_register,
     },
     "isolation": {
         OK: lambda: transactions([["w", "x", 1]], [["r", "x", 1]]),

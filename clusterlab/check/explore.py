@@ -170,7 +170,7 @@ def explore(
         allow_vacuous: Whether to accept properties that never apply to any node.
 
     Returns:
-        A `Report`, which is truthy if the check passed. Print it to see the verdict, the
+        A `Report`, whose `ok` says whether the check passed. Print it to see the verdict, the
             counterexample and the limits of the search.
 
     Raises:

@@ -98,4 +98,4 @@ def _check(text: str) -> int:
     # The counterexample would be the answer to the first part.
     feedback = feedback_on("Bug hunt", {**verdict, "trace": None, "story": None})
     sys.stdout.write(f"{feedback}\n")
-    return 0 if feedback else FAILED
+    return 0 if feedback.ok else FAILED

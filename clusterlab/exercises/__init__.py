@@ -80,7 +80,7 @@ def check_exercise(name: "str | Exercise | Quiz", answer: Any = None) -> Any:
             expects.
 
     Returns:
-        A `Feedback`, which is true if the answer passed. If no answer is given, the result is a
+        A `Feedback`, which is `ok` if the answer passed. If no answer is given, the result is a
         description of the exercise that a notebook can display.
 
     Raises:

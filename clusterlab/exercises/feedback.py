@@ -49,7 +49,7 @@ class Help(NamedTuple):
 @aliases(passed="ok", covered="coverage")
 @dataclass(frozen=True)
 class Feedback(Result):
-    """The result of checking an answer. In an `if` or `assert`, it is true if the answer passed.
+    """The result of checking an answer. It is `ok` if the answer passed.
 
     A notebook displays the message. If there is a counterexample, the notebook also displays a
     step-by-step explanation and a player for the trace.

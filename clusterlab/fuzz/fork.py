@@ -116,9 +116,11 @@ def _situation(
     servers = [n for n in servers if n in started or n not in trace.meta.get("joined", ())]
     replayed = replay(recorded, [node for node in nodes if node.id in started])
     missing = [*replayed.left_out, *(name for name in servers if name not in started)]
-    if replayed or missing:
+    if replayed.disagreements or missing:
         problem = (
-            replayed.disagreements[0] if replayed else f"it also involves {', '.join(missing)}."
+            replayed.disagreements[0]
+            if replayed.disagreements
+            else f"it also involves {', '.join(missing)}."
         )
         raise ScenarioError(
             f"The run cannot be forked at event {event.seq}: {problem} Pass all nodes of the "

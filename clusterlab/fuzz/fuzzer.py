@@ -84,7 +84,7 @@ def fuzz(
         progress: See `fuzz_model`.
 
     Returns:
-        A `FuzzReport`, which is truthy if the check passed.
+        A `FuzzReport`, whose `ok` says whether the check passed.
 
     Raises:
         ScenarioError: If the cluster is invalid, a property raises an exception, or a property
@@ -178,7 +178,7 @@ def fuzz_model(
         check_determinism: Whether to check at the end that the handlers are deterministic.
 
     Returns:
-        A `FuzzReport`, which is truthy if the check passed.
+        A `FuzzReport`, whose `ok` says whether the check passed.
 
     Raises:
         ScenarioError: If `seeds` is empty, `workers` is below 1, the cluster is invalid, a property

@@ -95,7 +95,7 @@ class ViolationSummary(NamedTuple):
 )
 @dataclass
 class FuzzReport(Result):
-    """The result of fuzzing. Print it for a summary. It is truthy if the check passed."""
+    """The result of fuzzing. Print it for a summary, or test `ok`."""
 
     seeds: int
     seeds_max: int | None

@@ -73,7 +73,7 @@ def check_sequential(
     facts: dict[str, Any] = {"parts": strong.parts, "checked": strong.checked, "history": history}
     if strong.interrupted:
         return Verdict(None, strong.message, interrupted=True, states=strong.states, **facts)
-    if strong:
+    if strong.ok:
         return Verdict(
             True, _explain_success(strong.order), order=strong.order, states=strong.states, **facts
         )

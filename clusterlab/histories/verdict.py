@@ -32,7 +32,7 @@ class HistoryViolation(NamedTuple):
 )
 @dataclass(frozen=True)
 class Verdict(HasDiagram, Result):
-    """The result of checking a history. It is truthy only if the history is valid."""
+    """The result of checking a history. It is `ok` only if the history is valid."""
 
     valid: bool | None
     """`ok` and `inconclusive` in one value, as in Jepsen.

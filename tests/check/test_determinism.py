@@ -325,11 +325,11 @@ def test_class_variables_are_not_part_of_a_value() -> None:
 def test_a_search_reports_determinism_problems() -> None:
     report = explore([Starter("a"), Starter("b")])
     assert report.verdict == "holds"
-    assert not report
+    assert not report.ok
     (sentence,) = report.determinism_problems
     assert f"Determinism problem: {sentence}" in str(report)
     assert sentence.startswith("Starter.on_start depends on the iteration order of a set")
-    assert explore([Starter("a"), Starter("b")], check_determinism=False)
+    assert explore([Starter("a"), Starter("b")], check_determinism=False).ok
 
 
 def test_the_quick_check_covers_each_handler_but_not_restarts() -> None:

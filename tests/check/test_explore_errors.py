@@ -28,7 +28,7 @@ def fails(match: str, act: Callable[[], Any]) -> None:
 def test_reaching_the_state_limit_is_not_a_pass() -> None:
     report = explore(relays(), properties=OK, timers=2, network="multiset", states_max=1_000)
     assert report.verdict == "not finished"
-    assert not report
+    assert not report.ok
     assert re.search(r"states_max=1,000 was reached at depth \d+: [\d,]+ states", str(report))
     assert "states_max=1,000 was reached" in report.not_covered[0]
     assert report.states > 1_000

@@ -66,7 +66,7 @@ def test_two_leaders_of_one_term() -> None:
     assert (report.verdict, report.property) == ("violated", "ElectionSafety")
     assert report.explanation.endswith("both became leader of term 1")
     assert len(report.path) == 6
-    assert not report
+    assert not report.ok
     assert report.trace is not None
     sim = replay(report, VotesForAll.group(3))
     assert notes(sim.trace, "leader") == notes(report.trace, "leader") != []
@@ -153,12 +153,12 @@ def test_a_violating_state_is_preferred_to_a_deeper_violating_step() -> None:
 def test_a_goal_is_reached_by_a_shortest_path() -> None:
     report = explore(relays(), goal=lambda w: w["a"].best >= 3, timers=1, network="fifo")
     assert report.verdict == "reached"
-    assert report
+    assert report.ok
     best = [move.msg.hops for move in report.path if isinstance(move.msg, Token)]
     assert best == sorted(best)
     none = explore(relays(), goal=lambda w: w["a"].best > 6, timers=1, network="fifo")
     assert none.verdict == "unreachable"
-    assert not none
+    assert not none.ok
 
 
 def test_a_prefix_uses_no_budget() -> None:
@@ -207,7 +207,7 @@ def test_an_unreached_sometimes_condition_makes_a_check_vacuous() -> None:
     report = explore(relays(), properties=sometimes("nine", lambda w: w["a"].best == 9), timers=1)
     assert report.verdict == "holds"
     assert report.vacuous
-    assert not report
+    assert not report.ok
     assert str(report).startswith(
         "VACUOUS: nothing was violated, but these conditions were never reached: nine"
     )

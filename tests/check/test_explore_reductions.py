@@ -212,7 +212,7 @@ def test_the_correct_raft_holds_with_fewer_states() -> None:
         symmetry=SERVERS,
         **one_election,  # type: ignore[arg-type]
     )
-    assert report, "not vacuous"
+    assert report.ok, "not vacuous"
     assert report.states == 2_148
     assert report.reached == {"a leader is elected": 3, "an entry is committed": 5}
     assert "may be one move longer per crash" in str(report)
@@ -259,7 +259,7 @@ def refuses(match: str, nodes: list[Any], **options: Any) -> None:
 
 
 def test_an_asymmetric_handler_is_reported() -> None:
-    assert explore(pair(Favourite), symmetry=("a", "b"), network="multiset")
+    assert explore(pair(Favourite), symmetry=("a", "b"), network="multiset").ok
     refuses("on_ball of ComparesNames distinguishes a from b", pair(ComparesNames))
     refuses("on_ball of HidesNames distinguishes a from b", pair(HidesNames))
     ranked = [Favourite(name, everyone=("a", "b"), rank=i) for i, name in enumerate("ab")]
@@ -281,7 +281,7 @@ def test_a_crash_during_a_broadcast_breaks_symmetry_without_message_loss() -> No
     nodes = team("abc", ((((0, "others", 1),) * 3,) * 3,) * 3, "abc")
     options: dict[str, Any] = {"symmetry": tuple("abc"), "crashes": 1, "timers": 1}
     refuses("mid-step crash.*network='set'", nodes, network="multiset", **options)
-    assert explore(nodes, network="set", **options)
+    assert explore(nodes, network="set", **options).ok
     mail: Property = always("Mail", lambda w: len(w.messages) < 99, messages=("Ball",))
     refuses("mid-step crash", nodes, network="set", properties=mail, **options)
 

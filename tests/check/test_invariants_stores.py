@@ -60,7 +60,7 @@ def test_quorums_that_do_not_overlap() -> None:
     words = "lost: the store has no value"
     broken_by(quorums.ACKED_IN_EVERY_READ_QUORUM, few, words, **WRITE_AND_READ)
     broken_by(quorums.REGULARITY, few, "None", **WRITE_AND_READ)
-    assert explore(store(r=2, w=1), properties=quorums.SAFETY, **WRITE_AND_READ)
+    assert explore(store(r=2, w=1), properties=quorums.SAFETY, **WRITE_AND_READ).ok
 
 
 def test_a_later_read_that_returns_an_older_value() -> None:
@@ -126,7 +126,7 @@ def test_a_correct_crdt_satisfies_all_invariants(kind: type[Replica]) -> None:
     is_set = issubclass(kind, SharedSet)
     updates: list[Message] = [AddItem("a"), RemoveItem("a")] if is_set else [Add(1), Add(-2)]
     invoke = list(zip(("n1", "n2"), updates, strict=True))
-    assert explore(kind.group(2), properties=crdt.SAFETY, invoke=invoke, **SMALL)
+    assert explore(kind.group(2), properties=crdt.SAFETY, invoke=invoke, **SMALL).ok
 
 
 def test_the_laws_of_merge_do_not_apply_to_an_operation_based_type() -> None:

@@ -353,7 +353,7 @@ def test_an_old_trace_is_saved_again_unchanged(old_lines):
 
 def test_an_old_trace_replays(old_lines):
     replayed = replay(Trace.parse(old_lines), pair())
-    assert not replayed.disagreements
+    assert replayed.ok
     assert replayed.nodes["a"].new_total > 0
 
 

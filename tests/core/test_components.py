@@ -137,7 +137,7 @@ def test_a_message_that_two_components_handle_needs_an_address():
 
 def test_a_saved_trace_of_components_replays(tmp_path):
     trace = Trace.load(ran(pair(Four)).trace.save(tmp_path / "run.jsonl"))
-    assert not replay(trace, pair(Four)).disagreements
+    assert replay(trace, pair(Four)).ok
 
 
 def test_the_checker_explores_the_steps_of_components():
@@ -163,7 +163,7 @@ def test_a_contained_raft_serves_clients_and_shows_its_role():
     cluster.put("x", 1)
     cluster.kill(cluster.leader())
     assert cluster.get("x") == 1
-    assert not replay(cluster.trace, cluster.trace.nodes).disagreements
+    assert replay(cluster.trace, cluster.trace.nodes).ok
     assert "raft.log" in nodes[0].marks()
 
 

@@ -71,7 +71,7 @@ def test_neither_the_sender_nor_the_receiver_changes_a_message(tmp_path):
         Batches((Batch(sent[0].data["x"]), frozenset({1, 2}))),
     }
     assert pickle.loads(pickle.dumps(sent)) == sent  # noqa: S301
-    assert not replay(trace, NODES).disagreements
+    assert replay(trace, NODES).ok
 
 
 def test_the_checkers_accept_containers_in_messages():

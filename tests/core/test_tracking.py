@@ -182,7 +182,7 @@ def test_a_small_change_is_a_small_save_that_survives_a_crash_and_replays(tmp_pa
     assert cluster.state("n1") == before
     change(cluster, "self.d[n].votes.append(2)")
     trace = Trace.load(cluster.trace.save(tmp_path / "run.jsonl"))
-    assert not replay(trace, nodes).disagreements
+    assert replay(trace, nodes).ok
 
     class ChangesMore(Invoked):
         def on_invoke(self, src, m):

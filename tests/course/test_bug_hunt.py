@@ -121,7 +121,7 @@ def test_what_is_no_property_is_told(wrong):
 
 def test_a_property_that_prints_does_not_fill_the_screen(capsys):
     told = check_exercise("21/leaders", lambda world: sys.stdout.write(f"{world}\n") < 0)
-    assert not told
+    assert not told.ok
     assert 0 < len(told.printed) < 30
     assert len(capsys.readouterr().out.strip()) < 100
 
@@ -142,7 +142,7 @@ def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):
 
 def test_a_story_without_the_bug_is_shown():
     told = check_exercise("21/provoke", "nodes n1 n2 n3\nfire n1 ElectionTimeout")
-    assert not told
+    assert not told.ok
     assert "No server has voted yet" in told.sentence
 
 
@@ -228,7 +228,7 @@ def test_a_property_that_only_fits_the_listed_bugs_is_rejected(name, answer, mes
     [("21/leaders", one_per_term), ("21/copies", a_majority_has_it), ("21/steps", nothing_falls)],
 )
 def test_a_correct_property_passes(name, answer):
-    assert check_exercise(name, answer)
+    assert check_exercise(name, answer).ok
 
 
 def with_quorum(size_of):
@@ -270,7 +270,7 @@ def test_a_repair_that_loses_committed_entries_is_rejected():
 @pytest.mark.slow
 def test_a_repair_may_reject_a_repeated_request():
     strict = with_vote(lambda s, c, m: s.voted_for is None and Raft.grants_vote(s, c, m))
-    assert check_exercise("21/mend", strict)
+    assert check_exercise("21/mend", strict).ok
 
 
 def double_vote(names):
@@ -288,7 +288,7 @@ def double_vote(names):
 
 @pytest.mark.parametrize("names", ["n1 n2 n3", "n1 n2 n3 n4 n5", "a b c d"])
 def test_a_scenario_chooses_its_own_servers(names):
-    assert check_exercise("21/provoke", "\n".join(double_vote(names.split())))
+    assert check_exercise("21/provoke", "\n".join(double_vote(names.split()))).ok
 
 
 def test_an_unfinished_scenario_is_told_about_double_and_rejected_votes():

@@ -144,7 +144,7 @@ def check_run(engine):
     assert type_errors(trace) == []
 
     replayed = replay(trace, pair())
-    assert not replayed.disagreements
+    assert replayed.ok
     assert replayed.disks["a"] == disk
     states = [state for state in Reconstruction(trace).until(len(trace)) if state.node == "a"]
     assert states[-1].fields == disk

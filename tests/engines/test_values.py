@@ -153,7 +153,7 @@ def test_ray_and_the_other_engines_give_a_timer_its_own_objects(engine, tmp_path
         cluster.run_until(lambda: len(cluster.state("a")["done"]) == 3)
         cluster.run(50)
         assert sorted(cluster.state("a")["done"]) == expected
-    assert not replay(Trace.load(cluster.trace.save(tmp_path / "run.jsonl")), nodes)
+    assert replay(Trace.load(cluster.trace.save(tmp_path / "run.jsonl")), nodes).ok
     assert explore(nodes, timers=3, goal=lambda w: sorted(w["a"].done) == expected).path
 
 

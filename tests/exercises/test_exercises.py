@@ -55,7 +55,7 @@ def test_known_mistakes_are_caught_and_named(name):
 @pytest.mark.slow
 def test_a_wrong_answer_gets_a_counterexample():
     feedback = check_exercise("14/acceptor", mistakes("14/acceptor")[0].answer)
-    assert not feedback
+    assert not feedback.ok
     assert feedback.property == "Agreement"
     assert feedback.trace is not None
     assert feedback.trace.meta["property"] == "Agreement"

@@ -60,7 +60,7 @@ def test_lab_20_uses_every_label_and_explains_every_wrong_one():
     for name, right in found.items():
         for word in set(real.LABELS) - {right}:
             judged = real.classify({name: word})
-            assert not judged
+            assert not judged.ok
             assert judged.sentence.startswith(f"{name} ")
             assert "still need to" not in judged.sentence
     judged = real.classify({"B": "recency"})

@@ -114,7 +114,7 @@ def asks_the_user(self, src, m):
 )
 def test_a_runaway_answer_gets_a_one_line_message(body, sentence):
     feedback = check_exercise("14/acceptor", acceptor_that_accepts(body))
-    assert not feedback
+    assert not feedback.ok
     assert sentence in feedback.sentence, feedback.sentence
     assert "\n" not in feedback.sentence
     assert "Traceback" not in str(feedback)

@@ -33,7 +33,7 @@ def test_a_fork_at_any_event_is_a_valid_run(at: int) -> None:
     sim.run(1_000)
 
     found = replay(sim.trace, NODES)
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     assert sum(found.steps.values()) > 100
     assert check_election_safety(sim.trace).ok
     assert check_state_machine_safety(sim).ok
@@ -129,7 +129,7 @@ def test_a_lost_message_that_arrives_after_all_makes_a_leader() -> None:
     assert other.leader() == "n1"
     arrival = next(e for e in other.trace.of("deliver") if e.node == "n2")
     assert (arrival.cause, arrival.seq) == (lost.cause, lost.seq)
-    assert not replay(other.trace, Raft.group(3))
+    assert replay(other.trace, Raft.group(3)).ok
 
 
 def test_a_message_that_was_lost_when_it_was_sent_can_arrive_as_well() -> None:
@@ -174,7 +174,7 @@ def test_a_counterexample_can_be_forked() -> None:
     sim.run(1_000)
     assert check_election_safety(sim.trace).ok
     assert sim.state(sim.leader() or "")["commit_index"] > 0
-    assert not replay(sim.trace, Raft.group(3))
+    assert replay(sim.trace, Raft.group(3)).ok
 
 
 def test_a_live_run_forks_too(tmp_path: Path) -> None:
@@ -192,7 +192,7 @@ def test_a_live_run_forks_too(tmp_path: Path) -> None:
     other.submit("a", Add(2))
     other.run(100)
     assert (other.state("a")["total"], other.state("b")["total"]) == (7, 7)
-    assert not replay(other.trace, nodes)
+    assert replay(other.trace, nodes).ok
 
 
 def test_invalid_arguments_get_a_clear_error() -> None:

@@ -289,7 +289,7 @@ def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
     rich = sometimes("rich", lambda state: state["a"].beats > 10_000)
     beaten = sometimes("beaten", lambda state: state["a"].beats > 3, reads=("beats",))
     report = fuzz(hearts, seeds=range(3), properties=[rich, beaten], fault_phase_ms=200)
-    assert not report
+    assert not report.ok
     assert report.unreached == ("rich",)
     assert report.reached == {"beaten": 3}
     assert str(report).startswith(

@@ -85,7 +85,7 @@ def test_a_saved_counterexample_can_be_replayed_explained_and_drawn(tmp_path: Pa
     assert played.violation[:2] == (shortest.property, shortest.explanation)
     loaded = Trace.load(trace)
     assert loaded.digest() == shortest.trace.digest() == played.trace.digest()
-    assert not replay(loaded, shortest.nodes)
+    assert replay(loaded, shortest.nodes).ok
     assert str(explain_run(loaded, shortest.nodes)) == str(shortest.story())
     assert cluster_svg(State.of(loaded)).startswith("<svg")
     page = save_page(loaded, tmp_path / "shortest.html").read_text(encoding="utf-8")
@@ -111,7 +111,7 @@ def test_a_search_of_a_smaller_cluster_finishes_the_job() -> None:
     assert found.events == 7, "as published: seven events with one restart"
     assert found.is_proved_shortest
     assert len(found.nodes) == 3
-    assert not replay(found.trace, found.nodes)
+    assert replay(found.trace, found.nodes).ok
     assert "found a shortest counterexample, with 8 events." in found.shrink_log[-1]
 
 
@@ -198,7 +198,7 @@ def test_clocks_and_choices_are_kept_as_they_were() -> None:
     assert len({move.node for move in arrivals}) == 1
     assert found.clocks
     assert found.seed == 3
-    assert not replay(found.trace, found.nodes)
+    assert replay(found.trace, found.nodes).ok
     played = play_scenario(found.scenario(), adders(), SMALL)
     assert played.violation is not None
     assert played.path == found.path
@@ -308,7 +308,7 @@ def test_a_run_with_a_damaged_disk_is_shrunk_to_the_bit_that_matters(tmp_path: P
     again = play_scenario(scenario, found.nodes, readable)
     assert again.violation is not None
     assert again.path == found.path
-    assert not replay(Trace.load(trace), found.nodes).disagreements
+    assert replay(Trace.load(trace), found.nodes).ok
 
 
 def test_the_order_follows_the_newest_cause() -> None:

@@ -82,7 +82,7 @@ def test_only_scripted_events_happen() -> None:
     sizes = [len(e.data["msg"].entries) for e in trace.of("deliver", node="n3")]
     assert sizes == [0, 1]
     found = replay(trace, Raft.group(3))
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
 
 
 @pytest.mark.parametrize(("text", "nodes"), [(ELECTION, Raft.group(3)), (DICE, PLAYERS)])
@@ -135,7 +135,7 @@ def test_choices_and_clocks_follow_the_script() -> None:
     (saved,) = played.trace.of("save")
     assert saved.data["values"] == {"rolled": 32}
     assert played.trace.of("deliver")[0].data["now_ms"] == 1500
-    assert not replay(played.trace, PLAYERS)
+    assert replay(played.trace, PLAYERS).ok
 
 
 @pytest.mark.parametrize(

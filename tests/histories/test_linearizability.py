@@ -169,10 +169,10 @@ def test_true_and_1_are_different_values() -> None:
     """JSON and EDN distinguish them, so the checker must too, also in a compare-and-set."""
     for wrote, read in ((1, True), (1, 1.0), (0, False), ((1,), (True,))):
         write = op("p", Put("x", wrote), 0, 10)
-        assert check_linearizability([write, op("q", Get("x"), 20, 30, wrote)], KeyValue())
-        assert not check_linearizability([write, op("q", Get("x"), 20, 30, read)], KeyValue())
+        assert check_linearizability([write, op("q", Get("x"), 20, 30, wrote)], KeyValue()).ok
+        assert not check_linearizability([write, op("q", Get("x"), 20, 30, read)], KeyValue()).ok
         swap = CompareAndSet("x", read, 2)
-        assert check_linearizability([write, op("q", swap, 20, 30, False)], KeyValue())
+        assert check_linearizability([write, op("q", swap, 20, 30, False)], KeyValue()).ok
 
 
 # ---- explanations --------------------------------------------------------------------------------
@@ -269,7 +269,7 @@ def test_a_search_that_reaches_its_limit_says_so() -> None:
     history = corrupted(recorded(0, operations=400, clients=40, keys=1), 0.9)
     verdict = check_linearizability(history, KeyValue(), states_max=5_000)
     assert verdict.inconclusive
-    assert not verdict
+    assert not verdict.ok
     assert verdict.part == "k0"
     assert verdict.order == ()
     assert verdict.states <= 5_000 + MOVES_PER_TURN
@@ -323,7 +323,7 @@ def test_an_interrupt_ends_the_search_and_reports_its_progress(steps: int) -> No
     history = recorded(1, operations=200, clients=4, keys=2)
     verdict = check_linearizability(history, InterruptingStore(steps))
     assert (ok_or_unknown(verdict), verdict.interrupted) == (None, True)
-    assert not verdict
+    assert not verdict.ok
     found = re.search(r"So far, (\d) of 2 parts have .* an order explains (\d+) of", str(verdict))
     assert found is not None, str(verdict)
     assert int(found[1]) + int(found[2]) > 0

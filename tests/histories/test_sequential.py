@@ -46,7 +46,7 @@ def test_a_stale_read_is_sequentially_consistent_unless_it_misses_the_clients_ow
     """Attiya & Welch 1994, section 1: time between different processes does not count."""
     stale = [op("p", Write(1), 0, 10), op("q", Read(), 20, 30, None)]
     assert valid(stale, Register())
-    assert not check_linearizability(stale, Register())
+    assert not check_linearizability(stale, Register()).ok
     assert valid([stale[0], op("p", Read(), 20, 30, None)], Register()) is False
 
 
@@ -169,9 +169,9 @@ def test_it_agrees_with_an_oracle_that_tries_every_order() -> None:
 
 def test_long_histories_are_checked() -> None:
     history = recorded(1, operations=400, clients=8, keys=3)
-    assert check_sequential(history, KeyValue())
+    assert check_sequential(history, KeyValue()).ok
     stale = made_stale(history, 0.7)
-    assert not check_linearizability(stale, KeyValue())
+    assert not check_linearizability(stale, KeyValue()).ok
     verdict = check_sequential(stale, KeyValue())
     assert not verdict.inconclusive, str(verdict)
     assert verdict.states < 50_000

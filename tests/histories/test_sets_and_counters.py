@@ -158,7 +158,7 @@ def test_lost_and_stale_elements_match_their_definitions(operations: list[Operat
     if len({o.invoked_ms for o in operations}) == len(operations):
         assert {e for e, _ in verdict.metrics["lost"]} == lost
         assert {e for e, _ in verdict.metrics["stale"]} == stale
-    if check_linearizability(operations, Set()):
+    if check_linearizability(operations, Set()).ok:
         assert not verdict.violations
 
 
@@ -173,7 +173,7 @@ def test_duplicate_ids_are_reported() -> None:
         "unique ids violated: 1 was given to c0 at 5.0 ms, to c2 at 7.0 ms and to c4 at 9.0 ms."
     )
     assert verdict.failing_operation == ids[4]
-    assert check_ids(ids[1:4])
+    assert check_ids(ids[1:4]).ok
     assert check_ids([]).inconclusive
 
 
@@ -182,9 +182,9 @@ def test_duplicate_ids_are_reported() -> None:
 
 def test_jepsen_counter_examples() -> None:
     assert check_counter([]).inconclusive
-    assert check_counter(history((0, Read()), (0, "ok", 0)))
+    assert check_counter(history((0, Read()), (0, "ok", 0))).ok
     failed = history((0, Add(1)), (0, "fail", None), (0, Read()), (0, "ok", 0))
-    assert check_counter(failed)
+    assert check_counter(failed).ok
     assert check_counter(history((0, Read()), (0, "ok", 1))).violation
     interleaved = history(
         *((0, Read()), (1, Add(1)), (2, Read()), (3, Add(2)), (4, Read()), (5, Add(4))),
@@ -241,7 +241,7 @@ def test_counter_bounds_match_a_brute_force_search(operations: list[Operation]) 
     assert [b.operations[0] for b in verdict.violations] == sorted(
         wrong, key=lambda o: (o.invoked_ms, operations.index(o))
     )
-    if check_linearizability(operations, Counter()):
+    if check_linearizability(operations, Counter()).ok:
         assert not verdict.violations
 
 

@@ -87,5 +87,5 @@ def test_it_agrees_with_an_oracle_that_tries_every_order(history: list[Operation
         assert verdict.violations[0].property == "read validity"
         return
     assert (verdict.metrics["most_versions"], verdict.metrics["stalest_ms"]) == least
-    if check_linearizability(history, Register()):
+    if check_linearizability(history, Register()).ok:
         assert verdict.ok

@@ -495,7 +495,7 @@ def test_every_step_of_a_run_with_kills_replays_to_the_same_effects_and_disks() 
     trace = cluster.trace
     assert len(trace.of("kill")) == 5
     found = replay(trace, [*servers, *writers])
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     assert {name: found.disks[name] for name in disks} == disks
     assert sum(found.steps[name] for name in disks) > 500
     for event in trace:

@@ -317,7 +317,7 @@ def test_the_clock_stands_still_within_a_step_so_a_replay_agrees(world: World) -
     assert len(set(shown)) > 20
     assert all(first == second for first, second in shown)
     found = replay(trace, [node])
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     assert found.steps["i"] == len(shown) + 1
 
 

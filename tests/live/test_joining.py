@@ -70,4 +70,4 @@ def test_a_server_joins_and_its_effects_are_printed_saved_and_replayed(engine, c
     assert capsys.readouterr().out.count("welcoming n2\n") == 1
     saves = [event.data["values"] for event in cluster.trace.of("save", node="n1")]
     assert type(saves[-1]["directory.members"]) is Patch
-    assert not replay(cluster.trace, cluster.trace.nodes).disagreements
+    assert replay(cluster.trace, cluster.trace.nodes).ok

@@ -96,7 +96,7 @@ def test_a_call_is_retried_and_each_action_happens_once(tmp_path):
     cluster.run(350)
     assert cluster.state("a") == {"procedures": {}, "started": 1, "results": [2, 4]}
     assert len(cluster.trace.notes("done")) == 1
-    assert not replay(Trace.load(cluster.trace.save(tmp_path / "t.jsonl")), nodes).disagreements
+    assert replay(Trace.load(cluster.trace.save(tmp_path / "t.jsonl")), nodes).ok
     assert check_determinism(nodes) == []
 
 

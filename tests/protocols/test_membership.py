@@ -83,4 +83,4 @@ def test_a_swim_trace_with_the_old_role_name_replays():
     old = [line.replace("detected a failure", "knows of a death") for line in new]
     assert old != new
     for lines in (new, old):
-        assert not replay(Trace.parse(lines), Swim.group(3, suspicion_ms=0)).disagreements
+        assert replay(Trace.parse(lines), Swim.group(3, suspicion_ms=0)).ok

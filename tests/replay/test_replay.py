@@ -81,7 +81,7 @@ def first(trace: Trace, kind: str, test: Callable[[TraceEvent], bool] = lambda _
 def test_a_run_with_faults_agrees_in_every_step() -> None:
     trace, nodes = RUN
     found = replay(trace, nodes)
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     began = trace.of("start", "deliver", "fire")
     errors = trace.of("error")
     assert sum(found.steps.values()) == len(began)
@@ -110,7 +110,7 @@ def test_a_saved_trace_agrees(tmp_path: Path) -> None:
     trace, nodes = RUN
     loaded = Trace.load(trace.save(tmp_path / "run.jsonl"))
     found = replay(loaded, nodes[:-1])
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     assert found.left_out == ("c2",)
     assert "weren't passed to replay: c2." in str(found)
 
@@ -120,7 +120,7 @@ def test_replay_time_per_step_does_not_grow(monkeypatch: pytest.MonkeyPatch) -> 
     sim = Simulation(Raft.group(3))
     sim.run(1_000)
     monkeypatch.setattr(Node, "frozen_key", lambda node: pytest.fail(f"a key of {node.id}"))
-    assert not replay(sim.trace, Raft.group(3)).disagreements
+    assert replay(sim.trace, Raft.group(3)).ok
 
 
 def test_placeholders_for_unknown_classes_agree() -> None:
@@ -128,7 +128,7 @@ def test_placeholders_for_unknown_classes_agree() -> None:
     simple.run(100)
     read = Trace.parse(simple.trace.lines(), vocabulary={})
     assert not any(isinstance(e.data["msg"], Message) for e in read.of("deliver"))
-    assert not replay(read, [Echo("e1", friend="e2"), Echo("e2", friend="e1")])
+    assert replay(read, [Echo("e1", friend="e2"), Echo("e2", friend="e1")]).ok
 
 
 def test_model_checker_traces_agree() -> None:
@@ -141,7 +141,7 @@ def test_model_checker_traces_agree() -> None:
         report = explore(nodes, **world)
         assert report.trace is not None, str(report)
         found = replay(report.trace, nodes)
-        assert not found, str(found)
+        assert not found.disagreements, str(found)
         steps = [e for e in report.trace if e.kind in ("start", "deliver", "fire")]
         assert sum(found.steps.values()) == len(steps) > len(nodes)
         assert cluster_svg(State.of(report.trace)).startswith("<svg")
@@ -241,7 +241,7 @@ def test_choices_are_inferred_from_later_outputs() -> None:
     sim = Simulation([Dice("d1")], seed=3)
     sim.run(400)
     found = replay(sim.trace, [Dice("d1")])
-    assert not found, str(found)
+    assert not found.disagreements, str(found)
     assert found.steps["d1"] > 20
     sums = [note.data["data"] for note in sim.trace.notes("sum")]
     # Three options each, from 1 on: the sum is told one tick later.
@@ -272,7 +272,7 @@ def test_a_skewed_clock_is_replayed() -> None:
     sim.kill("k1")
     sim.restart("k1")
     sim.run(50)
-    assert not replay(sim.trace, [Clock("k1")])
+    assert replay(sim.trace, [Clock("k1")]).ok
 
 
 class Fragile(Node):
@@ -299,9 +299,9 @@ def test_a_recorded_failure_agrees_and_an_unrecorded_one_does_not(how: str) -> N
     with pytest.raises(Exception, match=r"enough|no such node"):
         sim.run(100)
     assert sim.trace.of("error")
-    assert not replay(sim.trace, [Fragile("f1", how=how)])
+    assert replay(sim.trace, [Fragile("f1", how=how)]).ok
     other = replay(sim.trace, [Fragile("f1", how="well")])
-    assert other
+    assert other.disagreements
     assert "(error error=" in str(other) or "isn't in the trace" in str(other)
 
 
@@ -316,7 +316,7 @@ def test_an_effect_without_a_step_is_a_gap() -> None:
     sim.add_client(Asker("c1"))
     sim.submit("c1", Put("x", 1))
     sim.run(1)
-    assert not replay(sim.trace, [Asker("c1")])
+    assert replay(sim.trace, [Asker("c1")]).ok
     seq = first(sim.trace, "invoke")
     without = Trace()
     without.events = [e._replace(cause=None) if e.seq == seq else e for e in sim.trace.events]

@@ -99,7 +99,7 @@ def test_message_faults_can_be_replayed_from_a_schedule() -> None:
     assert first.trace.digest() == second.trace.digest()
     assert {"hold_message", "duplicate_message", "release_message"} <= {e.kind for e in first.trace}
     nodes = [Peer("a", to=("b",), count=5), Peer("b")]
-    assert not replay(first.trace, nodes).disagreements
+    assert replay(first.trace, nodes).ok
 
 
 def test_a_message_is_named_by_a_number() -> None:

@@ -100,10 +100,10 @@ class ProgressReporter:
 )
 @dataclass
 class Report(Result):
-    """The result of `explore`. Print it for a summary, or use it in an `if` or `assert`.
+    """The result of `explore`. Print it for a summary, or test `ok`.
 
-    A report is truthy if the search visited every reachable state, no property was violated, and
-    every `sometimes` condition occurred. If the search has a goal, the report is truthy when the
+    A report is `ok` if the search visited every reachable state, no property was violated, and
+    every `sometimes` condition occurred. If the search has a goal, the report is `ok` when the
     goal was reached.
     """
 

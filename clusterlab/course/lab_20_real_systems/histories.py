@@ -28,13 +28,13 @@ def _lost_write(history: History) -> str:
 def _session_checker(guarantee: str) -> Callable[[History], str]:
     def judge(history: History) -> str:
         verdict = check_sessions(history, [guarantee])
-        return "" if verdict else verdict.explain().partition(": ")[2].rstrip(".")
+        return "" if verdict.ok else verdict.explain().partition(": ")[2].rstrip(".")
 
     return judge
 
 
 def _stale_read(history: History) -> str:
-    if check_linearizability(history, KeyValue()):
+    if check_linearizability(history, KeyValue()).ok:
         return ""
     return "a client read a stale value after a newer write had been acknowledged"
 

@@ -429,7 +429,7 @@ def _final_counterexample(
             search_s,
         )
     replayed = replay(counterexample.trace, counterexample.nodes)
-    if replayed:
+    if replayed.disagreements:
         raise ScenarioError(
             f"The counterexample does not replay ({replayed.disagreements[0]}), so a node "
             "depends on something outside its state. Run check_determinism to find the cause."

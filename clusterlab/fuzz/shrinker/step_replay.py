@@ -96,7 +96,7 @@ def steps_of(trace: Trace, nodes: Iterable[Node]) -> tuple[StartConditions, list
     """Split a trace into steps. Raise ScenarioError if the trace doesn't match the nodes."""
     started = {event.node for event in trace if event.kind == "start"}
     replayed = replay(trace, [node for node in nodes if node.id in started])
-    if replayed:
+    if replayed.disagreements:
         raise ScenarioError(
             f"This trace was not produced by these nodes: {replayed.disagreements[0]} Pass the "
             "nodes of the original run, including clients, with the same configuration."

@@ -106,7 +106,7 @@ def _tasks(grades: Sequence[Grade], *, names: bool) -> Iterable[str]:
             yield (
                 "<td class='n'>–</td>"
                 if feedback is None
-                else _cell(feedback.ok, "✓" if feedback else "✗")
+                else _cell(feedback.ok, "✓" if feedback.ok else "✗")
             )
         yield "</tr>"
     yield "</table>"
