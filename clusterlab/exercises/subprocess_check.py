@@ -53,9 +53,10 @@ def prestart_worker(name: str) -> Job | None:
 
 def _take_worker(name: str) -> Job:
     """Return the waiting worker, or a new one if the code has changed since that one started."""
+    changed_s = newest_change_s() if _waiting else 0
     while _waiting:
         job = _waiting.pop()
-        if job.popen.poll() is None and job.launched_s > newest_change_s():
+        if job.popen.poll() is None and job.launched_s > changed_s:
             return job
         job.stop()
     return Job(WORKER, LIMITS, arguments=[name], path=_path())

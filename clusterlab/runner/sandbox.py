@@ -38,7 +38,6 @@ def enter(limits: Limits) -> Callable[[], None]:
     Returns:
         A function after whose call a blocked operation ends the process instead.
     """
-    _discard_diagnostics()
     os.environ.clear()
     if hasattr(os, "geteuid") and os.geteuid() == 0:  # root can bypass resource limits
         with suppress(OSError):
@@ -47,7 +46,7 @@ def enter(limits: Limits) -> Callable[[], None]:
             os.setuid(NOBODY)
     set_kernel_limits(limits, FSIZE=0, NPROC=0, NOFILE=0)
     make_violations_fatal = _install_audit_hook()
-    sys.unraisablehook = sys.excepthook = lambda *_: None
+    _discard_diagnostics()  # last, because the parent quotes stderr if the setup fails
     return make_violations_fatal
 
 
@@ -85,6 +84,7 @@ def _discard_diagnostics() -> None:
     They would otherwise read the clock, open files or trigger a forbidden audit event.
     """
     sys.stdout = sys.stderr = DiscardedOutput()
+    sys.unraisablehook = sys.excepthook = lambda *_: None
     warnings.simplefilter("ignore")
     logging.Logger.isEnabledFor = lambda *_: False  # type: ignore[method-assign]
     logging.FileHandler._open = lambda _: DiscardedOutput()  # type: ignore[method-assign,assignment,return-value]
